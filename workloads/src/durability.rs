@@ -81,7 +81,9 @@ impl Workload for Durability {
     }
 
     fn request(&self, op: &Op, _: u64) -> Body {
-        let (key, from, to) = (request_key(op), op.value[0].clone(), op.value[1].clone());
+        let key = request_key(op);
+        let from = op.value[0].clone();
+        let to = op.value[1].clone();
         Body::of(&match op.f {
             "cas" => KvRequest::Cas { key, create_if_not_exists: from.is_null(), from, to },
             _ => KvRequest::Read { key },
@@ -164,7 +166,9 @@ impl Checker for Durable {
     }
 
     fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
-        let (mut lost, mut critical, mut longest_ns) = (0, 0, 0);
+        let mut lost = 0;
+        let mut critical = 0;
+        let mut longest_ns = 0;
         for of in by_key(&run.history.operations) {
             let mut fates = fates(&of).unwrap_or_default();
             fates.retain(|(write, _)| write.outcome == Outcome::Ok);

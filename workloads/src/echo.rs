@@ -85,7 +85,9 @@ impl Checker for EchoChecker {
             .collect();
         judgement.detail("wrong_count", wrong.len());
         if let Some(first) = wrong.first() {
-            let (echo, answer, sent) = (wording::wrong(first), found(&first.output), expected(&first.input));
+            let echo = wording::wrong(first);
+            let answer = found(&first.output);
+            let sent = expected(&first.input);
             judgement.broken("changed", message!("{} returned {}, expected {}", echo, answer, sent));
         }
         judgement

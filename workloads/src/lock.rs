@@ -83,7 +83,8 @@ impl Workload for Lock {
     }
 
     fn request(&self, op: &Op, process: u64) -> Body {
-        let (key, owner) = (request_key(op), owner(process));
+        let key = request_key(op);
+        let owner = owner(process);
         Body::of(&match op.f {
             "release" => LockRequest::Release { key, owner, token: op.value.as_u64().unwrap_or_default() },
             _ => LockRequest::Acquire { key, owner },

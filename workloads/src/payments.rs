@@ -116,8 +116,9 @@ impl Checker for NoDoubleSpend {
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
-        let (mut findings, mut first, mut reported) =
-            (Findings::of(&["double-spend"]), BTreeMap::new(), BTreeSet::new());
+        let mut findings = Findings::of(&["double-spend"]);
+        let mut first = BTreeMap::new();
+        let mut reported = BTreeSet::new();
         for read in succeeded(seen, "ledger") {
             for (coin, to) in confirmed(read) {
                 let (other, earlier) = *first.entry(coin).or_insert((to, read));

@@ -64,7 +64,8 @@ impl Revisions {
     }
 
     fn client(&self) -> impl Fn(Thread) -> Client + use<> {
-        let (seed, compacts) = (self.settings.seed, self.extra == Extra::Compaction);
+        let seed = self.settings.seed;
+        let compacts = self.extra == Extra::Compaction;
         let kept = Arc::clone(&self.kept);
         move |thread| Client {
             rng: rng(seed, thread),
@@ -143,7 +144,8 @@ impl ClientGenerator for Client {
         }
         self.done += 1;
         let at = self.rng.random_range(0..KEYS.len());
-        let (key, other) = (KEYS[at], KEYS[(at + 1) % KEYS.len()]);
+        let key = KEYS[at];
+        let other = KEYS[(at + 1) % KEYS.len()];
         // Every value is written only once to a key, so an event identifies its write.
         let fresh = json!(format!("{}.{}", self.thread, self.done));
         Some(match self.rng.random_range(0..100) {
@@ -229,7 +231,9 @@ mod tests {
     }
 
     fn ok(f: &'static str, value: Value) -> Event {
-        let (process, kind, f) = (Process::Client(0), EventType::Ok, f.into());
+        let process = Process::Client(0);
+        let kind = EventType::Ok;
+        let f = f.into();
         Event {
             index: 0,
             time: 0,

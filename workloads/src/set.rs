@@ -145,7 +145,8 @@ fn lost_group(writes: &[(&Operation, &Operation)], fault: Option<&FaultWindow>) 
         let relation = if first.invoked_ns < fault.start_ns { "before" } else { "during" };
         format!("{relation} the fault “{}” at {}", fault.label, time(fault.start_ns))
     });
-    let (number, node) = (count(writes.len() as u64), first.node.as_deref().unwrap_or("a node"));
+    let number = count(writes.len() as u64);
+    let node = first.node.as_deref().unwrap_or("a node");
     let missed = message!(", which the final {} did not find", wrong(read));
     let example =
         message!("{}{} at {}{}", of_key(first.key.as_ref()), describe(first), at(first.invoked_ns), missed);
@@ -161,7 +162,8 @@ impl Checker for LostWrites {
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
         let Fates { acknowledged, lost, unexpected, unjudged } = Fates::of(&seen.operations);
-        let (mut judgement, faults) = (Judgement::new(Verdict::Valid), fault_windows(seen.events));
+        let mut judgement = Judgement::new(Verdict::Valid);
+        let faults = fault_windows(seen.events);
         let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for &(write, read) in &lost {
             groups

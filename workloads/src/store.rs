@@ -136,7 +136,8 @@ impl Workload for Store {
             "write" => KvRequest::Write { key, value: op.value.clone() },
             "delete" => KvRequest::Delete { key },
             "cas" => {
-                let (from, to) = (argument(0), argument(1));
+                let from = argument(0);
+                let to = argument(1);
                 // A cas from null creates the key.
                 KvRequest::Cas { key, create_if_not_exists: from.is_null(), from, to }
             }

@@ -31,7 +31,8 @@ impl Sequential for Register {
 }
 
 fn main() {
-    let (recorder, register) = (&Recorder::<Register>::default(), &AtomicU32::new(0));
+    let recorder = &Recorder::<Register>::default();
+    let register = &AtomicU32::new(0);
     std::thread::scope(|scope| {
         for thread in 0..4 {
             scope.spawn(move || {

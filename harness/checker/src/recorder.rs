@@ -76,7 +76,8 @@ impl<S: Sequential> Recorder<S> {
 
     /// Records the start of an operation. Call it before the operation can have any effect.
     pub fn invoke(&self, op: S::Op) -> Pending<'_, S> {
-        let (name, mut log) = (format!("{op:?}"), self.log());
+        let name = format!("{op:?}");
+        let mut log = self.log();
         let process = log.idle.pop().unwrap_or(log.processes);
         log.processes = log.processes.max(process + 1);
         let invocation = log.events.len();
@@ -96,7 +97,8 @@ impl<S: Sequential> Recorder<S> {
     /// Checks the operations so far. The verdict is unknown if none has completed, or if the budget is too small.
     pub fn check(&self, budget: &Budget) -> Judgement {
         let log = self.log();
-        let (events, calls) = (log.events.clone(), log.calls.clone());
+        let events = log.events.clone();
+        let calls = log.calls.clone();
         drop(log);
         let history =
             History::new(events).expect("a process has one operation at a time, and time does not go back");
@@ -131,8 +133,10 @@ impl<S: Sequential> Recorder<S> {
 impl<S: Sequential> Pending<'_, S> {
     /// Records the result. Call it after the operation has returned.
     pub fn complete(self, output: S::Output) {
-        let (value, mut log) = (Value::from(format!("{output:?}")), self.recorder.log());
-        let (index, time) = (log.events.len() as u64, self.recorder.now_ns());
+        let value = Value::from(format!("{output:?}"));
+        let mut log = self.recorder.log();
+        let index = log.events.len() as u64;
+        let time = self.recorder.now_ns();
         let event = Event { index, time, kind: EventType::Ok, value, ..log.events[self.invocation].clone() };
         log.events.push(event);
         log.calls.push(None);
@@ -224,7 +228,9 @@ mod tests {
 
     /// Two threads take 100 tickets each. Both are inside every operation when they pass the barrier.
     fn race(take: impl Fn(&AtomicU64, &Barrier) -> u64 + Sync) -> Judgement {
-        let (recorder, last, barrier) = (Recorder::<Tickets>::default(), AtomicU64::new(0), Barrier::new(2));
+        let recorder = Recorder::<Tickets>::default();
+        let last = AtomicU64::new(0);
+        let barrier = Barrier::new(2);
         std::thread::scope(|scope| {
             for _ in 0..2 {
                 scope.spawn(|| (0..100).for_each(|_| _ = recorder.record("take", || take(&last, &barrier))));

@@ -21,7 +21,8 @@ pub(crate) fn quote(text: &str) -> Cow<'_, str> {
 }
 
 fn enclose<'a>(line: &'a str, open: &str, close: &str) -> Cow<'a, str> {
-    let (mut wrapped, mut copied) = (String::new(), 0);
+    let mut wrapped = String::new();
+    let mut copied = 0;
     for token in tokens(line).filter(|token| is_big(&line[token.clone()])) {
         wrapped.extend([&line[copied..token.start], open, &line[token.clone()], close]);
         copied = token.end;
@@ -53,7 +54,8 @@ fn is_big(token: &str) -> bool {
 /// The positions of the numbers and keywords in JSON. Strings are skipped.
 fn tokens(line: &str) -> impl Iterator<Item = Range<usize>> {
     let is_part = |byte: u8| byte.is_ascii_alphanumeric() || b"+-.".contains(&byte);
-    let (mut bytes, mut in_string) = (line.bytes().enumerate().peekable(), false);
+    let mut bytes = line.bytes().enumerate().peekable();
+    let mut in_string = false;
     std::iter::from_fn(move || {
         loop {
             match bytes.next()? {

@@ -253,7 +253,9 @@ impl Deployment {
 
 impl Member {
     fn new(place: &NodePlace, role: &Role, common: &Values, has_peer_port: bool) -> Self {
-        let (node, client, listen) = (place.node, place.listen, shifted(place.listen, has_peer_port.into()));
+        let node = place.node;
+        let client = place.listen;
+        let listen = shifted(place.listen, has_peer_port.into());
         let nodes: Vec<String> = place.nodes.iter().map(NodeId::to_string).collect();
         let mut values = common.clone();
         values.extend(place.uploads().map(|uploads| ("directory".to_owned(), uploads.display().to_string())));
@@ -290,7 +292,8 @@ impl Member {
     fn on_controller(&self, directory: &str) -> Self {
         let mut member = self.clone();
         member.values.insert("directory".to_owned(), directory.to_owned());
-        (member.place.data, member.place.log) = (self.place.records.join("data"), self.kept_log());
+        member.place.data = self.place.records.join("data");
+        member.place.log = self.kept_log();
         member
     }
 

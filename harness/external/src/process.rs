@@ -38,7 +38,8 @@ pub(crate) struct Process {
 impl Process {
     /// Starts it, and returns its standard input and output too. Its errors go to its log.
     pub async fn start(spec: LaunchSpec) -> io::Result<(Self, Sender, Receiver)> {
-        let (local, spec) = (Local::new().map_err(io::Error::other)?, LaunchSpec { piped: true, ..spec });
+        let local = Local::new().map_err(io::Error::other)?;
+        let spec = LaunchSpec { piped: true, ..spec };
         let (_, pipes) = local.start(ONLY, &spec).await.map_err(not_started)?;
         let (input, output) = pipes.ok_or(io::ErrorKind::BrokenPipe)?;
         Ok((Self { local, log_file: spec.log_file }, input, output))
@@ -77,13 +78,15 @@ pub(crate) async fn run(
     spec: LaunchSpec,
     limit: Duration,
 ) -> io::Result<String> {
-    let (name, log) = (spec.program.display().to_string(), spec.log_file.clone());
+    let name = spec.program.display().to_string();
+    let log = spec.log_file.clone();
     let late = |_| io::Error::other(format!("{name} did not end within {limit:?}"));
     let (exit, text) =
         timeout(limit, placement.exec(node, spec)).await.map_err(late)?.map_err(not_started)?;
     if exit.code == Some(0) {
         return Ok(text);
     }
-    let (output, errors) = (crate::excerpt(&text), last_words(placement, node, &log).await);
+    let output = crate::excerpt(&text);
+    let errors = last_words(placement, node, &log).await;
     Err(io::Error::other(format!("{name} {exit}: {output}{errors}")))
 }

@@ -38,14 +38,15 @@ pub fn behind_redis(
                 "redis-server is not installed; install it with: sudo apt-get install redis-server",
             )
         };
-        let (program, ports) =
-            (installed_program("redis-server").ok_or_else(missing)?, PortBlock::reserve()?);
+        let program = installed_program("redis-server").ok_or_else(missing)?;
+        let ports = PortBlock::reserve()?;
         let args = format!("--bind 127.0.0.1 --port {} --appendonly yes --logfile log", ports.first)
             .split(' ')
             .map(str::to_owned)
             .collect();
-        let (data_directory, working_directory, log_file) =
-            (directory.to_owned(), Some(directory.to_owned()), directory.join("log"));
+        let data_directory = directory.to_owned();
+        let working_directory = Some(directory.to_owned());
+        let log_file = directory.join("log");
         let (server, ..) = Process::start(LaunchSpec {
             program,
             args,

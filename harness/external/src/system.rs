@@ -114,7 +114,8 @@ impl Described {
 }
 
 fn defaults(file: &Description, info: &Declaration) -> TestPlan {
-    let (given, (counted, has_rest)) = (&file.defaults, file.counted());
+    let given = &file.defaults;
+    let (counted, has_rest) = file.counted();
     let is_supported = |request: &str| info.supports.iter().any(|kind| kind == request);
     let fitting = WORKLOADS.iter().find(|(request, _)| is_supported(request)).unwrap_or(&WORKLOADS[1]).1;
     let usual_nodes = if has_rest { counted.saturating_add(1).max(3) } else { counted };

@@ -80,7 +80,8 @@ mod tests {
     #[test]
     fn only_new_text_is_found_even_if_it_comes_in_parts() {
         let directory = tempfile::tempdir().unwrap();
-        let (path, old) = (directory.path().join("log"), "became leader\n");
+        let path = directory.path().join("log");
+        let old = "became leader\n";
         let mut tail = Tail { offset: old.len() as u64, recent: Vec::new() };
         let mut finds = |content: String| {
             std::fs::write(&path, content).unwrap();

@@ -55,7 +55,9 @@ impl AimedReads {
     /// `leader` leads now.
     pub fn note_write(&mut self, thread: Thread, read: &Op, leader: Option<NodeId>) {
         if leader.is_some() && leader != self.leader {
-            (self.old_leader, self.leader, self.writes_left) = (self.leader, leader, WRITES);
+            self.old_leader = self.leader;
+            self.leader = leader;
+            self.writes_left = WRITES;
             // They would delay the reads that matter now.
             self.due.clear();
         }

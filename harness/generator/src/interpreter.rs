@@ -124,8 +124,10 @@ impl<'g> Interpreter<'g> {
     }
 
     fn begin_with(&mut self, source: Source<'g>, now_ns: u64) {
-        (self.source, self.phase_start) = (Some(source), now_ns);
-        (self.is_over, self.was_answered) = (false, false);
+        self.source = Some(source);
+        self.phase_start = now_ns;
+        self.is_over = false;
+        self.was_answered = false;
         self.aim = None;
         self.kinds.clear();
     }
@@ -239,7 +241,8 @@ impl<'g> Interpreter<'g> {
     }
 
     fn update(&mut self, now_ns: u64, event: &Event) {
-        let (time, threads) = (now_ns.saturating_sub(self.phase_start), self.threads.len());
+        let time = now_ns.saturating_sub(self.phase_start);
+        let threads = self.threads.len();
         if let Some(source) = &mut self.source {
             source.generator().update(&Context { time, free: &self.free, threads }, event);
         }
@@ -302,7 +305,8 @@ mod tests {
 
     #[test]
     fn aimed_reads_come_first_and_end_with_their_phase() {
-        let (old, new) = (NodeId::new(2), NodeId::new(1));
+        let old = NodeId::new(2);
+        let new = NodeId::new(1);
         let mut interpreter = Interpreter::new(2);
         interpreter.begin(Box::new(Writes(0)), 0);
         interpreter.aim(AimedReads::new(NodeId::all(2), Some(old)));

@@ -198,7 +198,8 @@ impl Generator for Probe<'_> {
         if self.unconfirmed().next().is_none() {
             return Next::Done;
         }
-        let (is_idle, deadline_ns) = (context.free.len() == context.threads, self.deadline_ns());
+        let is_idle = context.free.len() == context.threads;
+        let deadline_ns = self.deadline_ns();
         if context.time >= deadline_ns {
             // An operation in progress may still succeed.
             return if is_idle { Next::Done } else { Next::Pending { until: None } };

@@ -7,9 +7,11 @@ const MOST_DIGITS: usize = 19;
 /// more than 19 digits.
 #[inline]
 pub(crate) fn leading_integer(text: &[u8]) -> Option<(u64, usize)> {
-    let (mut number, mut length) = (0_u64, 0);
+    let mut number = 0_u64;
+    let mut length = 0;
     while let Some(digit @ 0..=9) = text.get(length).map(|byte| byte.wrapping_sub(b'0')) {
-        (number, length) = (number.wrapping_mul(10).wrapping_add(digit.into()), length + 1);
+        number = number.wrapping_mul(10).wrapping_add(digit.into());
+        length = length + 1;
     }
     (length == 1 || (2..=MOST_DIGITS).contains(&length) && text[0] != b'0').then_some((number, length))
 }

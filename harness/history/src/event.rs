@@ -136,8 +136,10 @@ impl Event {
     /// A copy of the event that takes its key, its value, its error and its node away from it.
     #[inline]
     pub(crate) fn take(&mut self) -> Self {
-        let (key, value, error, node) =
-            (self.key.take(), self.value.take(), self.error.take(), self.node.take());
+        let key = self.key.take();
+        let value = self.value.take();
+        let error = self.error.take();
+        let node = self.node.take();
         Self { f: self.f.clone(), key, value, error, node, ..*self }
     }
 }

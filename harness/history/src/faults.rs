@@ -122,7 +122,8 @@ impl FaultWindows {
         };
         let at = *self.positions.entry(fault).or_insert(self.windows.len());
         if at == self.windows.len() {
-            let (kind, start_ns) = (event.f.to_string(), event.time);
+            let kind = event.f.to_string();
+            let start_ns = event.time;
             let effects = effects.unwrap_or_else(|| FaultEffect::of_unrecorded(&kind).to_vec());
             self.windows.push(FaultWindow {
                 fault,

@@ -36,7 +36,9 @@ struct Open<'a> {
 
 /// The windows of the faults in a history of Jepsen, in order of their start.
 pub(crate) fn windows(events: &[Event]) -> Vec<FaultWindow> {
-    let (steps, mut windows, mut open) = (steps(events), Vec::<FaultWindow>::new(), Vec::<Open<'_>>::new());
+    let steps = steps(events);
+    let mut windows = Vec::<FaultWindow>::new();
+    let mut open = Vec::<Open<'_>>::new();
     // Where nodes are killed, `start` starts them again, also if they are running.
     let revivals: Vec<&str> = steps
         .iter()
@@ -108,7 +110,8 @@ impl<'a> Step<'a> {
     }
 
     fn window(&self, fault: u64) -> FaultWindow {
-        let (kind, result) = (self.kind(), &self.1.value);
+        let kind = self.kind();
+        let result = &self.1.value;
         let effects = FaultEffect::of_unrecorded(kind).to_vec();
         // These operations return a result for each node that they have reached.
         let nodes = result.as_object().filter(|_| ["kill", "pause", "clock"].contains(&kind));
@@ -122,7 +125,8 @@ impl<'a> Step<'a> {
         };
         let label = shorten(format!("{kind} {detail}").trim_end(), LABEL);
         // A window without a duration stands for a fault that was skipped.
-        let (start_ns, end_ns) = (self.0.time, Some(self.1.time.max(self.0.time.saturating_add(1))));
+        let start_ns = self.0.time;
+        let end_ns = Some(self.1.time.max(self.0.time.saturating_add(1)));
         FaultWindow { fault, kind: kind.to_owned(), effects, label, nodes, start_ns, end_ns }
     }
 }

@@ -188,9 +188,12 @@ impl<const IS_EDN: bool> Parser<'_, IS_EDN> {
     #[inline]
     fn integer(&mut self) -> Option<i64> {
         let is_negative = self.take(b"-");
-        let (text, mut length, mut integer) = (self.rest, 0, 0_i64);
+        let text = self.rest;
+        let mut length = 0;
+        let mut integer = 0_i64;
         while let Some(digit @ b'0'..=b'9') = text.get(length) {
-            (integer, length) = (integer.wrapping_mul(10).wrapping_add((digit - b'0').into()), length + 1);
+            integer = integer.wrapping_mul(10).wrapping_add((digit - b'0').into());
+            length = length + 1;
         }
         if !(1..=MOST_DIGITS).contains(&length) || text[0] == b'0' && (length > 1 || is_negative) {
             return None;

@@ -179,7 +179,8 @@ pub fn pair(events: &[Event]) -> Result<Vec<Operation>, PairError> {
         }
         if event.kind == EventType::Invoke {
             if let Some(at) = open.insert(process, operations.len()) {
-                let (index, f) = (event.index, event.f.clone());
+                let index = event.index;
+                let f = event.f.clone();
                 return Err(PairError::AlreadyOpen { index, process, f, open: operations[at].invoke_index });
             }
             operations.push(begin(process, event));

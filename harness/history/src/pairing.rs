@@ -71,7 +71,8 @@ mod tests {
     use crate::{Value, pair};
 
     fn one_at_a_time(events: &[Event]) -> Result<Vec<Operation>, PairError> {
-        let (mut pairing, mut operations) = (Pairing::default(), Vec::new());
+        let mut pairing = Pairing::default();
+        let mut operations = Vec::new();
         for event in events {
             if let Paired::Completed(at, operation) = pairing.push(event)? {
                 operations.push((at, operation));
@@ -90,7 +91,8 @@ mod tests {
             let event = |(index, (who, flaw)): (u64, (usize, u8))| {
                 is_open[who] ^= flaw != 0;
                 let kind = if is_open[who] { EventType::Invoke } else { EventType::Ok };
-                let (time, f) = (if flaw == 1 { 0 } else { index }, if flaw == 2 { "write" } else { "read" });
+                let time = if flaw == 1 { 0 } else { index };
+                let f = if flaw == 2 { "write" } else { "read" };
                 Event::new(index, time, processes[who], kind, f.into(), Value::from(index))
             };
             let events: Vec<Event> = (0..).zip(steps).map(event).collect();

@@ -52,7 +52,8 @@ pub fn decompress(file: File) -> io::Result<Box<dyn BufRead>> {
     if !is_gzip && magic != ZSTD {
         return Ok(Box::new(file));
     }
-    let (content, format) = (decoder(file, is_gzip)?, if is_gzip { "gzip" } else { "zstd" });
+    let content = decoder(file, is_gzip)?;
+    let format = if is_gzip { "gzip" } else { "zstd" };
     Ok(Box::new(BufReader::with_capacity(CHUNK_BYTES, Expanded { content, format, left, newlines: 0 })))
 }
 
@@ -86,7 +87,8 @@ impl<R> Expanded<R> {
             io::ErrorKind::InvalidData | io::ErrorKind::InvalidInput => format!("damaged data ({error})"),
             _ => return error,
         };
-        let (lines, format) = (many(self.newlines, "line"), self.format);
+        let lines = many(self.newlines, "line");
+        let format = self.format;
         io::Error::new(error.kind(), format!("after {lines}: expected more {format} data, found {found}"))
     }
 }

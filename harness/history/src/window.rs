@@ -39,7 +39,8 @@ impl<R: Read> Window<R> {
     pub fn grow(&mut self) -> io::Result<bool> {
         self.buffer.copy_within(self.start..self.end, 0);
         let known = self.end - self.start;
-        (self.start, self.end) = (0, known);
+        self.start = 0;
+        self.end = known;
         let wanted = (2 * known).min(MAX_FORM_BYTES).max(known) + 1;
         if self.buffer.len() < wanted + CHUNK_BYTES {
             self.buffer.resize(wanted + CHUNK_BYTES, 0);

@@ -115,8 +115,10 @@ impl<D: Disk, O: FnMut(Vec<Outbound>) -> Result<(), HostError>> Driver<D, O> {
         let process = program
             .start(config, &recovered, &mut env, &mut effects)
             .map_err(|source| HostError::Start { node: config.id, source })?;
-        let (immediate, held) = (Vec::new(), Vec::new());
-        let (id, neighbours) = (config.id, (program.topology().neighbours)(config));
+        let immediate = Vec::new();
+        let held = Vec::new();
+        let id = config.id;
+        let neighbours = (program.topology().neighbours)(config);
         let peers = neighbours.into_iter().filter(|peer| *peer != id).collect();
         let mut driver = Self {
             id,
@@ -209,7 +211,8 @@ impl<D: Disk, O: FnMut(Vec<Outbound>) -> Result<(), HostError>> Driver<D, O> {
                 Ok(())
             }
             Inbound::Status { ticket } => {
-                let (status, fsyncs) = (self.process.status(), self.storage.fsyncs());
+                let status = self.process.status();
+                let fsyncs = self.storage.fsyncs();
                 self.queue(Pending::Out(Outbound::Status { ticket, status, fsyncs }));
                 Ok(())
             }

@@ -64,7 +64,8 @@ impl Faults {
     }
 
     fn in_file(file: Option<PathBuf>) -> Self {
-        let (zero, current) = (Time::ZERO, BTreeMap::new());
+        let zero = Time::ZERO;
+        let current = BTreeMap::new();
         Self {
             file,
             next_read: zero,
@@ -96,7 +97,8 @@ impl Faults {
         self.next_read = now + INTERVAL;
         let ordered: BTreeMap<u64, HostFault> =
             fs::read(&file).ok().and_then(|bytes| serde_json::from_slice(&bytes).ok()).unwrap_or_default();
-        (self.shown, self.since) = (self.shown(now), now);
+        self.shown = self.shown(now);
+        self.since = now;
         for (fault, what) in std::mem::take(&mut self.current) {
             match what {
                 _ if ordered.contains_key(&fault) => _ = self.current.insert(fault, what),

@@ -14,7 +14,8 @@ use crate::driver::Outbound;
 /// The system's monotonic clock in nanoseconds, which is the same for all processes; 0 if it cannot be read.
 pub fn monotonic_ns() -> u64 {
     let Ok(now) = clock_gettime(ClockId::CLOCK_MONOTONIC) else { return 0 };
-    let (seconds, nanos) = (u64::try_from(now.tv_sec()), u64::try_from(now.tv_nsec()));
+    let seconds = u64::try_from(now.tv_sec());
+    let nanos = u64::try_from(now.tv_nsec());
     seconds.unwrap_or(0).saturating_mul(1_000_000_000).saturating_add(nanos.unwrap_or(0))
 }
 
@@ -56,7 +57,8 @@ impl NodeEventLog {
         if events.peek().is_none() {
             return Ok(());
         }
-        let (time, mut bytes) = (monotonic_ns(), Vec::new());
+        let time = monotonic_ns();
+        let mut bytes = Vec::new();
         let file = match &mut self.file {
             Some(file) => file,
             closed => {

@@ -208,7 +208,9 @@ impl Schedule {
 impl TimedFault {
     /// Validates one fault. It must have the expected id, and not begin before the previous one.
     pub(crate) fn check(&self, expected: u64, previous_ms: u64, nodes: u16) -> Result<(), ValidationError> {
-        let (id, at_ms, for_ms) = (self.id, self.at_ms, self.for_ms);
+        let id = self.id;
+        let at_ms = self.at_ms;
+        let for_ms = self.for_ms;
         if id != expected {
             return Err(ValidationError::Id { expected, found: id });
         }
@@ -306,8 +308,10 @@ pub(crate) fn check_damage(
     schedule: &Schedule,
     most: Option<u16>,
 ) -> Result<(), (&TimedFault, TooMuchDamage)> {
-    let (nodes, most) = (schedule.nodes, most.unwrap_or(schedule.nodes.saturating_sub(1) / 2));
-    let (mut named, mut roles) = (BTreeSet::<NodeId>::new(), 0);
+    let nodes = schedule.nodes;
+    let most = most.unwrap_or(schedule.nodes.saturating_sub(1) / 2);
+    let mut named = BTreeSet::<NodeId>::new();
+    let mut roles = 0;
     for timed in &schedule.faults {
         match timed.fault.targets().filter(|_| timed.fault.is_lasting()) {
             Some(Targets::Nodes(hit)) => named.extend(hit),

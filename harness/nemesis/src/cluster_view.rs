@@ -77,7 +77,8 @@ mod tests {
 
     #[test]
     fn a_new_leader_is_one_of_a_later_term() {
-        let (a, b) = (NodeId::new(1), NodeId::new(2));
+        let a = NodeId::new(1);
+        let b = NodeId::new(2);
         assert!(is_new_leader(None, (a, Some(3))));
         assert!(is_new_leader(Some((a, Some(3))), (a, Some(4))), "elected again");
         assert!(!is_new_leader(Some((a, Some(3))), (a, Some(3))));

@@ -30,7 +30,8 @@ impl Script<'_> {
             return self.figure_8(at_ms);
         }
         let (minority, majority) = order.split_at(order.len() - (order.len() / 2 + 1));
-        let ((leader, holders), (rival, voters)) = (minority.split_at(1), majority.split_at(1));
+        let (leader, holders) = minority.split_at(1);
+        let (rival, voters) = majority.split_at(1);
         let (loyal, lost) = voters.split_at(voters.len() - holders.len());
         let deposed_ms = at_ms + FIRST_ELECTION_MS;
         let back_ms = deposed_ms + ELECTION_MS;

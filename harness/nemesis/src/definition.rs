@@ -85,7 +85,9 @@ pub(crate) struct Weighted {
 
 /// A row of the table.
 pub(crate) const fn weighted(variant: &'static str, weight: usize, least_ms: u64, most_ms: u64) -> Weighted {
-    let (swept_weight, by_election, trigger) = (weight, false, None);
+    let swept_weight = weight;
+    let by_election = false;
+    let trigger = None;
     Weighted { variant, weight, swept_weight, least_ms, most_ms, by_election, trigger }
 }
 

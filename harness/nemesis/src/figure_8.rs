@@ -47,14 +47,17 @@ impl NodeRoles {
     /// Assigns the roles to the nodes in this order. `None` if the cluster has fewer than five nodes, or six: then
     /// the second leader cannot get a majority again.
     fn new(order: &[NodeId]) -> Option<Self> {
-        let (count, quorum) = (order.len(), order.len() / 2 + 1);
+        let count = order.len();
+        let quorum = order.len() / 2 + 1;
         let holders = (count - quorum).checked_sub(1).filter(|holders| *holders > 0)?;
         let adopters = quorum - 1 - holders;
         let (&first_leader, rest) = order.split_first()?;
         let (&second_leader, rest) = rest.split_last()?;
         let (holders, rest) = rest.split_at(holders);
         let (adopters, others) = rest.split_at(adopters);
-        let (holders, adopters, others) = (holders.to_vec(), adopters.to_vec(), others.to_vec());
+        let holders = holders.to_vec();
+        let adopters = adopters.to_vec();
+        let others = others.to_vec();
         let can_win_again = holders.len() + others.len() + 1 >= quorum;
         can_win_again.then_some(Self { first_leader, holders, adopters, others, second_leader })
     }
@@ -75,7 +78,8 @@ impl Script<'_> {
 
     fn exact_figure_8(&mut self, at_ms: u64, roles: &NodeRoles) -> u64 {
         let NodeRoles { first_leader, holders, adopters, others, second_leader } = roles;
-        let (first_leader, second_leader) = (&[*first_leader], &[*second_leader]);
+        let first_leader = &[*first_leader];
+        let second_leader = &[*second_leader];
         let second_ms = at_ms + FIRST_ELECTION_MS;
         let third_ms = second_ms + SECOND_ELECTION_MS;
         let overwrite_ms = third_ms + REELECTION_MS;
@@ -125,7 +129,8 @@ impl Script<'_> {
     /// up for an election. Returns the time of the next round.
     fn random_figure_8(&mut self, at_ms: u64) -> u64 {
         let for_ms = self.rng.between(3800, 4400);
-        let (delay_ms, jitter_ms) = (self.rng.between(15, 40), self.rng.between(40, 120));
+        let delay_ms = self.rng.between(15, 40);
+        let jitter_ms = self.rng.between(40, 120);
         self.delay(at_ms, for_ms, delay_ms, jitter_ms);
         let (gap_ms, down_ms) = if self.nodes.len() >= 5 { (350, 690) } else { (350, 340) };
         let end_ms = at_ms + for_ms;
@@ -165,7 +170,8 @@ mod tests {
 
     /// The nodes that reach a majority, including themselves.
     fn electable(schedule: &Schedule, at_ms: u64) -> Vec<NodeId> {
-        let (cut, nodes) = (cut_at(schedule, at_ms, false), NodeId::all(schedule.nodes));
+        let cut = cut_at(schedule, at_ms, false);
+        let nodes = NodeId::all(schedule.nodes);
         let is_open = |a: NodeId, b: NodeId| {
             !cut.contains(&Link { from: a, to: b }) && !cut.contains(&Link { from: b, to: a })
         };

@@ -255,7 +255,8 @@ mod tests {
                 "{{\"id\":{id},\"at_ms\":5,\"for_ms\":9,\"kind\":\"disk\",\"targets\":{whom},\"fault\":\"flip\"}}"
             )
         };
-        let (leader, second) = ("{\"role\":\"leader\"}", "{\"nodes\":[\"n2\"]}");
+        let leader = "{\"role\":\"leader\"}";
+        let second = "{\"nodes\":[\"n2\"]}";
         let checked = |other| {
             let text =
                 format!("{{\"version\":1,\"nodes\":3,\"faults\":[{},{}]}}", flip(0, second), flip(1, other));

@@ -46,7 +46,8 @@ pub(crate) fn sides_label(cut: &[Link]) -> String {
 
 /// The two sides of a cut, if it has sides, and whether both directions are cut.
 pub(crate) fn sides(cut: &[Link]) -> Option<([Vec<NodeId>; 2], bool)> {
-    let (nodes, first) = (mentioned(cut), cut.first()?);
+    let nodes = mentioned(cut);
+    let first = cut.first()?;
     let sorted: BTreeSet<Link> = cut.iter().copied().collect();
     let same = |links: Vec<Link>| links.into_iter().collect::<BTreeSet<Link>>() == sorted;
     let reached = |from: NodeId| sorted.iter().filter(move |link| link.from == from).map(|link| link.to);
@@ -102,7 +103,8 @@ pub(crate) fn center(links: &[Link]) -> Option<NodeId> {
 
 /// The nodes of these links, if they are at least three and the links are all those among them.
 pub(crate) fn isolated(links: &[Link]) -> Option<Vec<NodeId>> {
-    let (nodes, sorted) = (mentioned(links), BTreeSet::from_iter(links.iter().copied()));
+    let nodes = mentioned(links);
+    let sorted = BTreeSet::from_iter(links.iter().copied());
     (nodes.len() >= 3 && sorted.into_iter().eq(all_links(&nodes))).then_some(nodes)
 }
 
@@ -149,7 +151,8 @@ mod tests {
 
     #[test]
     fn partitions_name_their_sides() {
-        let (a, b) = ([node(2), node(3), node(5)], [node(1), node(4)]);
+        let a = [node(2), node(3), node(5)];
+        let b = [node(1), node(4)];
         assert_eq!(
             partition(PartitionShape::Halves, both_ways(&a, &b)),
             "partition halves: n1 n4 | n2 n3 n5"

@@ -56,7 +56,8 @@ fn is_over(earlier: &[TimedFault], fault: &TimedFault, limit: CrashLimit) -> boo
 
 /// The number of different nodes that these faults hit. A role may be any node, so it counts as one more.
 fn nodes_hit<'a>(faults: impl Iterator<Item = &'a TimedFault>) -> usize {
-    let (mut named, mut roles) = (BTreeSet::<NodeId>::new(), 0);
+    let mut named = BTreeSet::<NodeId>::new();
+    let mut roles = 0;
     for targets in faults.filter_map(|one| one.fault.targets()) {
         match targets {
             Targets::Nodes(nodes) => named.extend(nodes),

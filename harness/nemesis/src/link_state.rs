@@ -87,7 +87,8 @@ mod tests {
 
     #[test]
     fn a_reset_overrides_a_hold_in_either_order() {
-        let (hold, reset) = (LinkChange::Cut(CutMode::Drop), LinkChange::Cut(CutMode::Reject));
+        let hold = LinkChange::Cut(CutMode::Drop);
+        let reset = LinkChange::Cut(CutMode::Reject);
         assert_eq!(compose(&[hold, reset]).cut, Some(CutMode::Reject));
         assert_eq!(compose(&[reset, hold]).cut, Some(CutMode::Reject));
     }

@@ -227,7 +227,8 @@ impl Injection {
     /// Splits off the part for the first of several nodes. `None` if there is only one, or it affects links.
     pub(crate) fn split_first(&mut self) -> Option<Self> {
         let mut first = self.clone();
-        let (one, rest) = (first.nodes_mut()?, self.nodes_mut()?);
+        let one = first.nodes_mut()?;
+        let rest = self.nodes_mut()?;
         if rest.len() < 2 {
             return None;
         }

@@ -123,7 +123,8 @@ impl Script<'_> {
         let cut = |shape, links| Partition { shape, links, mode: CutMode::Drop, hub: None };
         self.add(at_ms, for_ms, cut(PartitionShape::One, all_links(candidates)));
         self.add(at_ms, for_ms, cut(PartitionShape::Star, all_links(voters)));
-        let (links, delay_ms) = (both_ways(candidates, voters), self.rng.between(110, 135));
+        let links = both_ways(candidates, voters);
+        let delay_ms = self.rng.between(110, 135);
         self.add(at_ms, for_ms, Delay { links, delay_ms, jitter_ms: 0 });
         self.kill_leader(at_ms + 10, 1300);
         let pulse_ms = at_ms + 10 + self.rng.between(50, 100);
@@ -140,7 +141,8 @@ impl Script<'_> {
     /// term. Returns the time of the next round, after a quiet period in which clients observe the result.
     fn storm(&mut self, at_ms: u64) -> u64 {
         let for_ms = self.rng.between(1500, 1800);
-        let (delay_ms, jitter_ms) = (self.rng.between(20, 60), self.rng.between(40, 100));
+        let delay_ms = self.rng.between(20, 60);
+        let jitter_ms = self.rng.between(40, 100);
         self.delay(at_ms, for_ms, delay_ms, jitter_ms);
         if !self.rng.one_in(3) {
             self.cut(at_ms, for_ms, PartitionShape::MajoritiesRing);
@@ -200,7 +202,8 @@ mod tests {
         let storm = |subject: &Subject, duration_ms| {
             generate_for(5, subject, duration_ms, &Profile::parse("vote-storm").unwrap()).faults
         };
-        let (usual, slow) = (storm(&Subject::electing(5), 30_000), storm(&slow, 300_000));
+        let usual = storm(&Subject::electing(5), 30_000);
+        let slow = storm(&slow, 300_000);
         assert_eq!(usual.len(), slow.len());
         for (usual, slow) in usual.iter().zip(&slow) {
             assert_eq!((slow.at_ms, slow.for_ms), (usual.at_ms * 10, usual.for_ms * 10));

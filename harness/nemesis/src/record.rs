@@ -52,8 +52,10 @@ impl FaultRecord {
         if !self.effects.is_empty() {
             value["effects"] = json!(self.effects);
         }
-        let (time, process, kind, f) =
-            (self.time, Process::Nemesis, EventType::Info, self.kind.as_str().into());
+        let time = self.time;
+        let process = Process::Nemesis;
+        let kind = EventType::Info;
+        let f = self.kind.as_str().into();
         Event::new(0, time, process, kind, f, value)
     }
 

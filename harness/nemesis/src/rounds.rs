@@ -74,7 +74,8 @@ impl Style {
     fn draw(rng: &mut Rng) -> Self {
         let mut moves = rng.shuffled(&MOVES);
         moves.truncate(rng.between(1, 5) as usize);
-        let (delays_ms, restarts_ms) = ([0, 0, 0, 5, 10, 20, 40, 60], [60, 150, 300, 600]);
+        let delays_ms = [0, 0, 0, 5, 10, 20, 40, 60];
+        let restarts_ms = [60, 150, 300, 600];
         Self {
             moves,
             length_ms: LENGTHS_MS[rng.index(LENGTHS_MS.len())],
@@ -107,8 +108,8 @@ impl Script<'_> {
             at_ms += for_ms;
         }
         if style.delay_ms > 0 {
-            let (early_ms, least_ms) =
-                (from_ms.saturating_sub(ELECTION_MS / 2), self.rng.between(1, style.delay_ms / 2));
+            let early_ms = from_ms.saturating_sub(ELECTION_MS / 2);
+            let least_ms = self.rng.between(1, style.delay_ms / 2);
             self.delay(early_ms, at_ms - early_ms, least_ms, style.delay_ms);
         }
         if let Some(every_ms) = style.restart_every_ms {
@@ -119,8 +120,8 @@ impl Script<'_> {
 
     /// Adds one move, and returns its length.
     fn round(&mut self, at_ms: u64, style: &Style) -> u64 {
-        let (order, for_ms) =
-            (self.rng.shuffled(self.nodes), self.rng.between(style.length_ms.0, style.length_ms.1));
+        let order = self.rng.shuffled(self.nodes);
+        let for_ms = self.rng.between(style.length_ms.0, style.length_ms.1);
         let (majority, minority) = order.split_at(order.len() / 2 + 1);
         let (one, others) = order.split_at(1);
         let (shape, links) = match style.moves[self.rng.index(style.moves.len())] {
@@ -166,8 +167,8 @@ impl Script<'_> {
 
     /// The cut begins first, so that the leader waits for answers. It ends first, so that these are the last of its inputs.
     fn freeze_leader(&mut self, at_ms: u64) -> u64 {
-        let (for_ms, awake_ms) =
-            (self.rng.between(FREEZE_MS.0, FREEZE_MS.1), self.rng.between(0, ELECTION_MS / 3));
+        let for_ms = self.rng.between(FREEZE_MS.0, FREEZE_MS.1);
+        let awake_ms = self.rng.between(0, ELECTION_MS / 3);
         self.add(at_ms, for_ms - 2, cut_leader(CutMode::Drop));
         self.add(at_ms + awake_ms, for_ms - awake_ms, Pause { targets: Targets::Role(Role::Leader) });
         for_ms
@@ -191,7 +192,8 @@ impl Script<'_> {
     fn restarts(&mut self, from_ms: u64, to_ms: u64, every_ms: u64) {
         let mut at_ms = from_ms + self.rng.between(0, 2 * every_ms);
         while at_ms < to_ms {
-            let (node, for_ms) = (self.nodes[self.rng.index(self.nodes.len())], self.rng.between(2, 20));
+            let node = self.nodes[self.rng.index(self.nodes.len())];
+            let for_ms = self.rng.between(2, 20);
             self.add(at_ms, for_ms, Kill { targets: Targets::Nodes(vec![node]) });
             at_ms += for_ms + self.rng.between(1, 2 * every_ms);
         }

@@ -116,7 +116,8 @@ impl Scope {
     pub fn beyond(mut self, beyond: bool) -> Self {
         if beyond {
             self.claimed.clone_from(&self.possible);
-            (self.crash_limit, self.is_beyond) = (None, true);
+            self.crash_limit = None;
+            self.is_beyond = true;
         }
         self
     }
@@ -380,7 +381,8 @@ mod tests {
     #[test]
     fn custom_faults_are_named_like_kinds_and_take_turns() {
         let kind = |name: &str| crate::CustomKind { name: name.to_owned(), selection: crate::Selection::One };
-        let (custom, declared) = (vec![kind("compact"), kind("failover")], vec![FaultKind::Custom]);
+        let custom = vec![kind("compact"), kind("failover")];
+        let declared = vec![FaultKind::Custom];
         let scope = real().supporting(Support { custom, declared, ..Support::default() });
         let profile = |names| Profile::parse_for(names, &scope).unwrap();
         assert_eq!(profile("failover,kill").to_string(), "kill,failover");

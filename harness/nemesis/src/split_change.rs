@@ -29,7 +29,8 @@ const SPLIT_MS: u64 = 1700;
 impl Script<'_> {
     /// Adds one round of a kind that the size of the cluster allows. Returns the time of the next round.
     pub(crate) fn split_change(&mut self, at_ms: u64) -> u64 {
-        let (order, before) = (self.rng.shuffled(self.nodes), self.faults.len());
+        let order = self.rng.shuffled(self.nodes);
+        let before = self.faults.len();
         let end_ms = match (self.rng.index(3), &order[..]) {
             (0, &[first, second, voter, follower, ref rest @ ..]) => {
                 self.competing_changes(at_ms, [first, second, voter, follower], rest)
@@ -65,7 +66,8 @@ impl Script<'_> {
     fn competing_changes(&mut self, at_ms: u64, members: [NodeId; 4], rest: &[NodeId]) -> u64 {
         let [first, second, voter, follower] = members;
         let cut_ms = at_ms + REMOVAL_MS + STAR_MS;
-        let (change_ms, return_ms) = (cut_ms + HEAD_START_MS, cut_ms + SECOND_ELECTION_MS);
+        let change_ms = cut_ms + HEAD_START_MS;
+        let return_ms = cut_ms + SECOND_ELECTION_MS;
         let end_ms = return_ms + SPLIT_MS;
         self.remove(at_ms, end_ms, rest);
         self.star(at_ms + REMOVAL_MS, cut_ms, &[&members[1..], rest].concat());

@@ -128,7 +128,8 @@ mod tests {
     #[test]
     fn every_row_is_drawn_according_to_its_weight() {
         let rows = FaultKind::Partition.info().table;
-        let (mut table, mut rng) = (table("partition", 5), Rng::new(3, 0));
+        let mut table = table("partition", 5);
+        let mut rng = Rng::new(3, 0);
         let round: usize = rows.iter().map(|row| row.weight).sum();
         for _ in 0..5 {
             let drawn: Vec<Weighted> =
@@ -142,7 +143,8 @@ mod tests {
     #[test]
     fn a_star_is_drawn_only_on_request() {
         for (names, drawn) in [("partition", false), ("partition:star", true)] {
-            let (mut table, mut rng) = (table(names, 5), Rng::new(1, 0));
+            let mut table = table(names, 5);
+            let mut rng = Rng::new(1, 0);
             let mut variants = (0..30).map(|_| table.draw(&mut rng, |_| true).unwrap().1.variant);
             assert_eq!(variants.any(|variant| variant == "star"), drawn);
         }
@@ -163,13 +165,15 @@ mod tests {
     fn without_a_leader_no_fault_targets_one() {
         let equals = |names| FaultTable::new(&Profile::parse(names).unwrap(), 5, false);
         assert_eq!(equals("kill:leader,partition:leader").kinds(), 0);
-        let (mut table, mut rng) = (equals("kill,partition"), Rng::new(1, 0));
+        let mut table = equals("kill,partition");
+        let mut rng = Rng::new(1, 0);
         assert!((0..50).all(|_| table.draw(&mut rng, |_| true).unwrap().1.variant != "leader"));
     }
 
     #[test]
     fn rejected_kinds_stay_in_the_table() {
-        let (mut table, mut rng) = (table("kill,partition", 5), Rng::new(1, 0));
+        let mut table = table("kill,partition", 5);
+        let mut rng = Rng::new(1, 0);
         for _ in 0..9 {
             assert_eq!(table.draw(&mut rng, |kind| kind == FaultKind::Kill).unwrap().0, FaultKind::Kill);
         }

@@ -11,7 +11,8 @@ impl Schedule {
     /// or link left is removed.
     #[must_use]
     pub fn without_node(&self, node: NodeId) -> Self {
-        let (last, nodes) = (NodeId::new(self.nodes), self.nodes.saturating_sub(1));
+        let last = NodeId::new(self.nodes);
+        let nodes = self.nodes.saturating_sub(1);
         let smaller = |timed: &TimedFault| {
             let fault = without(&exchanged(&timed.fault, node, last), last)?;
             let until = timed.until.as_ref().filter(|until| until.node != Some(node));

@@ -239,7 +239,8 @@ impl Recorder {
     }
 
     pub fn note_violation(&mut self, violation: &crate::Violation) {
-        let (name, failed) = (violation.invariant.name, Assertion::ALWAYS.hit(false));
+        let name = violation.invariant.name;
+        let failed = Assertion::ALWAYS.hit(false);
         if self.known.iter().all(|(known, _)| *known != name) {
             self.known.push((name, failed));
             self.new.push(Asserted::new(

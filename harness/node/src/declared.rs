@@ -243,14 +243,20 @@ macro_rules! joined {
 /// total length.
 pub const fn concat<T: Copy, const N: usize>(first: &[T], others: &[&[T]]) -> [T; N] {
     let mut all = [first[0]; N];
-    let (mut list, mut next, mut index, mut from) = (first, 0, 0, 0);
+    let mut list = first;
+    let mut next = 0;
+    let mut index = 0;
+    let mut from = 0;
     while index < N {
         if from == list.len() {
-            (list, next, from) = (others[next], next + 1, 0);
+            list = others[next];
+            next = next + 1;
+            from = 0;
             continue;
         }
         all[index] = list[from];
-        (index, from) = (index + 1, from + 1);
+        index = index + 1;
+        from = from + 1;
     }
     all
 }

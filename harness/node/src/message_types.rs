@@ -39,7 +39,8 @@ impl MessageTypes {
 /// The type of a message, from its JSON text. If it wraps another message, that of the inner one:
 /// `{"type":"wrapped","of":{"type":"vote","term":3}}` is a `vote`. Empty if it has no type.
 fn message_type(text: &[u8]) -> &[u8] {
-    let (mut name, mut rest): (&[u8], &[u8]) = (&[], text);
+    let mut name: &[u8] = &[];
+    let mut rest: &[u8] = text;
     while let Some(tagged) = rest.strip_prefix(br#"{"type":""#) {
         let (found, fields) = split_at(tagged, b'"');
         name = found;

@@ -171,7 +171,8 @@ impl Search<'_> {
             Some(_) => self.telling(&tests)?,
             None => Vec::new(),
         };
-        let (median, (shrunk, shrunk_operations)) = (median(&rounds), shrunk.unzip());
+        let median = median(&rounds);
+        let (shrunk, shrunk_operations) = shrunk.unzip();
         Ok(Row {
             target: target.info.name.to_owned(),
             bug: bug.name.to_owned(),
@@ -209,7 +210,8 @@ impl Search<'_> {
 
     /// Runs more seeds, and finds the drawn settings that the failing ones have in common.
     fn telling(&self, tests: &[SimTests]) -> Result<Vec<Telling>, Failure> {
-        let (start, mut seen) = (self.rounds * ROUND, Vec::new());
+        let start = self.rounds * ROUND;
+        let mut seen = Vec::new();
         let run = |seed| run_seed(tests, seed);
         try_sweep(start..start + self.sample, self.jobs, &AtomicBool::new(false), run, |seed, failing| {
             seen.push((seed, failing.is_some()));

@@ -119,7 +119,8 @@ impl Sweep<'_> {
         stop: &AtomicBool,
         on_result: &mut dyn FnMut(&Swept, SeedResult),
     ) -> Result<Swept, Failure> {
-        let (started, mut swept) = (Instant::now(), self.empty());
+        let started = Instant::now();
+        let mut swept = self.empty();
         let is_over = || self.time.is_some_and(|time| started.elapsed() >= time);
         let is_done = |swept: &Swept| self.fail_fast && swept.invalid > 0 || is_over();
         let run = |seed| self.run_test(seed);
@@ -154,7 +155,8 @@ impl Sweep<'_> {
         }
         let (verdict, run) = self.tests.check(seed, &self.tests.plan().budget())?;
         let (verdict, not_valid) = (verdict.valid, not_valid(&verdict));
-        let (virtual_ns, messages) = (run.effort.virtual_ns, run.effort.messages);
+        let virtual_ns = run.effort.virtual_ns;
+        let messages = run.effort.messages;
         Ok((SeedResult { seed, verdict, not_valid, virtual_ns, messages }, run.info.assertions))
     }
 }

@@ -17,7 +17,9 @@ pub(crate) fn simplify(trace: &mut [TraceEvent]) {
 /// `Vote (term: 2, for: n1)` for `Vote(Vote { term: 2, for: Some(n1) })`. Text in quotes stays as it is.
 fn plain(debug: &str) -> String {
     // For each open bracket, whether it is shown.
-    let (mut text, mut open, mut rest) = (String::new(), Vec::new(), debug);
+    let mut text = String::new();
+    let mut open = Vec::new();
+    let mut rest = debug;
     while let Some(first) = rest.chars().next() {
         let (token, after) = rest.split_at(token_length(rest, first));
         rest = after;

@@ -23,14 +23,17 @@ pub(crate) struct Excerpt {
 impl Excerpt {
     /// Removes all but the first failing keys from the visualization, and makes its positions refer to the excerpt.
     pub fn of_failing_keys(visualization: &mut Visualization, history: &dyn OperationSource) -> Self {
-        let (keys, invocations) = (&mut visualization.keys, std::mem::take(&mut visualization.invocations));
+        let keys = &mut visualization.keys;
+        let invocations = std::mem::take(&mut visualization.invocations);
         keys.retain(|key| key.verdict == Verdict::Invalid && key.stuck.is_some());
         keys.sort_by_key(|key| (key.minimal.is_empty(), key.failure.is_none(), key.stuck));
         keys.truncate(MOST_KEYS);
         keys.shrink_to_fit();
 
         let names: HashSet<_> = keys.iter().map(|key| &key.key).collect();
-        let (mut operations, mut positions, mut at) = (Vec::new(), Vec::new(), 0);
+        let mut operations = Vec::new();
+        let mut positions = Vec::new();
+        let mut at = 0;
         history.each(&mut |one| {
             if one.is_client() && names.contains(&one.key) {
                 let position = if invocations.is_empty() {

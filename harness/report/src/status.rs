@@ -35,7 +35,8 @@ struct Changes {
 
 impl Changes {
     fn add(&mut self, sample: StatusSample) {
-        let (node, before) = (sample.node, self.last.remove(&sample.node));
+        let node = sample.node;
+        let before = self.last.remove(&sample.node);
         if before.as_ref().is_none_or(|(_, before)| state(before) != state(&sample))
             && self.kept.len() <= MOST_CHANGES
         {

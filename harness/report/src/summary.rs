@@ -97,7 +97,8 @@ fn verdict(loaded: &Loaded, explanation: Option<&Explanation<'_>>, lines: &mut V
 /// The nodes under which the final reads were answered, if they were to lead in turn.
 fn final_leaders(info: &RunInfo) -> Option<String> {
     let names = Vec::from_iter(info.final_leaders.iter().map(ToString::to_string));
-    let (led, names) = (names.len(), if names.is_empty() { "none".to_owned() } else { names.join(", ") });
+    let led = names.len();
+    let names = if names.is_empty() { "none".to_owned() } else { names.join(", ") };
     info.leaders_in_turn.then(|| {
         format!("leaders     the final reads were answered under {led} of {} nodes: {names}", info.nodes)
     })
@@ -178,7 +179,8 @@ fn latency(loaded: &Loaded, basis: Basis, title: &str, lines: &mut Vec<String>) 
 /// How many writes committed, and how many operations saw one.
 fn commits(verdict: &TestVerdict) -> Option<String> {
     let counts = WriteCounts::deserialize(verdict.checkers.get("stats")?.details.get("writes")?).ok()?;
-    let (committed, invoked) = (format::count(counts.committed), format::many(counts.invoked, "write"));
+    let committed = format::count(counts.committed);
+    let invoked = format::many(counts.invoked, "write");
     Some(format!(
         "commits     {committed} of {invoked}, seen by {}",
         format::many(counts.seen_by, "operation")

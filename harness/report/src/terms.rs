@@ -123,7 +123,8 @@ fn overlay(mut segments: Vec<Segment>, outage: &Outage) -> Vec<Segment> {
             kept.push(Segment { start_ns, ..segment.clone() });
         }
     }
-    let (start_ns, end_ns) = (outage.start_ns, outage.end_ns);
+    let start_ns = outage.start_ns;
+    let end_ns = outage.end_ns;
     kept.push(Segment { start_ns, end_ns, state: outage.state.clone(), term: None });
     kept.sort_by_key(|segment| segment.start_ns);
     segments.splice(touched, kept);
@@ -168,8 +169,11 @@ mod tests {
     }
 
     fn record(time: u64, phase: FaultPhase, resolved: serde_json::Value) -> FaultRecord {
-        let (kind, label) = ("kill".into(), "kill n1".into());
-        let (effective, error, evidence) = (None, None, serde_json::Value::Null);
+        let kind = "kill".into();
+        let label = "kill n1".into();
+        let effective = None;
+        let error = None;
+        let evidence = serde_json::Value::Null;
         FaultRecord {
             time,
             fault: 4,

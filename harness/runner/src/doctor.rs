@@ -24,7 +24,8 @@ pub type Diagnosis = Result<String, Box<dyn Error + Send + Sync>>;
 
 /// Pauses and kills a process.
 pub async fn processes() -> Diagnosis {
-    let (data_directory, log_file) = (std::env::temp_dir(), "/dev/null".into());
+    let data_directory = std::env::temp_dir();
+    let log_file = "/dev/null".into();
     let spec = LaunchSpec { program: "cat".into(), data_directory, log_file, ..LaunchSpec::default() };
     let local = Local::new()?;
     local.start(ONE, &spec).await?;
@@ -48,8 +49,8 @@ pub fn clock(directory: &std::path::Path) -> Diagnosis {
     const DAY_S: u64 = 86_400;
     let supervisor = Supervisor::start(directory, Watched { clock: true, ..Watched::default() })?;
     supervisor.begin(0, Disturbance::Clock(Skew { offset_ms: DAY_S as i64 * 1000, ..Skew::default() }));
-    let (now_s, read) =
-        (SystemTime::UNIX_EPOCH.elapsed()?.as_secs(), shell(&supervisor, directory, "date +%s")?);
+    let now_s = SystemTime::UNIX_EPOCH.elapsed()?.as_secs();
+    let read = shell(&supervisor, directory, "date +%s")?;
     supervisor.end(0)?;
     match read.trim().parse::<u64>()?.saturating_sub(now_s) {
         DAY_S.. => Ok("a process read a time that was a day ahead".to_owned()),
@@ -67,8 +68,8 @@ fn shell(supervisor: &Supervisor, directory: &std::path::Path, script: &str) -> 
 
 /// Cuts a link of proxies.
 pub async fn proxies() -> Diagnosis {
-    let (network, receiver) =
-        (Proxies::start(&[ONE, TWO], 0)?, TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?);
+    let network = Proxies::start(&[ONE, TWO], 0)?;
+    let receiver = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
     network.set_upstream(TWO, receiver.local_addr()?)?;
     let passes = || network.is_passable(ONE, TWO, Duration::from_secs(5));
     let before = passes().await?;
@@ -82,7 +83,8 @@ pub async fn proxies() -> Diagnosis {
 /// Lets a packet between two namespaces wait in the queue. The thread stays in their network.
 pub async fn packet_queue() -> Diagnosis {
     acquire()?;
-    let (mut network, link) = (NamespaceNetwork::enter(&[ONE, TWO])?, Link { from: ONE, to: TWO });
+    let mut network = NamespaceNetwork::enter(&[ONE, TWO])?;
+    let link = Link { from: ONE, to: TWO };
     network.open_queue(0)?;
     // A new interface may lose its first packets.
     let is_open = (0..30).any(|_| network.passes(link));
@@ -98,7 +100,8 @@ pub async fn packet_queue() -> Diagnosis {
 
 /// Runs a command, as the faults do that a target file describes.
 pub async fn commands() -> Diagnosis {
-    let (data_directory, log_file) = (std::env::temp_dir(), "/dev/null".into());
+    let data_directory = std::env::temp_dir();
+    let log_file = "/dev/null".into();
     let spec = LaunchSpec { program: "true".into(), data_directory, log_file, ..LaunchSpec::default() };
     let (exit, _) = Local::new()?.exec(ONE, spec).await?;
     Ok(format!("a command {exit}; a target file must give the commands"))
@@ -107,7 +110,8 @@ pub async fn commands() -> Diagnosis {
 /// Cuts one direction between two namespaces with each kind of rule, and heals it. The thread stays in their network.
 pub async fn namespaces() -> Diagnosis {
     acquire()?;
-    let (router, path) = (Router::enter(&[ONE, TWO])?, Path(End::Node(ONE), End::Node(TWO)));
+    let router = Router::enter(&[ONE, TWO])?;
+    let path = Path(End::Node(ONE), End::Node(TWO));
     router.set(&[(path, Rule::Lose(0.5))]).await?;
     for rule in [Rule::Drop, Rule::Reject, Rule::Pass] {
         router.set(&[(path, rule)]).await?;

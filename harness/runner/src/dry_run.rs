@@ -28,13 +28,15 @@ pub struct Section {
 /// # Errors
 /// Fails if the target cannot say how its nodes are started.
 pub fn dry_run(target: &dyn Target, settings: &TestSettings) -> Result<Vec<Section>, RunError> {
-    let (site, nodes) = (target.info().site, NodeId::all(settings.schedule.nodes));
+    let site = target.info().site;
+    let nodes = NodeId::all(settings.schedule.nodes);
     let places = stand_ins(target, &site, &nodes);
     let companion = target.setup().start_companion(&places, Weak::<Local>::new());
     let _companion = companion.map_err(RunError::system("the companion of the nodes cannot be started"))?;
     let has_link_faults = settings.schedule.faults.iter().any(|timed| timed.fault.kind().is_of_links());
     let of_node = |place: &NodePlace| {
-        let (node, index) = (place.node, place.node.index());
+        let node = place.node;
+        let index = place.node.index();
         let commands = target
             .setup()
             .commands(node)

@@ -113,7 +113,8 @@ impl<M: Clone> Network<M> {
         json: impl Fn(&M) -> Vec<u8>,
     ) -> Delivery<M> {
         let at = self.at(link);
-        let (connection, rng) = (&mut self.connections[at], &mut self.rng);
+        let connection = &mut self.connections[at];
+        let rng = &mut self.rng;
         connection.sent += 1;
         if !connection.is_faulty {
             return self.forward(link, now_ns, message);
@@ -152,7 +153,8 @@ impl<M: Clone> Network<M> {
     /// Sends a message that is neither held, lost nor queued.
     pub(crate) fn forward(&mut self, link: Link, now_ns: u64, message: M) -> Delivery<M> {
         let at = self.at(link);
-        let (connection, rng) = (&mut self.connections[at], &mut self.rng);
+        let connection = &mut self.connections[at];
+        let rng = &mut self.rng;
         let state = connection.state;
         let mut arrival_ns = now_ns.saturating_add(rng.latency(self.latency));
         if connection.is_faulty {
@@ -280,7 +282,8 @@ impl<M> Connection<M> {
         if self.late.is_empty() {
             return Kept::Nothing;
         }
-        let (json, mut kept) = (json(message), Kept::Nothing);
+        let json = json(message);
+        let mut kept = Kept::Nothing;
         for late in self.late.values_mut() {
             if kept != Kept::Original {
                 kept = kept.max(late.offer(number, message, &json, rng));
@@ -309,7 +312,8 @@ impl<M> Connection<M> {
 
     /// Moves the queued messages before the held ones. Their bandwidth is counted again if they are queued again.
     fn hold_queued(&mut self) {
-        (self.busy_until_ns, self.jam_ns) = (0, 0);
+        self.busy_until_ns = 0;
+        self.jam_ns = 0;
         for (_, number, message) in self.queued.drain(..).rev() {
             self.held.push_front((number, message));
         }

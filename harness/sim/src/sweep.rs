@@ -22,7 +22,10 @@ pub fn sweep<T: Send>(
     thread::scope(|scope| {
         let mut started = Ok(());
         for _ in 0..threads.max(1) {
-            let (results, next, run, end) = (results.clone(), &next, &run, seeds.end);
+            let results = results.clone();
+            let next = &next;
+            let run = &run;
+            let end = seeds.end;
             let work = move || {
                 while !stop.load(Ordering::Relaxed) {
                     let seed = next.fetch_add(1, Ordering::Relaxed);

@@ -197,8 +197,11 @@ fn overlap(line: &str, addresses: &Range<u64>) -> Option<(u64, Range<u64>)> {
     };
     let hex = |digits| u64::from_str_radix(digits, 16).ok();
     let (first, last) = span.split_once('-')?;
-    let (first, last, offset) = (hex(first)?, hex(last)?, hex(offset)?);
-    let (from, to) = (addresses.start.max(first), addresses.end.min(last));
+    let first = hex(first)?;
+    let last = hex(last)?;
+    let offset = hex(offset)?;
+    let from = addresses.start.max(first);
+    let to = addresses.end.min(last);
     (from < to).then(|| Some((inode.parse().ok()?, offset + (from - first)..offset + (to - first))))?
 }
 

@@ -157,17 +157,20 @@ impl Victim {
     }
 
     fn flip(self, rng: &mut ChaCha8Rng) -> io::Result<Damaged> {
-        let (offset, mut byte) = (rng.random_range(0..self.used), [0]);
+        let offset = rng.random_range(0..self.used);
+        let mut byte = [0];
         self.file.read_exact_at(&mut byte, offset)?;
-        let (inode, right, wrong) =
-            (Inode::of(&self.entry.metadata), byte[0], byte[0] ^ 1 << rng.random_range(0..8));
+        let inode = Inode::of(&self.entry.metadata);
+        let right = byte[0];
+        let wrong = byte[0] ^ 1 << rng.random_range(0..8);
         self.file.write_all_at(&[wrong], offset)?;
         Ok(self.damaged(offset, Former::Byte { inode, offset, right, wrong }))
     }
 
     fn truncate(self, rng: &mut ChaCha8Rng) -> io::Result<Damaged> {
         let mut used = vec![0; rng.random_range(1..=self.used.min(MOST_CUT)) as usize];
-        let (inode, offset) = (Inode::of(&self.entry.metadata), self.used - used.len() as u64);
+        let inode = Inode::of(&self.entry.metadata);
+        let offset = self.used - used.len() as u64;
         self.file.read_exact_at(&mut used, offset)?;
         self.file.set_len(offset)?;
         Ok(self.damaged(offset, Former::Tail { inode, offset, used, length: self.entry.metadata.len() }))
@@ -185,7 +188,8 @@ fn is_changeable(entry: &Entry) -> bool {
 
 fn used_length(file: &File, mut end: u64) -> io::Result<u64> {
     const CHUNK: usize = 1 << 16;
-    let (mut buffer, zeros) = (vec![0; CHUNK], vec![0; CHUNK]);
+    let mut buffer = vec![0; CHUNK];
+    let zeros = vec![0; CHUNK];
     while end > 0 {
         let start = end.saturating_sub(CHUNK as u64);
         let chunk = &mut buffer[..(end - start) as usize];
@@ -251,17 +255,19 @@ mod tests {
     #[test]
     fn each_damage_changes_only_data_and_can_be_repaired() {
         let top = tempfile::tempdir().unwrap();
-        let (data, outside) =
-            (DataDirectory::open(&top.path().join("data")).unwrap(), top.path().join("outside"));
-        let (log, older, contents) =
-            (data.path().join("log"), top.path().join("older"), [&b"abc"[..], &[0; 99]].concat());
+        let data = DataDirectory::open(&top.path().join("data")).unwrap();
+        let outside = top.path().join("outside");
+        let log = data.path().join("log");
+        let older = top.path().join("older");
+        let contents = [&b"abc"[..], &[0; 99]].concat();
         fs::write(&outside, "outside").unwrap();
         fs::write(data.path().join("start.sh"), "spared").unwrap();
         std::os::unix::fs::symlink(top.path(), data.path().join("link")).unwrap();
         data.copy_to(&older).unwrap();
         fs::write(&log, &contents).unwrap();
         fs::hard_link(&outside, data.path().join("second name")).unwrap();
-        let (files, spared) = (FilePatterns::default(), vec![PathBuf::from("start.sh")]);
+        let files = FilePatterns::default();
+        let spared = vec![PathBuf::from("start.sh")];
         let flip = Damage::Flip { files: files.clone(), spared: spared.clone() };
         let of_one = [flip, Damage::Truncate { files, spared: spared.clone() }].into_iter().cycle().take(20);
         for (seed, damage) in (0..).zip(of_one.chain([Damage::Rollback { older }, Damage::Wipe { spared }])) {
@@ -280,7 +286,8 @@ mod tests {
     fn a_repair_leaves_alone_what_was_written_after_the_damage() {
         let top = tempfile::tempdir().unwrap();
         let data = DataDirectory::open(top.path()).unwrap();
-        let (files, log) = (FilePatterns::default(), top.path().join("log"));
+        let files = FilePatterns::default();
+        let log = top.path().join("log");
         for damage in [
             Damage::Flip { files: files.clone(), spared: vec![] },
             Damage::Truncate { files, spared: vec![] },

@@ -132,7 +132,8 @@ impl DataDirectory {
 }
 
 fn entries(root: &Path) -> io::Result<Vec<Entry>> {
-    let (mut found, mut directories) = (Vec::new(), vec![(PathBuf::new(), Inode::of(&root.metadata()?))]);
+    let mut found = Vec::new();
+    let mut directories = vec![(PathBuf::new(), Inode::of(&root.metadata()?))];
     while let Some((directory, parent)) = directories.pop() {
         for entry in fs::read_dir(root.join(&directory))? {
             let (path, metadata) =

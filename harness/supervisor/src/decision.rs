@@ -319,10 +319,8 @@ impl State {
 
     /// What the faults do with an access; `None` if it takes place now.
     fn disturb(&mut self, access: Access, since: Option<Instant>) -> Option<Decision> {
-        let (writes, syncs) = (
-            matches!(access, Access::Write | Access::DurableWrite),
-            matches!(access, Access::Sync | Access::SilentSync | Access::DurableWrite),
-        );
+        let writes = matches!(access, Access::Write | Access::DurableWrite);
+        let syncs = matches!(access, Access::Sync | Access::SilentSync | Access::DurableWrite);
         let mut delay = Duration::ZERO;
         for fault in self.faults.values_mut() {
             let errno = match fault.disturbance {

@@ -113,7 +113,8 @@ impl Service<'_> {
         match decision {
             Decision::Answer(answer) => listener.answer(&call, answer),
             Decision::Wait(until) => {
-                let (listener, since) = (Rc::clone(listener), since.unwrap_or_else(Instant::now));
+                let listener = Rc::clone(listener);
+                let since = since.unwrap_or_else(Instant::now);
                 self.delayed.push(Delayed { listener, call, since, until });
                 Ok(())
             }

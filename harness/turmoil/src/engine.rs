@@ -52,7 +52,8 @@ fn topology<S: Service>() -> Topology {
 }
 
 pub(crate) fn groups<S: Service>(nodes: u16) -> Vec<Group> {
-    let (elects, followers_refuse) = (S::ELECTION_TIMEOUT.is_some(), S::FOLLOWERS_REFUSE);
+    let elects = S::ELECTION_TIMEOUT.is_some();
+    let followers_refuse = S::FOLLOWERS_REFUSE;
     Group::of_all(nodes).into_iter().map(|group| Group { elects, followers_refuse, ..group }).collect()
 }
 
@@ -99,7 +100,8 @@ impl Engine for Turmoil {
     }
 
     fn simulate(&self, settings: &SimSettings, workload: &str, watch: Watch) -> anyhow::Result<SimRun> {
-        let (test, workload) = (self.test(), workload.to_owned());
+        let test = self.test();
+        let workload = workload.to_owned();
         self.launcher.run(&Job { test, workload, settings: settings.clone(), watch })
     }
 

@@ -42,7 +42,8 @@ pub(crate) fn request(request: &KvRequest) -> proto::Request {
 }
 
 pub(crate) fn kv_request(request: proto::Request) -> Result<KvRequest, String> {
-    let (operation, proto::Request { key, value, expected, create, .. }) = (request.operation(), request);
+    let operation = request.operation();
+    let proto::Request { key, value, expected, create, .. } = request;
     let key = Key(key);
     Ok(match operation {
         Operation::Read => KvRequest::Read { key },

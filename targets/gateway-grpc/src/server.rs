@@ -84,8 +84,8 @@ impl Node for Sidecar {
         let from = field("from").and_then(|from| from.parse::<NodeId>().ok());
         let from = from.ok_or_else(|| Status::invalid_argument("expected the metadata from"))?;
         let head = peer_head(from, self.settings.config.id, &self.settings.token);
-        let (mut messages, mut node) =
-            (request.into_inner(), TcpStream::connect(self.settings.listen).await?);
+        let mut messages = request.into_inner();
+        let mut node = TcpStream::connect(self.settings.listen).await?;
         node.set_nodelay(true)?;
         while let Some(message) = messages.message().await? {
             let body = convert::peer_body(message).map_err(Status::invalid_argument)?;

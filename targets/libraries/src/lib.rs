@@ -112,7 +112,8 @@ impl<L: Library> Node for Embedded<L> {
         _: &mut Env,
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
-        let (mut incarnation, mut changes) = (0, Vec::new());
+        let mut incarnation = 0;
+        let mut changes = Vec::new();
         for record in disk.records {
             match record {
                 Record::Started => incarnation += 1,

@@ -80,7 +80,8 @@ impl Node for RaftKv {
     ) -> Result<Self, StartError> {
         Self::INFO.check(config)?;
         let mut effects = Effects::new();
-        let (peers, mut cx) = (config.peers().collect(), Cx::new(env, &mut effects));
+        let peers = config.peers().collect();
+        let mut cx = Cx::new(env, &mut effects);
         let raft = Raft::start(config.id, peers, options::parse(config)?, disk, &mut cx)?;
         out.embed(&mut effects, identity, identity, identity, reply);
         Ok(Self { raft, proposer: Proposer::new(config), effects })

@@ -71,7 +71,8 @@ pub(crate) struct Proposer {
 
 impl Proposer {
     pub fn new(config: &NodeConfig) -> Self {
-        let (bugs, isolation) = (Bugs::among(&config.bugs), ISOLATION.text(&config.options));
+        let bugs = Bugs::among(&config.bugs);
+        let isolation = ISOLATION.text(&config.options);
         let validation = match isolation {
             _ if bugs.has(Bug::HalfCommit) => Validation::HalfCommit,
             _ if bugs.has(Bug::LostUpdate) || isolation == "read-committed" => Validation::None,
@@ -130,8 +131,8 @@ impl Proposal {
             return self.apply_in_place(state);
         }
         let is_stale = matches!(self.validation, Validation::OfWrites | Validation::None);
-        let (mut seen, mut steps) =
-            (if is_stale { self.snapshot.clone() } else { current(&self.steps, state) }, self.steps.clone());
+        let mut seen = if is_stale { self.snapshot.clone() } else { current(&self.steps, state) };
+        let mut steps = self.steps.clone();
         for mut write in self.dirty.iter().cloned() {
             let value = seen.entry(write.key()).or_default();
             if value.as_array().is_none_or(|list| !list.contains(&write.2)) {
@@ -139,10 +140,8 @@ impl Proposal {
             }
         }
         for step in &mut steps {
-            let (key, is_lost) = (
-                step.key(),
-                self.validation == Validation::HalfCommit && written.first() != Some(&step.key()),
-            );
+            let key = step.key();
+            let is_lost = self.validation == Validation::HalfCommit && written.first() != Some(&step.key());
             let value = seen.entry(key.clone()).or_default();
             // An append needs no read, so even without validation it goes to the current list.
             if step.0 == Verb::Append && !is_lost {

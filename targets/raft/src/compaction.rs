@@ -76,7 +76,8 @@ impl<S: StateMachine> Raft<S> {
 
     /// Sends the next chunk of the snapshot.
     pub(crate) fn send_snapshot(&mut self, to: NodeId, cx: &mut Cx<'_, S>) {
-        let (term, chunk) = (self.term, self.settings.chunk_bytes);
+        let term = self.term;
+        let chunk = self.settings.chunk_bytes;
         let Role::Leader(leader) = &mut self.role else { return };
         let Some(progress) = leader.peers.get_mut(&to) else { return };
         if !matches!(progress.mode, Mode::Snapshot { .. }) {
@@ -86,7 +87,9 @@ impl<S: StateMachine> Raft<S> {
         if !progress.has_room() || snapshot.index == 0 {
             return;
         }
-        let (index, index_term, offset) = (snapshot.index, snapshot.term, *offset);
+        let index = snapshot.index;
+        let index_term = snapshot.term;
+        let offset = *offset;
         let end = chunk_end(&snapshot.text, offset.saturating_add(chunk));
         let data = snapshot.text.get(offset..end).unwrap_or_default().to_owned();
         let done = end == snapshot.text.len();
@@ -138,7 +141,10 @@ impl<S: StateMachine> Raft<S> {
             self.incoming = None;
             return self.answer_complete(from, install.index, cx);
         }
-        let (term, index, index_term, done) = (self.term, install.index, install.index_term, install.done);
+        let term = self.term;
+        let index = install.index;
+        let index_term = install.index_term;
+        let done = install.done;
         if !self.collect(from, install) || !done {
             let offset = self.incoming.as_ref().map_or(0, |incoming| incoming.text.len());
             return cx.out.send(from, Message::InstallResponse(InstallResponse { term, index, offset }));
@@ -179,7 +185,8 @@ impl<S: StateMachine> Raft<S> {
 
     /// Installs a leader's snapshot. Later entries stay in the log if the log matches the snapshot's last entry (§7).
     fn install(&mut self, state: RestoredState<S>, text: String, cx: &mut Cx<'_, S>) {
-        let (index, term) = (state.index, state.term);
+        let index = state.index;
+        let term = state.term;
         cx.out.trace("install-snapshot", format!("{index}"));
         let fits = self.log.term(index) == Some(term);
         cx.sometimes(

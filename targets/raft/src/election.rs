@@ -90,7 +90,8 @@ impl<S: StateMachine> Raft<S> {
     }
 
     fn ask_for_votes(&self, term: u64, pre: bool, transfer: bool, cx: &mut Cx<'_, S>) {
-        let (last_index, last_term) = (self.log.last_index(), self.log.last_term());
+        let last_index = self.log.last_index();
+        let last_term = self.log.last_term();
         for peer in self.peers.iter().filter(|peer| self.is_voter(**peer)) {
             cx.out.send(
                 *peer,

@@ -33,7 +33,8 @@ impl<S: StateMachine> Raft<S> {
             // Compacted entries are committed, so the leader's log has them too.
             let covered = self.log.base_index() - prev_index;
             entries.drain(..entries.len().min(usize::try_from(covered).unwrap_or(usize::MAX)));
-            (prev_index, prev_term) = (self.log.base_index(), self.log.base_term());
+            prev_index = self.log.base_index();
+            prev_term = self.log.base_term();
         }
         if self.log.term(prev_index) != Some(prev_term) {
             cx.sometimes("a follower had another entry than the leader", prev_index <= self.log.last_index());
@@ -110,7 +111,8 @@ impl<S: StateMachine> Raft<S> {
         {
             self.drop_from(heartbeat.match_index + 1, cx);
         }
-        let (term, round) = (heartbeat.term, heartbeat.round);
+        let term = heartbeat.term;
+        let round = heartbeat.round;
         cx.out.send(from, Message::HeartbeatResponse(HeartbeatResponse { term, round }));
         self.learn_commit(heartbeat.commit.min(heartbeat.match_index), cx);
     }

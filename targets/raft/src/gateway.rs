@@ -153,7 +153,8 @@ impl<S: StateMachine> Raft<S> {
     /// Sends a request to the leader, if one is known.
     fn submit(&mut self, seq: u64, cx: &mut Cx<'_, S>) {
         let Some(leader) = self.leader else { return };
-        let (incarnation, oldest) = (self.gateway.session.incarnation, self.gateway.oldest());
+        let incarnation = self.gateway.session.incarnation;
+        let oldest = self.gateway.oldest();
         let Some(pending) = self.gateway.pending.get(&seq) else { return };
         let op = pending.op.clone();
         let is_taken = if leader == self.id {
@@ -234,7 +235,9 @@ impl<S: StateMachine> Raft<S> {
     pub(crate) fn on_gateway_timer(&mut self, cx: &mut Cx<'_, S>) {
         let now = cx.now();
         self.gateway.expire(now, cx);
-        let (leader, term, own) = (self.leader, self.term, self.id);
+        let leader = self.leader;
+        let term = self.term;
+        let own = self.id;
         // A leader does not retry the requests that it executes itself.
         let is_due = |sent: Sent| {
             let is_executing = sent.to == own && leader == Some(own) && sent.term == term;

@@ -55,7 +55,8 @@ impl<S: StateMachine> Raft<S> {
         request: Reconfigure,
         cx: &mut Cx<'_, S>,
     ) -> bool {
-        let (number, members) = (request.number, BTreeSet::from_iter(request.members));
+        let number = request.number;
+        let members = BTreeSet::from_iter(request.members);
         if let Err(refusal) = self.check_change(number, &members) {
             self.answer(requester, Outcome::Refused(refusal), cx);
             return true;

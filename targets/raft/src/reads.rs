@@ -79,7 +79,8 @@ impl<S: StateMachine> Raft<S> {
 
     /// Updates the last round that a majority has answered.
     pub(crate) fn confirm_rounds(&mut self, cx: &mut Cx<'_, S>) {
-        let (quorum, is_voter) = (self.quorum(cx), self.is_voter(self.id));
+        let quorum = self.quorum(cx);
+        let is_voter = self.is_voter(self.id);
         let Role::Leader(leader) = &mut self.role else { return };
         let round =
             majority_of(leader, is_voter.then_some(leader.round), quorum, |progress| progress.acked_round);

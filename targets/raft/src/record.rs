@@ -161,14 +161,16 @@ impl<S: StateMachine> Stored<S> {
     }
 
     fn entries(&mut self, first: u64, entries: Vec<Arc<Entry<S::Command>>>) -> Result<(), String> {
-        let (base, last) = (self.log.base_index(), self.log.last_index());
+        let base = self.log.base_index();
+        let last = self.log.last_index();
         if first <= base || first > last + 1 {
             return Err(format!("expected entries from {} to {}, found {first}", base + 1, last + 1));
         }
         self.log.truncate(first);
         for entry in entries {
             if entry.term < self.log.last_term() {
-                let (last, next) = (self.log.last_term(), self.log.last_index() + 1);
+                let last = self.log.last_term();
+                let next = self.log.last_index() + 1;
                 return Err(format!(
                     "entry {next}: expected a term of at least {last}, found {}",
                     entry.term

@@ -64,7 +64,9 @@ impl<S: StateMachine> Raft<S> {
 
     pub(crate) fn replicate_to_all(&mut self, cx: &mut Cx<'_, S>) {
         let Role::Leader(leader) = &mut self.role else { return };
-        let (term, commit, round) = (self.term, self.commit_index, leader.round);
+        let term = self.term;
+        let commit = self.commit_index;
+        let round = leader.round;
         let head = Head { term, commit, round, settings: &self.settings };
         let mut need_snapshot = Vec::new();
         for (peer, progress) in &mut leader.peers {
@@ -79,7 +81,9 @@ impl<S: StateMachine> Raft<S> {
 
     pub(crate) fn replicate_to(&mut self, peer: NodeId, cx: &mut Cx<'_, S>) {
         let Role::Leader(leader) = &mut self.role else { return };
-        let (term, commit, round) = (self.term, self.commit_index, leader.round);
+        let term = self.term;
+        let commit = self.commit_index;
+        let round = leader.round;
         let head = Head { term, commit, round, settings: &self.settings };
         let Some(progress) = leader.peers.get_mut(&peer) else { return };
         if !send_entries(peer, progress, &self.log, &head, cx) {
@@ -91,7 +95,8 @@ impl<S: StateMachine> Raft<S> {
         if response.term > self.term {
             return self.become_follower(response.term, None, cx);
         }
-        let (last, now) = (self.log.last_index(), cx.now());
+        let last = self.log.last_index();
+        let now = cx.now();
         let Role::Leader(leader) = &mut self.role else { return };
         let Some(progress) = leader.peers.get_mut(&from) else { return };
         if response.term < self.term {
@@ -115,7 +120,8 @@ impl<S: StateMachine> Raft<S> {
 
     /// Commits the entries that a majority holds, if the last of them is of the leader's own term (§5.4.2).
     pub(crate) fn advance_commit(&mut self, cx: &mut Cx<'_, S>) {
-        let (quorum, last) = (self.quorum(cx), self.log.last_index());
+        let quorum = self.quorum(cx);
+        let last = self.log.last_index();
         let Role::Leader(leader) = &self.role else { return };
         let mut held = majority_of(leader, self.is_voter(self.id).then_some(last), quorum, |progress| {
             progress.match_index
@@ -156,7 +162,9 @@ impl<S: StateMachine> Raft<S> {
         let Role::Leader(leader) = &mut self.role else { return };
         leader.round += 1;
         leader.rounds.push_back((leader.round, cx.now()));
-        let (term, commit, round) = (self.term, self.commit_index, leader.round);
+        let term = self.term;
+        let commit = self.commit_index;
+        let round = leader.round;
         for (peer, progress) in leader.peers.iter().filter(|(_, progress)| !progress.is_outside()) {
             let match_index = progress.match_index;
             cx.out.send(*peer, Message::Heartbeat(Heartbeat { term, round, match_index, commit }));
@@ -218,7 +226,8 @@ fn send_entries<S: StateMachine>(
         let entries =
             log.slice(progress.next_index, head.settings.max_entries, head.settings.max_bytes, weight::<S>);
         progress.sent(prev_index + entries.len() as u64, head.round);
-        let (term, commit) = (head.term, head.commit);
+        let term = head.term;
+        let commit = head.commit;
         cx.out
             .send(to, Message::AppendEntries(AppendEntries { term, prev_index, prev_term, commit, entries }));
     }

@@ -112,7 +112,8 @@ mod tests {
 
     #[test]
     fn a_repeated_command_gets_the_stored_response() {
-        let (mut sessions, mut register) = (Sessions::default(), Register::default());
+        let mut sessions = Sessions::default();
+        let mut register = Register::default();
         assert_eq!(sessions.apply(&swap(7, 1, 1, 0), 1, &mut register), Some(Response::Swapped));
         assert_eq!(sessions.apply(&swap(7, 1, 1, 0), 2, &mut register), Some(Response::Swapped));
         assert_eq!(register.0, 1);
@@ -123,7 +124,8 @@ mod tests {
 
     #[test]
     fn the_least_recently_used_session_is_evicted() {
-        let (mut sessions, mut register) = (Sessions::default(), Register::default());
+        let mut sessions = Sessions::default();
+        let mut register = Register::default();
         for incarnation in 0..MAX_SESSIONS as u64 {
             sessions.apply(&swap(incarnation, 1, 1, 9), incarnation + 1, &mut register);
         }
@@ -136,7 +138,8 @@ mod tests {
 
     #[test]
     fn sessions_are_restored_from_json() {
-        let (mut sessions, mut register) = (Sessions::default(), Register::default());
+        let mut sessions = Sessions::default();
+        let mut register = Register::default();
         sessions.apply(&swap(7, 1, 1, 0), 1, &mut register);
         let text = serde_json::to_string(&sessions).unwrap();
         let mut again: Sessions<Response> = serde_json::from_str(&text).unwrap();

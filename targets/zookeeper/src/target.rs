@@ -63,7 +63,8 @@ fn configuration(place: &NodePlace, servers: &BTreeMap<NodeId, SocketAddr>) -> S
         own_address(place.listen)
     );
     for (node, reserved) in servers {
-        let (node, reserved) = (*node, *reserved);
+        let node = *node;
+        let reserved = *reserved;
         let address = own_address(reserved);
         text += &format!("server.{}={address}:{QUORUM_PORT}:{ELECTION_PORT}\n", node.number());
     }

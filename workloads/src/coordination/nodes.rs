@@ -131,7 +131,8 @@ impl Workload for Nodes {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        let (translate, checker) = (Translation::Each(in_words_of_kv), models::Kv::default().checker());
+        let translate = Translation::Each(in_words_of_kv);
+        let checker = models::Kv::default().checker();
         let stats = Stats::default()
             .expecting(["read", "create", "remove"])
             .observing(&["create", "remove", "replace"], |one| one.f == "remove" || reads_value(one));

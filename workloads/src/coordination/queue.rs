@@ -66,7 +66,8 @@ impl Workload for Queue {
 
     /// Drains all queues.
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
-        let (used, threads) = (self.keys.used().end, self.settings.threads.max(1));
+        let used = self.keys.used().end;
+        let threads = self.settings.threads.max(1);
         let drain = move |thread| Drain { left: (thread as u64..used).step_by(threads), current: None };
         Box::new(generators::per_client(drain))
     }

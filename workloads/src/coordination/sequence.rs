@@ -90,7 +90,8 @@ impl Workload for Sequence {
         Body::of(&match op.f {
             "parent" => Ask::SimpleSet { path, value: Value::Null },
             "create" => {
-                let (path, mode) = (format!("{path}/"), CreateMode::Sequential);
+                let path = format!("{path}/");
+                let mode = CreateMode::Sequential;
                 Ask::Create { path, value: Value::Null, mode, session: None, seq: None }
             }
             "remove" => {
@@ -121,7 +122,8 @@ impl Workload for Sequence {
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         // The first number is 0, and a counter returns its value after the change.
-        let (numbers, nodes) = (models::Counter::new(-1).checker(), models::Set::default().checker());
+        let numbers = models::Counter::new(-1).checker();
+        let nodes = models::Set::default().checker();
         let stats = Stats::default()
             .expecting(["create", "remove", "list"])
             .observing(&["create", "remove"], |one| one.f == "remove" || has_elements(&one.output))

@@ -45,7 +45,9 @@ struct Client {
 impl Client {
     fn observe(&mut self, answer: &Value) {
         if let Some(session) = answer["session"].as_u64() {
-            (self.session, self.seq, self.seen) = (Some(session), 0, 0);
+            self.session = Some(session);
+            self.seq = 0;
+            self.seen = 0;
         }
         if let Some(number) = answer["events"].as_array().and_then(|events| events.last()?["number"].as_u64())
         {
@@ -67,7 +69,8 @@ impl Client {
 
     fn write_op(&mut self) -> WriteOp {
         use CreateMode::{Ephemeral, EphemeralSequential, Persistent, Sequential};
-        let (path, value) = (self.path(), self.rng.random::<u32>().into());
+        let path = self.path();
+        let value = self.rng.random::<u32>().into();
         let version = self.one_of(&[None, None, None, Some(0), Some(1)]);
         match self.rng.random_range(0..20) {
             0 => WriteOp::Create { path, value, mode: self.one_of(&[Sequential, EphemeralSequential]) },
@@ -81,7 +84,8 @@ impl Client {
     fn write(&mut self) -> Ask {
         let session = self.one_of(&[self.session, self.session, None]);
         // Mostly a new number; sometimes the last one, an older one, or none.
-        let (next, last) = (Some(self.seq + 1), Some(self.seq));
+        let next = Some(self.seq + 1);
+        let last = Some(self.seq);
         let seq = session.and(self.one_of(&[next, next, next, last, self.seq.checked_sub(1), None]));
         self.seq = self.seq.max(seq.unwrap_or(0));
         let more = self.one_of(&[0, 0, 0, 0, 1, 1, 3]);
@@ -97,7 +101,9 @@ impl Client {
     }
 
     fn read(&mut self) -> Op {
-        let (path, session, once) = (self.path(), self.session, Some(WatchMode::Once));
+        let path = self.path();
+        let session = self.session;
+        let once = Some(WatchMode::Once);
         let watch = session.and(self.one_of(&[None, None, once, once, once, Some(WatchMode::Persistent)]));
         let request = match self.rng.random_range(0..3) {
             0 => Ask::Get { path, watch, session },
@@ -192,7 +198,9 @@ impl Checker for OneValue {
         for read in
             seen.operations.iter().filter(|one| one.outcome == Outcome::Ok && one.input["type"] == "get")
         {
-            let (path, stat, value) = (&read.input["path"], &read.output["stat"], &read.output["value"]);
+            let path = &read.input["path"];
+            let stat = &read.output["stat"];
+            let value = &read.output["value"];
             let is_here = |to: &&str| path.as_str().is_some_and(|path| path.starts_with(to));
             if !value.is_null() && !written.get(value).is_some_and(|paths| paths.iter().any(is_here)) {
                 let why = message!(

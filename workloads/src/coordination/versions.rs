@@ -97,7 +97,8 @@ impl Workload for Versions {
         Body::of(&match op.f {
             "write" => CoordinationRequest::SimpleSet { path, value: op.value.clone() },
             "cas" if argument(0).as_u64().is_some_and(|version| version % 2 == 1) => {
-                let (value, version) = (argument(1), argument(0).as_u64());
+                let value = argument(1);
+                let version = argument(0).as_u64();
                 let ops = match version.filter(|version| version % 4 == 3) {
                     Some(before) => vec![
                         WriteOp::Set { path: path.clone(), value, version: None },

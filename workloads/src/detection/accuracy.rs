@@ -28,13 +28,15 @@ impl Checker for Accuracy {
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
-        let (outages, queries) = (Outages::of(seen.events), queries(&seen.operations));
+        let outages = Outages::of(seen.events);
+        let queries = queries(&seen.operations);
         let mut monitored = monitored(&queries);
         // A node that answers is monitored, even if nobody ever trusts it.
         for query in &queries {
             monitored.entry(query.observer).or_insert(query.completed_ns);
         }
-        let (mut findings, mut reported) = (Findings::of(&["false-suspicion"]), BTreeSet::new());
+        let mut findings = Findings::of(&["false-suspicion"]);
+        let mut reported = BTreeSet::new();
         for query in queries.iter().filter(|query| query.trusted.len() < monitored.len()) {
             let from_ns = query.remembers_from(&outages);
             let suspected = monitored.iter().filter(|(node, since_ns)| {
@@ -76,7 +78,9 @@ fn has_reason(
 }
 
 fn sentence(query: &Query<'_>, node: &str, from_ns: u64) -> Message {
-    let (observer, at, since) = (query.observer, time(query.completed_ns), time(from_ns));
+    let observer = query.observer;
+    let at = time(query.completed_ns);
+    let since = time(from_ns);
     let why = match query.is_perfect {
         true => "a perfect detector suspects only crashed nodes",
         false => "it was not paused and the links had no faults, so it must be trusted",

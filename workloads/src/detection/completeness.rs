@@ -33,10 +33,12 @@ impl Checker for Completeness {
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
-        let (outages, queries) = (Outages::of(seen.events), queries(&seen.operations));
+        let outages = Outages::of(seen.events);
+        let queries = queries(&seen.operations);
         let monitored = monitored(&queries);
         let mut findings = Findings::of(&["not-detected"]);
-        let (mut judged, mut reported) = (BTreeSet::new(), BTreeSet::new());
+        let mut judged = BTreeSet::new();
+        let mut reported = BTreeSet::new();
         for query in &queries {
             for kill in overdue(query, &outages, &monitored) {
                 judged.insert(kill.fault);
@@ -85,7 +87,9 @@ fn overdue<'a>(
 }
 
 fn sentence(query: &Query<'_>, node: &str, kill: &FaultWindow) -> Message {
-    let (observer, at, within) = (query.observer, time(query.invoked_ns), duration(query.within_ns));
+    let observer = query.observer;
+    let at = time(query.invoked_ns);
+    let within = duration(query.within_ns);
     let since = duration(query.invoked_ns - kill.start_ns);
     message!(
         "at {at} {observer} still trusted {node}, which was killed {since} before; it must suspect a crashed node within {within}").with([wrong(query.operation), wording::node(node), wording::at(kill.start_ns)])

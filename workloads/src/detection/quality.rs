@@ -36,9 +36,11 @@ struct Totals {
 }
 
 pub(super) fn metrics(run: &Measured<'_>) -> Vec<Metric> {
-    let (outages, mut queries) = (Outages::of(&run.history.events), queries(&run.history.operations));
+    let outages = Outages::of(&run.history.events);
+    let mut queries = queries(&run.history.operations);
     queries.retain(|query| query.invoked_ns < run.load_ns);
-    let (nodes, mut totals) = (monitored(&queries), Totals::default());
+    let nodes = monitored(&queries);
+    let mut totals = Totals::default();
     let mut observers: BTreeMap<&str, Vec<Belief>> = BTreeMap::new();
     for query in &queries {
         let beliefs = observers.entry(query.observer).or_insert_with(|| vec![Belief::Absent; nodes.len()]);
@@ -74,7 +76,8 @@ pub(super) fn metrics(run: &Measured<'_>) -> Vec<Metric> {
 impl Totals {
     /// Counts what an answer says of a node, and returns the new belief.
     fn add(&mut self, before: Belief, query: &Query<'_>, node: &str, outages: &Outages) -> Belief {
-        let (now_ns, is_trusted) = (query.completed_ns, query.trusts(node));
+        let now_ns = query.completed_ns;
+        let is_trusted = query.trusts(node);
         if outages.may_be_down(node, now_ns, now_ns) {
             let kill = outages.kill(node, now_ns).filter(|_| matches!(before, Belief::Right | Belief::Late));
             let Some(kill) = kill else { return Belief::Absent };

@@ -61,8 +61,11 @@ impl Checker for CommittedOffsets {
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
-        let (logs, mut findings) = (logs(&seen.operations), Findings::of(&[TOO_HIGH]));
-        let (mut asked, mut shown, mut listed) = (0, 0, BTreeMap::<String, Listed>::new());
+        let logs = logs(&seen.operations);
+        let mut findings = Findings::of(&[TOO_HIGH]);
+        let mut asked = 0;
+        let mut shown = 0;
+        let mut listed = BTreeMap::<String, Listed>::new();
         for listing in seen.operations.iter().filter(|one| one.f == LIST && one.outcome == Outcome::Ok) {
             let keys =
                 listing.input.as_array().into_iter().flatten().filter_map(|key| logs.get(key.as_str()?));
@@ -75,7 +78,8 @@ impl Checker for CommittedOffsets {
                 listed.entry(key.clone()).or_default().note(listing, offset);
                 shown += usize::from(log.shows_commit(listing, offset));
                 if let Some(why) = log.too_high(listing, offset) {
-                    let (key, offset) = (of_key(Some(&key.into())), found(&offset.into()));
+                    let key = of_key(Some(&key.into()));
+                    let offset = found(&offset.into());
                     findings.broken(TOO_HIGH, || {
                         message!("{}{} returned {}, but {}", key, wrong(listing), offset, why)
                     });

@@ -118,7 +118,8 @@ impl Workload for Kafka {
     }
 
     fn load(&self) -> Box<dyn Generator> {
-        let (seed, logs) = (self.0.seed, Arc::new(Mutex::new(Logs::new(&self.0.shape))));
+        let seed = self.0.seed;
+        let logs = Arc::new(Mutex::new(Logs::new(&self.0.shape)));
         let client = move |thread| Client {
             rng: rng(seed, thread),
             logs: Arc::clone(&logs),
@@ -130,9 +131,11 @@ impl Workload for Kafka {
     /// Each thread lists the committed offsets of its share of the logs, and polls them from their beginning until
     /// nothing new comes.
     fn final_phase(&self, invoked: u64) -> Box<dyn Generator> {
-        let (keys, threads) = (Logs::new(&self.0.shape).in_use_at(invoked).end, self.0.threads as u64);
+        let keys = Logs::new(&self.0.shape).in_use_at(invoked).end;
+        let threads = self.0.threads as u64;
         Box::new(generators::per_client(move |thread| {
-            let (mut key, mut position) = (thread as u64, 0);
+            let mut key = thread as u64;
+            let mut position = 0;
             move |last: Option<&Event>| {
                 if last.is_none() && key < keys {
                     let share = (key..keys).step_by(threads as usize);

@@ -106,9 +106,12 @@ impl<'a> Granted<'a> {
         };
         if !faults.iter().any(moves_clock) {
             findings.broken("early", || {
-                let (f, ttl_ms) = (&renewal.f, self.ttl_ms);
-                let (of, what, when, promised) =
-                    (of_key(self.of.key), wrong(miss), at(done_ns(miss)), begun(renewal));
+                let f = &renewal.f;
+                let ttl_ms = self.ttl_ms;
+                let of = of_key(self.of.key);
+                let what = wrong(miss);
+                let when = at(done_ns(miss));
+                let promised = begun(renewal);
                 message!(
                     "{}{} missed the lease at {}, although a {f} begun {} promised it for {ttl_ms} ms",
                     of,
@@ -122,7 +125,8 @@ impl<'a> Granted<'a> {
 
     fn check_late(&self, faults: &[FaultWindow], findings: &mut Findings) {
         let Some(read) = self.shown else { return };
-        let (of, what) = (|| of_key(self.of.key), || wrong(read));
+        let of = || of_key(self.of.key);
+        let what = || wrong(read);
         if let Some(missed) = self.missed.filter(|missed| done_ns(missed) < read.invoked_ns) {
             return findings.broken("returned", || {
                 message!("{}{} showed the lease, which a read had missed {}", of(), what(), ended(missed))
@@ -133,7 +137,8 @@ impl<'a> Granted<'a> {
         let limit_ns = quiet_until(faults, done_ns(last), self.ttl_ns().saturating_add(nanos(GRACE)));
         if limit_ns.is_some_and(|limit_ns| read.invoked_ns > limit_ns) {
             findings.broken("lingering", || {
-                let (f, ttl_ms) = (&last.f, self.ttl_ms);
+                let f = &last.f;
+                let ttl_ms = self.ttl_ms;
                 message!(
                     "{}{} showed a lease of {ttl_ms} ms at {}, long after its last {f} {}",
                     of(),
@@ -153,8 +158,10 @@ impl Checker for TimeToLive {
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
         let mut findings = Findings::of(&["early", "returned", "lingering"]);
-        let (faults, keys) = (fault_windows(seen.events), by_key(&seen.operations));
-        let (mut kept, mut over) = (0_u64, 0_u64);
+        let faults = fault_windows(seen.events);
+        let keys = by_key(&seen.operations);
+        let mut kept = 0_u64;
+        let mut over = 0_u64;
         for lease in keys.iter().filter_map(Granted::of) {
             lease.check_early(&faults, &mut findings);
             lease.check_late(&faults, &mut findings);

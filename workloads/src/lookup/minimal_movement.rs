@@ -33,13 +33,16 @@ impl Checker for MinimalMovement {
                 during.completed_ns.unwrap_or(u64::MAX),
             )
         };
-        let (mut findings, mut pairs) = (Findings::of(&["moved"]), 0);
+        let mut findings = Findings::of(&["moved"]);
+        let mut pairs = 0;
         for of in by_key(&seen.operations) {
             let owners = owners(&of);
             for ((earlier, old), (later, new)) in owners.iter().zip(owners.iter().skip(1)) {
                 pairs += 1;
                 if old != new && !is_away(old, later) && !is_away(new, earlier) {
-                    let (key, before, after) = (of_key(of.key), at(earlier.invoked_ns), at(later.invoked_ns));
+                    let key = of_key(of.key);
+                    let before = at(earlier.invoked_ns);
+                    let after = at(later.invoked_ns);
                     findings.broken("moved", || {
                         message!("{}its owner was {old} at {} and {new} at {}; a key may move only if the old owner leaves or the new one joins", key, before, after).with([wrong(later), describe(earlier)])
                     });

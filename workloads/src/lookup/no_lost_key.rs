@@ -18,18 +18,19 @@ impl Checker for NoLostKey {
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
         let faults = fault_windows(seen.events);
         let is_calm = |one: &Operation| {
-            let (from_ns, to_ns) =
-                (one.invoked_ns.saturating_sub(REPAIR_NS), one.completed_ns.unwrap_or(u64::MAX));
+            let from_ns = one.invoked_ns.saturating_sub(REPAIR_NS);
+            let to_ns = one.completed_ns.unwrap_or(u64::MAX);
             !faults.iter().any(|fault| fault.overlaps(from_ns, to_ns))
         };
-        let (mut findings, mut judged) = (Findings::of(&["lost", "made-up"]), 0);
+        let mut findings = Findings::of(&["lost", "made-up"]);
+        let mut judged = 0;
         for of in by_key(&seen.operations) {
             let insert = of.operations.iter().find(|one| one.f == "insert" && one.outcome != Outcome::Fail);
             let acknowledged_ns =
                 insert.filter(|one| one.outcome == Outcome::Ok).and_then(|one| one.completed_ns);
             for lookup in of.operations.iter().filter(|one| one.f == "lookup" && one.outcome == Outcome::Ok) {
-                let (value, owner) =
-                    (&lookup.output["value"], lookup.output["owner"].as_str().unwrap_or("?"));
+                let value = &lookup.output["value"];
+                let owner = lookup.output["owner"].as_str().unwrap_or("?");
                 let start = || {
                     message!("{}at {} its owner {owner}", of_key(of.key), at(lookup.invoked_ns))
                         .with([wrong(lookup)])
@@ -46,7 +47,8 @@ impl Checker for NoLostKey {
                 judged += 1;
                 if value.is_null() {
                     findings.broken("lost", || {
-                        let (missed, inserted) = (events(lookup), insert.map(|one| events(one)).unwrap_or_default());
+                        let missed = events(lookup);
+                        let inserted = insert.map(|one| events(one)).unwrap_or_default();
                         message!("{} did not find it{}, although its insert was acknowledged at {}{} and the table had time to repair itself", start(), missed, at(since_ns), inserted)
                     });
                     break;

@@ -52,7 +52,8 @@ fn anomalies<'a>(of: &OfKey<'a>, guarantee: Guarantee) -> Vec<Anomaly<'a>> {
     witnesses.sort_by_key(|one| std::cmp::Reverse(one.complete_index));
     let scope = |one: &'a Operation| one.node.as_ref().filter(|_| guarantee == Guarantee::Monotonic);
     // In each scope, the completed operation whose value was written last, and when that write began.
-    let (mut newest, mut found) = (BTreeMap::new(), Vec::new());
+    let mut newest = BTreeMap::new();
+    let mut found = Vec::new();
     for read in all().filter(|one| is_read(one)) {
         while let Some(witness) = witnesses.pop_if(|one| one.complete_index < Some(read.invoke_index)) {
             let began = source(witness).map(|write| write.invoke_index);

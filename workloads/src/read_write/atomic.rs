@@ -57,8 +57,8 @@ impl OnlineChecker for OnlineAtomic {
         let Some(inner) = &mut self.inner else {
             return OnlineStatus { checked: self.completed, ..OnlineStatus::default() };
         };
-        let (mut status, is_promised) =
-            (inner.status(), |key: &Option<Value>| self.keys.get(key) == Some(&true));
+        let mut status = inner.status();
+        let is_promised = |key: &Option<Value>| self.keys.get(key) == Some(&true);
         status.violation.take_if(|finding| !is_promised(&finding.facts.key));
         status.deferred.retain(is_promised);
         status

@@ -19,8 +19,9 @@ pub(super) fn metrics(run: &Measured<'_>) -> Vec<Metric> {
         [read.invoked_ns, read.invoked_ns.saturating_sub(NOTICED_NS)].iter().all(|ns| outages.down(*ns) == 1)
     };
     // The replica of each key while all nodes were up, and the reads of each replica in each such period.
-    let (mut usual, mut periods, mut moved) =
-        (HashMap::new(), BTreeMap::<usize, BTreeMap<&str, u32>>::new(), Vec::new());
+    let mut usual = HashMap::new();
+    let mut periods = BTreeMap::<usize, BTreeMap<&str, u32>>::new();
+    let mut moved = Vec::new();
     for (read, replica) in reads {
         if !outages
             .all

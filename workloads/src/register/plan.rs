@@ -61,7 +61,8 @@ impl Plan {
     }
 
     fn fresh_key(&mut self, least: u64, most: u64) -> Active {
-        let (number, left) = (self.next_key, self.rng.random_range(least..=most));
+        let number = self.next_key;
+        let left = self.rng.random_range(least..=most);
         self.next_key += 1;
         Active { number, left, fresh: 0 }
     }

@@ -28,7 +28,9 @@ fn play(
     let mut interpreter = Interpreter::new(threads);
     interpreter.begin(load, 0);
     let mut store: BTreeMap<String, Value> = BTreeMap::new();
-    let (mut now, mut invoked, mut events) = (0, 0, Vec::new());
+    let mut now = 0;
+    let mut invoked = 0;
+    let mut events = Vec::new();
     let mut open: Vec<(u64, usize, Op, bool)> = Vec::new();
     loop {
         if invoked == most {
@@ -135,7 +137,9 @@ const FIRST_OF_SEED_1: [&str; 6] = [
 
 #[test]
 fn the_mix_of_operations_is_as_configured_and_no_value_is_written_twice() {
-    let (mut counts, mut written, mut per_key) = (BTreeMap::new(), BTreeSet::new(), BTreeMap::new());
+    let mut counts = BTreeMap::new();
+    let mut written = BTreeSet::new();
+    let mut per_key = BTreeMap::new();
     for op in register(3, None).plan().take(20_000) {
         let key = op.key.unwrap().to_string();
         *counts.entry(op.f).or_insert(0) += 1;

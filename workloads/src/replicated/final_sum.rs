@@ -37,7 +37,8 @@ impl Checker for FinalSum {
             return findings.conclude();
         };
         for (node, read) in &last {
-            let (value, agreed_value) = (&read.output, &agreed.output);
+            let value = &read.output;
+            let agreed_value = &agreed.output;
             if !counted(value).is_some_and(|value| sums.contains(&value)) {
                 findings.broken("wrong-sum", || {
                     let read = events(read).with([wrong(read), found(value)]);

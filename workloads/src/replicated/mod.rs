@@ -100,8 +100,10 @@ impl Replicated {
 fn grid(nodes: u16) -> Value {
     let width = (1..=nodes).find(|width| width * width >= nodes).unwrap_or(1);
     let near = |one: u16, other: u16| {
-        let (one, other) = (one - 1, other - 1);
-        let (rows, columns) = ((one / width).abs_diff(other / width), (one % width).abs_diff(other % width));
+        let one = one - 1;
+        let other = other - 1;
+        let rows = (one / width).abs_diff(other / width);
+        let columns = (one % width).abs_diff(other % width);
         rows + columns == 1
     };
     let neighbours = |node: NodeId| {
@@ -138,7 +140,8 @@ impl Workload for Replicated {
     }
 
     fn load(&self) -> Box<dyn Generator> {
-        let (data, mut rng) = (self.data, rng(self.settings.seed, 0));
+        let data = self.data;
+        let mut rng = rng(self.settings.seed, 0);
         let update = move |value: i64| Op { f: data.update(), key: None, value: value.into() };
         let mixed = (0..).map(move |number| match data {
             _ if rng.random_range(0..100) < data.reads() => read(),

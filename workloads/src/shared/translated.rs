@@ -68,7 +68,8 @@ impl OnlineChecker for Online<'_> {
     }
 
     fn completed(&mut self, operation: &Operation) {
-        let (outcome, output) = (Outcome::Info, Value::Null);
+        let outcome = Outcome::Info;
+        let output = Value::Null;
         let open = Operation { outcome, output, error: None, ..operation.clone() };
         let mut ended = (self.translate)(operation);
         // What the operation may have done, and has not, must be ended too.

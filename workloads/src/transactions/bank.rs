@@ -31,7 +31,8 @@ fn shows_transfer(one: &Operation) -> bool {
 
 impl Workload for Bank {
     fn load(&self) -> Box<dyn Generator> {
-        let (accounts, mut rng) = (self.accounts(), rng(self.0.seed, 0));
+        let accounts = self.accounts();
+        let mut rng = rng(self.0.seed, 0);
         let next = move || {
             let from = rng.random_range(0..accounts);
             let value = json!({"from": from, "to": (from + rng.random_range(1..accounts)) % accounts, "amount": rng.random_range(1..=5)});
@@ -62,10 +63,8 @@ impl Workload for Bank {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        let (bank, stats) = (
-            properties::Bank { total: Some(0), allow_negative: true },
-            lenient_stats().expecting(["read", "transfer"]).observing(&["transfer"], shows_transfer),
-        );
+        let bank = properties::Bank { total: Some(0), allow_negative: true };
+        let stats = lenient_stats().expecting(["read", "transfer"]).observing(&["transfer"], shows_transfer);
         with_general(vec![Box::new(bank)], stats)
     }
 }

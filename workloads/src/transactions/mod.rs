@@ -48,7 +48,8 @@ fn operation(steps: &[MicroOp]) -> Op {
 
 /// The steps of a request with what they have read; `None` if the reply is not that.
 fn results(request: &Body, reply: &Reply) -> Option<Vec<MicroOp>> {
-    let (Txn { txn: asked }, TxnOk { txn: done }) = (request.read().ok()?, reply.answer()?);
+    let Txn { txn: asked } = request.read().ok()?;
+    let TxnOk { txn: done } = reply.answer()?;
     let result = |(asked, done): (&MicroOp, MicroOp)| {
         (asked.0 == done.0 && asked.key() == done.key())
             .then(|| if asked.writes() { asked.clone() } else { MicroOp(done.0, asked.1.clone(), done.2) })

@@ -97,7 +97,8 @@ impl Plan {
     /// The next transaction for write skew: two transactions read a new pair of keys, and each writes one of them.
     fn write_skew(&mut self) -> Vec<MicroOp> {
         let own = self.turn;
-        (self.turn, self.keys) = (own + 1, own + 1);
+        self.turn = own + 1;
+        self.keys = own + 1;
         vec![read(own), read(own ^ 1), MicroOp(Verb::W, own.into(), 1.into())]
     }
 

@@ -62,7 +62,9 @@ fn answer(request: &Body, number: u64) -> Reply {
         CoordinationRequest::Events { .. }
         | CoordinationRequest::Heartbeat { .. }
         | CoordinationRequest::SimpleWatch { .. } => {
-            let (path, what, version) = ("/a".to_owned(), Change::Created, Some(0));
+            let path = "/a".to_owned();
+            let what = Change::Created;
+            let version = Some(0);
             CoordinationAnswer::Alive { events: vec![Event { number, zxid: number, path, what, version }] }
         }
         CoordinationRequest::Multi { .. } => {
@@ -95,7 +97,9 @@ fn answer(request: &Body, number: u64) -> Reply {
 fn play(workload: &dyn Workload, phase: Box<dyn Generator>, most: u64) -> String {
     let mut interpreter = Interpreter::new(2);
     interpreter.begin(phase, 0);
-    let (mut now, mut number, mut text) = (0, 0, String::new());
+    let mut now = 0;
+    let mut number = 0;
+    let mut text = String::new();
     while number < most {
         match interpreter.poll(now) {
             Poll::Invoke(invocation) => {
@@ -110,7 +114,9 @@ fn play(workload: &dyn Workload, phase: Box<dyn Generator>, most: u64) -> String
                     EventType::Fail => "fail",
                     _ => "info",
                 };
-                let (process, f, value) = (event.process, event.f, event.value);
+                let process = event.process;
+                let f = event.f;
+                let value = event.value;
                 writeln!(text, "{process:>2} {f:10} {sent}\n     {how} {value}")
                     .expect("writing to a string cannot fail");
             }

@@ -338,7 +338,8 @@ fn a_mean_recorded_twice_or_never_is_found() {
             let at = find(events, "posted", EventType::Ok, 4, None);
             for kind in [EventType::Invoke, EventType::Ok] {
                 let mut again = events[at].clone();
-                (again.process, again.kind) = (ordalia_history::Process::Client(process), kind);
+                again.process = ordalia_history::Process::Client(process);
+                again.kind = kind;
                 events.push(again);
             }
         },
@@ -411,7 +412,8 @@ fn a_failed_increment_must_be_repeated() {
         let mut events = Simulation::run(seed, 14, false);
         let [mut begun, mut ended] = increment(&events, 4, "n2", EventType::Fail);
         // Directly before the successful one.
-        (begun.process, ended.process) = (Process::Node(0), Process::Node(0));
+        begun.process = Process::Node(0);
+        ended.process = Process::Node(0);
         ended.time = begun.time;
         let at = find(&events, "increment", EventType::Invoke, 4, Some("n2"));
         events.splice(at..at, [begun, ended]);
@@ -424,7 +426,8 @@ fn a_pass_counted_twice_is_found() {
     // An increment of unknown outcome and then a successful one: the counter is too high by one.
     expect_violation("passes-counted", &["more than all passes"], |events| {
         let [mut begun, mut ended] = increment(events, 4, "n2", EventType::Info);
-        (begun.process, ended.process) = (Process::Node(0), Process::Node(0));
+        begun.process = Process::Node(0);
+        ended.process = Process::Node(0);
         ended.time = begun.time;
         let at = find(events, "increment", EventType::Invoke, 4, Some("n2"));
         let counted = events[find(events, "increment", EventType::Ok, 4, Some("n2"))].value["total"].clone();
@@ -442,8 +445,9 @@ fn a_pass_counted_twice_is_found() {
     });
     expect_violation("passes-counted", &["round 4: the pass of n2 was counted", "and again"], |events| {
         let [mut begun, mut ended] = increment(events, 4, "n2", EventType::Ok);
-        (begun.process, ended.process) = (Process::Node(0), Process::Node(0));
-        (begun.time, ended.time) = (ended.time, ended.time);
+        begun.process = Process::Node(0);
+        ended.process = Process::Node(0);
+        begun.time = ended.time;
         events.extend([begun, ended]);
     });
 }
@@ -506,7 +510,8 @@ fn a_session_that_expires_without_a_fault_is_found() {
             let process = events.iter().map(simulation::number).max().unwrap() + 1;
             for kind in [EventType::Invoke, EventType::Ok] {
                 let mut lost = opened.clone();
-                (lost.time, lost.kind) = (3_000_000_000, kind);
+                lost.time = 3_000_000_000;
+                lost.kind = kind;
                 lost.process = ordalia_history::Process::Client(process);
                 lost.value["state"] = json!("expired");
                 events.push(lost);

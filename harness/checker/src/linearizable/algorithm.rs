@@ -47,7 +47,8 @@ impl<M: Model> Task<M> {
 
     /// Whether an order has every completed call, has no call twice, and is allowed by real time and the model.
     pub(super) fn is_legal(&self, model: &M, order: &[usize]) -> bool {
-        let (mut is_placed, mut last_invoked) = (vec![false; self.calls.len()], 0);
+        let mut is_placed = vec![false; self.calls.len()];
+        let mut last_invoked = 0;
         let end = order.iter().try_fold(self.init.clone(), |state, at| {
             let call = self.calls.get(*at)?;
             let is_in_time = call.complete.is_none_or(|end| end >= last_invoked);

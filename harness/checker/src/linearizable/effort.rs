@@ -95,7 +95,8 @@ impl<'a> Effort<'a> {
 
     /// Reports the progress. Returns the number of calls that all searches of the history have reported.
     pub(super) fn report(&self) -> u64 {
-        let (steps, before) = (self.recent.take(), self.reported.get());
+        let steps = self.recent.take();
+        let before = self.reported.get();
         self.spent.set(self.spent.get() + steps);
         self.reported.set(before.max(self.placed.get()));
         self.tracker.advance(self.reported.get() - before);

@@ -92,7 +92,8 @@ impl<'a> FailureContext<'a> {
         let stuck = self.stuck();
         let writer = self.operation(first);
         let later = between(stuck.completed_ns.unwrap_or(stuck.invoked_ns), writer.invoked_ns);
-        let (what, began) = (self.named(first), at_event(writer.invoke_index));
+        let what = self.named(first);
+        let began = at_event(writer.invoke_index);
         message!(
             "{text} was not written yet: {} began{} {} after this {} completed",
             what,
@@ -104,7 +105,8 @@ impl<'a> FailureContext<'a> {
 
     fn overwritten(&self, text: &str, proof: Overwritten, by_write: bool) -> Message {
         let Overwritten { by, after } = proof;
-        let (stuck, newer) = (self.stuck(), self.operation(by));
+        let stuck = self.stuck();
+        let newer = self.operation(by);
         let earlier = between(newer.completed_ns.unwrap_or(newer.invoked_ns), stuck.invoked_ns);
         let completed = at_event(newer.complete_index.unwrap_or(newer.invoke_index));
         let how = if by_write { "by" } else { "before" };
@@ -189,7 +191,8 @@ fn brief(text: &str) -> String {
     if length <= MAX_LENGTH {
         return text.to_owned();
     }
-    let (head, tail) = (text.chars().take(MAX_LENGTH * 2 / 3), text.chars().skip(length - MAX_LENGTH / 3));
+    let head = text.chars().take(MAX_LENGTH * 2 / 3);
+    let tail = text.chars().skip(length - MAX_LENGTH / 3);
     head.chain(['…']).chain(tail).collect()
 }
 

@@ -114,7 +114,8 @@ fn by_cuts<M: Model>(
         Suspicion::Near(..) => (last, ALLOWANCE),
         Suspicion::Core(_) => (guess, ALLOWANCE),
     };
-    let (tracker, mut prefix) = (silent(tracker), None);
+    let tracker = silent(tracker);
+    let mut prefix = None;
     let first = first_failing(guess, last, &mut |at| {
         match judge(model, &until(task, end(completed[at])), &tracker, allowance) {
             Ok(None) => return Ok(true),
@@ -163,13 +164,18 @@ fn first_failing(
     last: usize,
     fails: &mut dyn FnMut(usize) -> Result<bool, Limit>,
 ) -> Result<usize, usize> {
-    let (mut low, mut high, mut next, mut stride) = (0, last, guess, 1);
+    let mut low = 0;
+    let mut high = last;
+    let mut next = guess;
+    let mut stride = 1;
     while low < high {
         let at = next.clamp(low, high - 1);
         if fails(at).map_err(|_| if high < last { high } else { guess.max(low) })? {
-            (high, next) = (at, at.saturating_sub(stride).max(low.midpoint(at)));
+            high = at;
+            next = at.saturating_sub(stride).max(low.midpoint(at));
         } else {
-            (low, next) = (at + 1, at.saturating_add(stride).min(high.midpoint(at)));
+            low = at + 1;
+            next = at.saturating_add(stride).min(high.midpoint(at));
         }
         stride = stride.saturating_mul(2);
     }

@@ -79,7 +79,8 @@ impl<M: Model> Search<'_, M> {
     /// For each write of the state that the stale call could have seen: a call that shows that it took effect, and the event
     /// by which it had. `None` if one of them may take effect at any time.
     fn sources(&self) -> Option<Vec<(usize, u64)>> {
-        let (calls, end) = (self.task.calls.iter().enumerate(), self.task.calls[self.stale].complete?);
+        let calls = self.task.calls.iter().enumerate();
+        let end = self.task.calls[self.stale].complete?;
         let calls = calls.filter(|(at, call)| *at != self.stale && call.invoke <= end);
         let is_state = |state: Option<M::State>| state.as_ref() == Some(self.state);
         let completed = |(at, call): (usize, &Call<M::Op>)| Some((at, call.complete?));

@@ -44,7 +44,8 @@ type Visit<'a> = &'a mut dyn FnMut(usize, usize, &Operation) -> Result<(), Unsup
 
 /// Visits the operations of clients until the first error. Keys are numbered from 0 as they appear.
 fn each_with_key(operations: Operations<'_>, visit: Visit<'_>) -> Result<(), Unsupported> {
-    let (mut numbers, mut result) = (HashMap::<Option<Value>, usize>::default(), Ok(()));
+    let mut numbers = HashMap::<Option<Value>, usize>::default();
+    let mut result = Ok(());
     operations.find(&mut |source, operation| {
         // Operations of nodes are not operations on the object.
         if !operation.is_client() {

@@ -148,7 +148,8 @@ impl<M: Model> Round<'_, M> {
 
     /// One of the general searches, on a reduced model if one is given.
     fn search(&mut self, turn: Turn, reduced: Option<&M>) -> Option<Decided<M>> {
-        let (model, task) = (reduced.unwrap_or(self.model), self.task);
+        let model = reduced.unwrap_or(self.model);
+        let task = self.task;
         let effort = self.rounds.begin(turn, self.tracker)?;
         let (finding, name) = match turn {
             Turn::DepthFirst => (Wgl::within(model, task, &effort), "wgl"),

@@ -122,7 +122,8 @@ mod tests {
     fn values_keep_their_numbers_while_the_table_grows() {
         let forms =
             |n: u64| [json!(n), json!((n + 1) << 20), json!(n.to_string()), json!([n]), json!(n as f64)];
-        let (all, mut values) = (Vec::from_iter((0..500).flat_map(forms)), Values::default());
+        let all = Vec::from_iter((0..500).flat_map(forms));
+        let mut values = Values::default();
         for _ in 0..2 {
             for (number, value) in (1..).zip(&all) {
                 assert_eq!(values.intern(value), ValueId(number));

@@ -228,7 +228,8 @@ impl<D: Discipline> Model for Buffer<D> {
             call.op == BufferOp::Take(value) && call.complete.is_some_and(|complete| complete <= end)
         };
         let taken = calls.iter().filter(taken_by).count();
-        let ([_, put_in, take], shown) = (D::WORDS, values.text(value));
+        let [_, put_in, take] = D::WORDS;
+        let shown = values.text(value);
         match (puts.first(), put) {
             (None, _) => Some(message!("{shown} was never {put_in}")),
             (Some(first), 0) => Some(message!("{shown} was {put_in} only later{}", at_event(*first))),

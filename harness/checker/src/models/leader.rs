@@ -86,7 +86,8 @@ impl Model for Leader {
     }
 
     fn parse(&self, operation: &Operation, values: &mut Values) -> Result<Parsed<Leads>, Unsupported> {
-        let (event, model) = (operation.invoke_index, self.name());
+        let event = operation.invoke_index;
+        let model = self.name();
         if operation.f == "resign" {
             return Ok(Parsed::Ignored);
         }

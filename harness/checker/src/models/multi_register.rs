@@ -71,7 +71,8 @@ impl MultiRegister {
     }
 
     fn unsupported<T>(&self, operation: &Operation, expected: &str, found: String) -> Result<T, Unsupported> {
-        let (event, model) = (operation.invoke_index, self.name());
+        let event = operation.invoke_index;
+        let model = self.name();
         Err(Unsupported { event, model, expected: expected.to_owned(), found })
     }
 
@@ -365,7 +366,8 @@ mod tests {
 
     #[test]
     fn a_register_that_holds_nil_equals_an_unwritten_one() {
-        let (model, mut values) = (MultiRegister::default(), Values::default());
+        let model = MultiRegister::default();
+        let mut values = Values::default();
         let mut state = model.init(&mut values);
         for written in [json!({"x": 1}), json!({"x": null}), json!({"y": null})] {
             let op = operation("write", written, Value::Null, Outcome::Ok);
@@ -377,7 +379,8 @@ mod tests {
 
     #[test]
     fn only_the_writes_of_crashed_transactions_are_used() {
-        let (model, mut values) = (MultiRegister::default(), Values::default());
+        let model = MultiRegister::default();
+        let mut values = Values::default();
         let mut part = |steps: Value, outcome| {
             model.parse(&operation("txn", steps, Value::Null, outcome), &mut values).unwrap()
         };
@@ -391,7 +394,8 @@ mod tests {
 
     #[test]
     fn errors_name_the_event_and_the_expected_value() {
-        let (model, mut values) = (MultiRegister::default(), Values::default());
+        let model = MultiRegister::default();
+        let mut values = Values::default();
         let mut error = |f: &str, value: Value| {
             model
                 .parse(&operation(f, value.clone(), value, Outcome::Ok), &mut values)

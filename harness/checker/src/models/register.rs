@@ -298,7 +298,8 @@ mod tests {
 
     #[test]
     fn crashed_reads_are_ignored_and_crashed_writes_are_optional() {
-        let (model, mut values) = (Register::new(Value::Null), Values::default());
+        let model = Register::new(Value::Null);
+        let mut values = Values::default();
         let read = operation("read", Value::Null, Value::Null, Outcome::Info);
         assert_eq!(model.parse(&read, &mut values), Ok(Parsed::Ignored));
         let write = operation("write", json!(3), Value::Null, Outcome::Info);

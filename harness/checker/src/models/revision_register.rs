@@ -76,7 +76,8 @@ impl Revision {
         let Self::AtLeast(lowest, excluded) = self else {
             return (!self.may_be(revision)).then(|| self.clone());
         };
-        let (mut lowest, mut excluded) = (*lowest, excluded.clone());
+        let mut lowest = *lowest;
+        let mut excluded = excluded.clone();
         if self.may_be(revision) {
             excluded.insert(excluded.partition_point(|other| *other < revision), revision);
         }

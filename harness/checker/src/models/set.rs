@@ -216,7 +216,8 @@ impl Model for Set {
         else {
             return None;
         };
-        let (add, remove) = ((SetOp::Add(element), "added"), (SetOp::Remove(element), "removed"));
+        let add = (SetOp::Add(element), "added");
+        let remove = (SetOp::Remove(element), "removed");
         let ((claimed, undone), (opposite, done)) = if held { (add, remove) } else { (remove, add) };
         let is_earlier =
             |call: &&Call<SetOp>| call.op == opposite && call.complete.is_some_and(|at| at < invoke);
@@ -224,7 +225,8 @@ impl Model for Set {
         let may_undo = |call: &Call<SetOp>| {
             call.op == claimed && call.invoke < end && call.complete.is_none_or(|at| at > last.invoke)
         };
-        let (shown, completed) = (values.text(element), at_event(last.complete?));
+        let shown = values.text(element);
+        let completed = at_event(last.complete?);
         (!calls.iter().any(may_undo))
             .then(|| message!("{shown} was {done}{} before this began, and not {undone} since", completed))
     }

@@ -303,8 +303,10 @@ mod tests {
 
     #[test]
     fn a_write_increments_the_version_and_a_cas_needs_the_current_one() {
-        let (model, mut values) = (VersionedRegister::default(), Values::default());
-        let (a, b) = (values.intern(&Value::from("a")), values.intern(&Value::from("b")));
+        let model = VersionedRegister::default();
+        let mut values = Values::default();
+        let a = values.intern(&Value::from("a"));
+        let b = values.intern(&Value::from("b"));
         let first = model.step(&None, &VersionedOp::Write(a, Some(0))).unwrap();
         assert_eq!(first, Some((a, 0)));
         assert_eq!(model.step(&first, &VersionedOp::Write(b, Some(0))), None);

@@ -58,7 +58,8 @@ impl ParseContext<'_> {
 
     /// The error for an operation whose result has the wrong shape.
     pub(super) fn output(&self, expected: &str) -> Unsupported {
-        let (f, operation) = (&self.operation.f, self.operation);
+        let f = &self.operation.f;
+        let operation = self.operation;
         let event = operation.complete_index.unwrap_or(operation.invoke_index);
         let found = format!("{f} with {}", excerpt(&operation.output));
         self.unsupported(event, format!("{f} to complete with {expected}"), found)

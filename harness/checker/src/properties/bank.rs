@@ -182,7 +182,8 @@ fn other_accounts(balances: &Balances, expected: &Balances) -> Option<Message> {
     let lacking = |of: &Balances, other: &Balances| -> Vec<String> {
         other.keys().filter(|account| !of.contains_key(*account)).cloned().collect()
     };
-    let (missing, strange) = (lacking(balances, expected), lacking(expected, balances));
+    let missing = lacking(balances, expected);
+    let strange = lacking(expected, balances);
     match (missing.is_empty(), strange.is_empty()) {
         (true, true) => None,
         (false, _) => Some(message!("found no balance of {}, expected the same accounts", listed(missing))),

@@ -36,7 +36,8 @@ impl Checker for CausalReverse {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let (mut findings, mut reads) = (Findings::of(&["reversed", "made-up"]), 0);
+        let mut findings = Findings::of(&["reversed", "made-up"]);
+        let mut reads = 0;
         for of in by_key(&seen.operations) {
             let Some(writes) = Writes::of(&of, &mut findings) else { continue };
             for read in of.operations.iter().filter(|one| one.f == "read" && one.outcome == Outcome::Ok) {
@@ -73,7 +74,9 @@ impl<'a> Writes<'a> {
                 _ => false,
             };
             if !is_supported {
-                let (event, f, value) = (wording::event(one.invoke_index), &one.f, show(&one.output));
+                let event = wording::event(one.invoke_index);
+                let f = &one.f;
+                let value = show(&one.output);
                 findings.unknown("unsupported", || {
                     message!("{}: causal-reverse expected write of a new element, or read with a list, found {f} with {}", event, value)
                 });
@@ -85,8 +88,8 @@ impl<'a> Writes<'a> {
     }
 
     fn check(&self, read: &Operation, findings: &mut Findings) {
-        let (elements, key) =
-            (read.output.as_array().map_or(&[][..], Vec::as_slice), || of_key(read.key.as_ref()));
+        let elements = read.output.as_array().map_or(&[][..], Vec::as_slice);
+        let key = || of_key(read.key.as_ref());
         let mut latest: Option<&Operation> = None;
         for element in elements {
             match self.by_element.get(element).filter(|write| Some(write.invoke_index) < read.complete_index)

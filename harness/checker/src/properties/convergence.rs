@@ -79,7 +79,8 @@ impl Convergence {
         let unread: Vec<&str> = nodes.iter().filter(|node| !last.contains_key(**node)).copied().collect();
         if !unread.is_empty() {
             findings.unknown("unread", || {
-                let (key, names) = (of_key(of.key), listed(&unread));
+                let key = of_key(of.key);
+                let names = listed(&unread);
                 message!("{}not read after the last write ({}): {}", key, wording::event(end), names)
             });
         }

@@ -113,7 +113,8 @@ impl Counter {
             changes.extend(operation.complete_index.map(|end| (end, true, at)));
         }
         changes.sort_unstable();
-        let (mut sums, mut reads) = (Sums::default(), 0);
+        let mut sums = Sums::default();
+        let mut reads = 0;
         let mut before = vec![Sums::default(); operations.len()];
         for (_, completed, at) in changes {
             let Parsed::Counted(delta, returned) = parts[at] else { continue };
@@ -154,7 +155,8 @@ impl Counter {
                 } else {
                     "this is more than everything that was added before it completed"
                 };
-                let (of, what) = (of_key(key), wrong(read));
+                let of = of_key(key);
+                let what = wrong(read);
                 message!("{}{} returned {found}, expected {low} to {high}: {why}", of, what)
                     .with([wording::found(&read.output)])
             });
@@ -164,7 +166,8 @@ impl Counter {
 
 /// Parses an operation. The error says what was expected.
 fn part(operation: &Operation) -> Result<Parsed, Message> {
-    let (f, ok) = (&operation.f, operation.outcome == Outcome::Ok);
+    let f = &operation.f;
+    let ok = operation.outcome == Outcome::Ok;
     let sum = |value: &Value| {
         integer(value)
             .ok_or_else(|| message!("{f} with an integer of at most 64 bits, found {}", show(value)))

@@ -92,7 +92,8 @@ impl<'a> Written<'a> {
         }
         match self.0.get(&key) {
             Some((first, _)) => findings.unknown("unsupported", || {
-                let (what, first) = (describe(operation), describe(first));
+                let what = describe(operation);
+                let first = describe(first);
                 message!(
                     "key {key}: {} writes the key again after {}; expected one write for each key",
                     what,
@@ -130,7 +131,8 @@ fn compare(first: &(&Operation, Seen<'_>), second: &(&Operation, Seen<'_>), find
     };
     if let (Some(one), Some(other)) = (only_in(&first.1, &second.1), only_in(&second.1, &first.1)) {
         findings.broken("fork", || {
-            let (a, b) = (describe(first.0), wrong(second.0));
+            let a = describe(first.0);
+            let b = wrong(second.0);
             message!("{} saw the write of key {one} but not that of key {other}, while {} saw that of {other} but not that of {one}", a, b)
         });
     }
@@ -140,7 +142,8 @@ fn compare(first: &(&Operation, Seen<'_>), second: &(&Operation, Seen<'_>), find
 fn parts(operation: &Operation) -> Result<Parts<'_>, Message> {
     let txn = if operation.outcome == Outcome::Ok { &operation.output } else { &operation.input };
     let steps = txn.as_array().ok_or_else(|| show(txn))?;
-    let (mut writes, mut reads) = (Vec::new(), Seen::new());
+    let mut writes = Vec::new();
+    let mut reads = Seen::new();
     for step in steps {
         match step.as_array().map(Vec::as_slice) {
             Some([Value::String(kind), key, value]) if kind == "w" => writes.push((key.to_string(), value)),

@@ -72,7 +72,8 @@ fn observations<'a>(of: &OfKey<'a>, findings: &mut Findings) -> Vec<Observation<
             Ok(Some(numbers)) => {
                 if let Some(pair) = numbers.windows(2).find(|pair| pair[0] >= pair[1]) {
                     findings.broken("backwards-in-list", || {
-                        let (key, what) = (of_key(of.key), wrong(operation));
+                        let key = of_key(of.key);
+                        let what = wrong(operation);
                         message!(
                             "{}{} lists {} before {}; expected increasing numbers",
                             key,
@@ -159,7 +160,9 @@ fn backwards(key: Option<&Value>, later: &Observation<'_>, earlier: &Observation
     let number = |observation: &Observation<'_>| {
         observation.1.and_then(|number| i64::try_from(number).ok()).map(Value::from)
     };
-    let (of, what, before) = (of_key(key), wrong(later.0), describe(earlier.0));
+    let of = of_key(key);
+    let what = wrong(later.0);
+    let before = describe(earlier.0);
     let seen = number(later).map_or("nothing".into(), |number| found(&number));
     let least = number(earlier).map_or("nothing".into(), |number| expected(&number));
     message!(

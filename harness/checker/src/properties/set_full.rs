@@ -160,7 +160,8 @@ impl SetFull {
         for of in by_key(&seen.operations) {
             self.check_key(add, &of, &mut tally);
         }
-        let (mut counts, mut findings) = (tally.counts(), tally.findings);
+        let mut counts = tally.counts();
+        let mut findings = tally.findings;
         if counts.stable == 0 && findings.count("lost") == 0 {
             findings
                 .unknown("nothing", || "no element is in the last reads, so nothing shows that any stays");
@@ -196,7 +197,8 @@ impl SetFull {
                 // It only tells the nodes their neighbours.
                 "topology" if add == "broadcast" => {}
                 other => tally.findings.unknown("unsupported", || {
-                    let (event, found) = (operation.invoke_index, show(&operation.output));
+                    let event = operation.invoke_index;
+                    let found = show(&operation.output);
                     message!(
                         "{}: set-full expected add, or read with a list, found {other:?} with {}",
                         wording::event(event),
@@ -266,7 +268,10 @@ fn lacking(
         Outcome::Ok => "acknowledged",
         _ => "shown by a read",
     };
-    let (of, value, added, read) = (of_key(key), expected(value), describe(added), wrong(read));
+    let of = of_key(key);
+    let value = expected(value);
+    let added = describe(added);
+    let read = wrong(read);
     message!("{}element {}: {} was {known}, but the later {} {}", of, value, added, read, what)
 }
 

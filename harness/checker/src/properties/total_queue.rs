@@ -104,7 +104,9 @@ impl Checker for TotalQueue {
         let mut kinds = vec!["lost", "unexpected"];
         kinds.extend((!self.at_least_once).then_some("duplicated"));
         let mut findings = Findings::of(&kinds);
-        let (mut recovered, mut duplicated, mut taken) = (0, 0, 0);
+        let mut recovered = 0;
+        let mut duplicated = 0;
+        let mut taken = 0;
         for of in by_key(&seen.operations) {
             let queue = read(&of, &mut findings);
             recovered += queue.values.values().map(recovered_of).sum::<usize>();
@@ -172,7 +174,10 @@ impl TotalQueue {
 
 fn twice(key: Option<&Value>, value: &Value, history: &ValueHistory<'_>) -> Message {
     let takers = listed(history.taken.iter().map(|taker| describe(taker)));
-    let (of, value, times, allowed) = (of_key(key), found(value), history.taken.len(), history.attempts);
+    let of = of_key(key);
+    let value = found(value);
+    let times = history.taken.len();
+    let allowed = history.attempts;
     message!(
         "{}{} was dequeued {times} times, expected at most {allowed}, as often as it was enqueued: {}",
         of,
@@ -184,7 +189,8 @@ fn twice(key: Option<&Value>, value: &Value, history: &ValueHistory<'_>) -> Mess
 impl TotalQueue {
     /// Looks for acknowledged values that were never dequeued.
     fn judge_losses(&self, key: Option<&Value>, queue: &Queue<'_>, findings: &mut Findings) {
-        let (mut lost, mut waiting) = (Vec::new(), Vec::new());
+        let mut lost = Vec::new();
+        let mut waiting = Vec::new();
         for value in &queue.in_order {
             let Some(history) = queue.values.get(value) else { continue };
             let missing = history.acknowledged.len().saturating_sub(history.taken.len());
@@ -201,7 +207,9 @@ impl TotalQueue {
         if lost.len() > queue.crashed && !queue.crashed_drain {
             for (value, enqueue) in lost {
                 findings.broken("lost", || {
-                    let (of, value, what) = (of_key(key), expected(value), describe(enqueue));
+                    let of = of_key(key);
+                    let value = expected(value);
+                    let what = describe(enqueue);
                     message!(
                         "{}{} of {} was acknowledged and never dequeued, although the queue was empty later",
                         of,
@@ -224,7 +232,8 @@ impl TotalQueue {
         }
         if !waiting.is_empty() {
             findings.unknown("not-drained", || {
-            let (of, names) = (of_key(key), values(waiting.iter().copied()));
+            let of = of_key(key);
+            let names = values(waiting.iter().copied());
             message!("{}{}: acknowledged and not dequeued, and nothing shows that the queue was drained afterwards", of, names)
         });
         }

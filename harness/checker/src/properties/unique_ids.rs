@@ -36,7 +36,8 @@ impl Checker for UniqueIds {
         for operation in seen.operations.iter() {
             if operation.f != "generate" {
                 findings.unknown("unsupported", || {
-                    let (event, found) = (operation.invoke_index, &operation.f);
+                    let event = operation.invoke_index;
+                    let found = &operation.f;
                     message!("{}: unique-ids expected generate, found {found:?}", wording::event(event))
                 });
             } else if operation.outcome == Outcome::Ok {
@@ -58,6 +59,8 @@ impl Checker for UniqueIds {
 }
 
 fn twice(earlier: &Operation, later: &Operation) -> Message {
-    let (what, earlier, id) = (wrong(later), describe(earlier), found(&later.output));
+    let what = wrong(later);
+    let earlier = describe(earlier);
+    let id = found(&later.output);
     message!("{} returned {}, which {} had returned too; every identifier must be new", what, id, earlier)
 }

@@ -90,7 +90,8 @@ impl<'h> Analysis<'h> {
             Order::RealTime if !history.has_invocations => Order::Any,
             order => order,
         };
-        let (facts, level) = (Facts::of(history), meant(history, Level(base, order)));
+        let facts = Facts::of(history);
+        let level = meant(history, Level(base, order));
         Self {
             level,
             unplaced: OnceCell::new(),
@@ -147,7 +148,8 @@ impl<'h> Analysis<'h> {
 
     pub(crate) fn whole(&self) -> &(Graph, Groups<Id>) {
         self.whole.get_or_init(|| {
-            let (mut edges, readers) = (self.dependencies(), self.facts.readers());
+            let mut edges = self.dependencies();
+            let readers = self.facts.readers();
             edges.add_anti_dependencies(self.unplaced(), &readers);
             edges.add_real_time();
             (edges.graph(), readers)
@@ -156,7 +158,8 @@ impl<'h> Analysis<'h> {
 
     fn of_items(&self) -> &(Graph, Groups<Id>) {
         self.of_items.get_or_init(|| {
-            let (mut edges, readers) = (self.dependencies(), self.facts.item_readers());
+            let mut edges = self.dependencies();
+            let readers = self.facts.item_readers();
             edges.add_anti_dependencies(self.unplaced(), &readers);
             (edges.graph(), readers)
         })

@@ -230,7 +230,8 @@ impl Cases {
     fn guess(&self, analysis: &Analysis<'_>, execution: &[Id]) -> Vec<Guess> {
         let history = &self.history;
         let mut committed: Vec<Vec<Id>> = history.keys.iter().map(|key| vec![key.initial]).collect();
-        let (mut has_started, mut guesses) = (vec![false; history.txns.len()], Vec::new());
+        let mut has_started = vec![false; history.txns.len()];
+        let mut guesses = Vec::new();
         for &txn in execution {
             if std::mem::replace(&mut has_started[txn as usize], true) {
                 analysis
@@ -243,7 +244,8 @@ impl Cases {
             }
             for (at, op) in history.ops.get(txn).iter().enumerate() {
                 let Access::Open(query) = op.kind else { continue };
-                let (read, versions) = (Read { txn, at, key: op.key, query }, &committed[op.key as usize]);
+                let read = Read { txn, at, key: op.key, query };
+                let versions = &committed[op.key as usize];
                 let explains =
                     |version: &Id| history.predicate(query).matches(&history.value(*version)) == Some(false);
                 let last = versions.iter().copied().rfind(explains);

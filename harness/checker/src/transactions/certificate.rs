@@ -285,10 +285,8 @@ fn execute(
                     "a predicate read depends on a later transaction",
                 )?,
                 (true, _) => {
-                    let (visible, seen) = (
-                        if *holder == txn { &versions[..] } else { &versions[..*committed] },
-                        history.seen(op),
-                    );
+                    let visible = if *holder == txn { &versions[..] } else { &versions[..*committed] };
+                    let seen = history.seen(op);
                     if visible.last() != seen.last() || history.is_list(op.key) && visible != seen {
                         return Err(format!(
                             "in this order, {} would not read {} in key {}",

@@ -167,7 +167,8 @@ impl Analysis<'_> {
     }
 
     fn shown(&self, id: Id, matters: impl Fn(Id) -> bool) -> Shown {
-        let (history, txn) = (self.facts.history, self.facts.history.txn(id));
+        let history = self.facts.history;
+        let txn = self.facts.history.txn(id);
         let operation = |step| match step {
             history::Step::Item(op) => {
                 (self.item_text(op), !matches!(op.kind, Access::Open(_)) && matters(op.version))
@@ -219,24 +220,27 @@ impl Analysis<'_> {
     }
 
     fn because(&self, proof: &Proof, edge: Edge) -> String {
-        let (history, (earlier, later)) = (self.facts.history, self.versions(proof, edge));
-        let (from, to) = (history.name(edge.from), history.name(edge.to));
+        let history = self.facts.history;
+        let (earlier, later) = self.versions(proof, edge);
+        let from = history.name(edge.from);
+        let to = history.name(edge.to);
         if later == NONE {
             return format!(
                 "{from} ended before {to} began{}",
                 if edge.kind == Kind::Process { " in the same process" } else { "" }
             );
         }
-        let (key, is_list) =
-            (history.key_name(history.key_of(later)), history.is_list(history.key_of(later)));
+        let key = history.key_name(history.key_of(later));
+        let is_list = history.is_list(history.key_of(later));
         let wrote = |version| match history.text(version) {
             _ if history.is_deletion(version) => format!("deleted key {key}"),
             value => format!("{} {value} to key {key}", if is_list { "appended" } else { "wrote" }),
         };
         let reader = if edge.kind == Kind::Wr { edge.to } else { edge.from };
         let absence = self.facts.absence(reader, earlier).map(|query| history.predicate(query));
-        let (first, second, is_deleted) =
-            (history.text(earlier), history.text(later), history.is_deletion(later));
+        let first = history.text(earlier);
+        let second = history.text(later);
+        let is_deleted = history.is_deletion(later);
         match (edge.kind, absence) {
             (Kind::Wr, Some(rows)) => format!("{from} {}, so {to} read {rows} without it", wrote(later)),
             (Kind::Wr, None) if is_deleted => format!("{from} {}, and {to} found it missing", wrote(later)),
@@ -259,7 +263,8 @@ impl Analysis<'_> {
     }
 
     fn reasons(&self, proof: &Proof, edge: Edge) -> Vec<String> {
-        let (history, (earlier, later)) = (self.facts.history, self.versions(proof, edge));
+        let history = self.facts.history;
+        let (earlier, later) = self.versions(proof, edge);
         if let Some(step) = edge.step {
             return self.steps(proof, step);
         }
@@ -275,8 +280,9 @@ impl Analysis<'_> {
             let [first, second] = [earlier, later].map(|version| history.name(history.writer(version)));
             return vec![format!("{first} has the commit timestamp {one}, and {second} has {other}")];
         }
-        let (key, (first, second)) =
-            (history.key(history.key_of(later)), (history.text(earlier), history.text(later)));
+        let key = history.key(history.key_of(later));
+        let first = history.text(earlier);
+        let second = history.text(later);
         vec![match key.longest.get(..=self.facts.known(later).position as usize) {
             _ if key.longest.is_empty() => {
                 format!("{} read {first} before it wrote {second}", history.name(edge.to))
@@ -296,8 +302,9 @@ impl Analysis<'_> {
 
     /// A sentence for a step, and for those under it.
     fn steps(&self, proof: &Proof, last: Id) -> Vec<String> {
-        let (history, mut needed, mut sentences) =
-            (self.facts.history, std::collections::BTreeSet::from([last]), Vec::new());
+        let history = self.facts.history;
+        let mut needed = std::collections::BTreeSet::from([last]);
+        let mut sentences = Vec::new();
         while let Some(Step { earlier, later, otherwise }) =
             needed.pop_last().and_then(|step| proof.steps.get(&step))
         {

@@ -58,8 +58,9 @@ impl Analysis<'_> {
     /// levels under `holds`, `violated` and `undecided`; the `strongest` ones that hold, and the `weakest` ones that do
     /// not.
     pub fn judgement(&self) -> Judgement {
-        let (history, mut judgement, doubts) =
-            (self.facts.history, Judgement::new(Verdict::Valid), self.doubts());
+        let history = self.facts.history;
+        let mut judgement = Judgement::new(Verdict::Valid);
+        let doubts = self.doubts();
         let mut anomalies: BTreeMap<&str, Vec<Example>> = BTreeMap::new();
         for finding in self.findings() {
             let example = self.explain(finding);

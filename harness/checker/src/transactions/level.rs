@@ -86,7 +86,8 @@ impl Level {
 
     /// The names of all levels, in the order of [`Self::ALL`].
     pub const NAMES: [&str; Self::ALL.len()] = {
-        let (mut names, mut at) = ([""; Self::ALL.len()], 0);
+        let mut names = [""; Self::ALL.len()];
+        let mut at = 0;
         while at < names.len() {
             names[at] = Self::ALL[at].0;
             at += 1;

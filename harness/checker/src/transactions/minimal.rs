@@ -14,7 +14,9 @@ impl Analysis<'_> {
     /// The events of a part of the history that has its first anomaly, and no longer has it without any one transaction or
     /// key, if the time is enough to try that. Reads lose the values of the transactions that are left out.
     pub fn minimal(&self) -> Option<Vec<Event>> {
-        let (history, finding, begun) = (self.facts.history, self.violation(self.level)?, Instant::now());
+        let history = self.facts.history;
+        let finding = self.violation(self.level)?;
+        let begun = Instant::now();
         // A key with duplicates can show only an anomaly of a single read.
         let duplicated = match &finding.evidence {
             Evidence::Direct(case) => case.subject.key,
@@ -50,7 +52,8 @@ impl Analysis<'_> {
 
     /// The transactions that a finding rests on, sorted.
     pub(crate) fn involved(&self, finding: &Finding) -> Vec<Id> {
-        let (history, mut txns) = (self.facts.history, BTreeSet::new());
+        let history = self.facts.history;
+        let mut txns = BTreeSet::new();
         match &finding.evidence {
             Evidence::Direct(case) | Evidence::Visibility(case) | Evidence::Cases(case, _) => {
                 txns.extend(&case.txns)

@@ -47,7 +47,8 @@ impl Part<'_> {
     }
 
     fn events_of(&self, id: Id) -> Vec<Event> {
-        let (history, txn) = (self.history, self.history.txn(id));
+        let history = self.history;
+        let txn = self.history.txn(id);
         let (asked, mut done): (Vec<Value>, Vec<Value>) =
             history.steps(id).into_iter().filter_map(|step| self.micro_op(id, step)).unzip();
         done.extend(history.commit(id).map(|timestamp| json!(["commit", timestamp.to_value()])));

@@ -40,7 +40,8 @@ impl<'a> Visibility<'a> {
 
     /// Adds to the dependencies, and returns the graph that must be acyclic, or the finding that shows why it is not.
     pub fn check(&self, mut edges: Edges<'_>) -> Result<Graph, Finding> {
-        let (history, mut of_nothing) = (self.facts.history, None);
+        let history = self.facts.history;
+        let mut of_nothing = None;
         self.sights(&mut |sight| match history.writer(sight.version) {
             NONE => of_nothing = of_nothing.or(Some(sight)),
             writer => edges.add(sight.other, Kind::Ww, writer),
@@ -58,8 +59,8 @@ impl<'a> Visibility<'a> {
     }
 
     fn cycle(&self, view: View<'_>, components: &[Id]) -> Finding {
-        let (writer, of) =
-            (|sight: &Sight| self.facts.history.writer(sight.version), |txn: Id| components[txn as usize]);
+        let writer = |sight: &Sight| self.facts.history.writer(sight.version);
+        let of = |txn: Id| components[txn as usize];
         let mut inner = Vec::new();
         self.sights(&mut |sight| {
             inner.extend(
@@ -91,14 +92,17 @@ impl<'a> Visibility<'a> {
     fn finding(&self, view: View<'_>, sights: &[Sight], mut txns: Vec<Id>) -> Finding {
         let history = self.facts.history;
         let cycle: Vec<String> = txns.iter().chain(txns.first()).map(|txn| history.name(*txn)).collect();
-        let (mut paths, mut sentences) = (Paths::new(view.vertices()), Vec::new());
+        let mut paths = Paths::new(view.vertices());
+        let mut sentences = Vec::new();
         for &Sight { reader, version, other } in sights.iter().take(8) {
             let path = paths.find(Hop { to: other, kind: Kind::Wr, step: NONE }, reader, |txn| {
                 view.hops(txn).filter(|hop| hop.kind != Kind::Ww)
             });
             txns.extend(view.cycle(other, path.unwrap_or_default()).iter().map(|edge| edge.to));
-            let (key, value) = (history.key_name(history.key_of(version)), history.text(version));
-            let (reader, other) = (history.name(reader), history.name(other));
+            let key = history.key_name(history.key_of(version));
+            let value = history.text(version);
+            let reader = history.name(reader);
+            let other = history.name(other);
             sentences.push(format!("{other} wrote key {key} and is visible to {reader}, but the last write that {reader} read there is {value}"));
         }
         sentences.extend(
@@ -134,8 +138,10 @@ impl<'a> Visibility<'a> {
 
     /// Visits the [`Sight`]s in which the reader has read from the other writer, which makes that writer visible.
     fn of_writers(&self, visit: Visit<'_>) {
-        let (facts, history) = (self.facts, self.facts.history);
-        let (mut last_reader, mut by_key) = (vec![NONE; history.txns.len()], Vec::new());
+        let facts = self.facts;
+        let history = self.facts.history;
+        let mut last_reader = vec![NONE; history.txns.len()];
+        let mut by_key = Vec::new();
         let written: Vec<u128> =
             (0..history.count()).map(|txn| KeyBits::of(facts.writes.get(txn)).once).collect();
         for reader in (0..history.count()).filter(|reader| facts.reads.get(*reader).len() > 1) {
@@ -242,7 +248,9 @@ struct Clocks {
 
 impl Clocks {
     fn of(facts: &Facts<'_>, bytes: u64) -> Result<Self, &'static str> {
-        let (history, mut tips, mut sessions) = (facts.history, Vec::new(), Vec::new());
+        let history = facts.history;
+        let mut tips = Vec::new();
+        let mut sessions = Vec::new();
         for (id, txn) in (0..).zip(&history.txns) {
             // Nothing follows a transaction with an unknown outcome, so its process goes on in a new session.
             let session = sessions
@@ -276,11 +284,11 @@ impl Clocks {
                 .chain([history.txn(txn).previous])
                 .filter(|txn| *txn != NONE)
         };
-        let (mut is_done, mut is_open) = (vec![false; self.sessions.len()], vec![false; self.sessions.len()]);
-        let (mut clock, mut stack) = (
-            vec![0; self.width],
-            (0..history.count()).rev().filter(|txn| facts.is_committed[*txn as usize]).collect::<Vec<_>>(),
-        );
+        let mut is_done = vec![false; self.sessions.len()];
+        let mut is_open = vec![false; self.sessions.len()];
+        let mut clock = vec![0; self.width];
+        let mut stack =
+            (0..history.count()).rev().filter(|txn| facts.is_committed[*txn as usize]).collect::<Vec<_>>();
         while let Some(&txn) = stack.last() {
             let height = stack.len();
             if !std::mem::replace(&mut is_open[txn as usize], true) {
@@ -320,10 +328,8 @@ impl Clocks {
             keys,
             facts.writes.pairs().map(|(txn, (key, _))| (key, (self.sessions[txn as usize], txn))),
         );
-        let (reads, nothing) = (
-            Groups::of(keys, facts.reads.pairs().map(|(txn, (key, version))| (key, (txn, version)))),
-            vec![0; self.width],
-        );
+        let reads = Groups::of(keys, facts.reads.pairs().map(|(txn, (key, version))| (key, (txn, version))));
+        let nothing = vec![0; self.width];
         for key in 0..keys as Id {
             let mut writers = writers.get(key).to_vec();
             writers.sort_unstable();
@@ -332,10 +338,8 @@ impl Clocks {
                 .map(|writers| (writers[0].0 as usize, writers, 0))
                 .collect();
             for &(reader, version) in reads.get(key) {
-                let (past, known) = (
-                    self.get(reader),
-                    facts.installer(version).map_or(nothing.as_slice(), |writer| self.get(writer)),
-                );
+                let past = self.get(reader);
+                let known = facts.installer(version).map_or(nothing.as_slice(), |writer| self.get(writer));
                 for (session, writers, visible) in
                     by_session.iter_mut().filter(|(session, ..)| past[*session] > known[*session])
                 {
@@ -350,7 +354,8 @@ impl Clocks {
 
 /// The number of writers below a bound. It is usually near that of the last read.
 fn gallop(writers: &[(Id, Id)], near: usize, bound: Id) -> usize {
-    let (low, high) = (near.saturating_sub(4), writers.len().min(near + 4));
+    let low = near.saturating_sub(4);
+    let high = writers.len().min(near + 4);
     match writers[low..high].iter().filter(|writer| writer.1 < bound).count() {
         0 => writers[..low].partition_point(|writer| writer.1 < bound),
         below if low + below == high => high + writers[high..].partition_point(|writer| writer.1 < bound),

@@ -25,7 +25,8 @@ fn points(operations: &[Operation]) -> Vec<Point> {
     for (at, operation) in operations.iter().enumerate() {
         let certain = operation.outcome == Outcome::Ok;
         let mut point = |arrives| {
-            let (generation, party) = (operation.input[0].clone(), operation.input[1].clone());
+            let generation = operation.input[0].clone();
+            let party = operation.input[1].clone();
             points.push(Point { operation: at, generation, party, arrives, certain });
         };
         if operation.f != "pass" {

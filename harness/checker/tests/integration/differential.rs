@@ -49,7 +49,8 @@ fn judge<M: Model>(model: &M, task: &Task<M>) -> (bool, u64) {
     let tracker = BudgetTracker::new(&Budget { time: Duration::MAX, memory_bytes: 1 << 28 });
     let mut decided = 0;
     for procedure in model.decision_procedures() {
-        let (name, calls) = (procedure.name(), &task.calls);
+        let name = procedure.name();
+        let calls = &task.calls;
         match procedure.decide(model, task, &tracker).unwrap_or_else(|limit| panic!("{name}: {limit}")) {
             Decision::Abstain(_) => continue,
             Decision::Legal { order } => {
@@ -77,7 +78,8 @@ fn random<M: Model>(model: &M, make: Maker, rounds: u64, seed: u64) -> Tried {
         let number = seed.wrapping_mul(1_000_003).wrapping_add(round);
         let rng = &mut ChaCha8Rng::seed_from_u64(number);
         let domain = [2, 3, 1_000][rng.random_range(0..3)];
-        let (clients, count) = (rng.random_range(1..5), rng.random_range(2..8));
+        let clients = rng.random_range(1..5);
+        let count = rng.random_range(2..8);
         let mut operations = simulate(rng, make().as_mut(), clients, count, domain);
         let flips = rng.random_range(0..3);
         for _ in 0..flips {
@@ -225,7 +227,8 @@ fn soak() {
     let setting = |name: &str, default: u64| {
         std::env::var(name).map_or(default, |text| text.parse().expect("a whole number"))
     };
-    let (histories, seed) = (setting("ORDALIA_SOAK", 1_000_000), setting("ORDALIA_SEED", 1));
+    let histories = setting("ORDALIA_SOAK", 1_000_000);
+    let seed = setting("ORDALIA_SEED", 1);
     println!("ORDALIA_SOAK={histories} ORDALIA_SEED={seed}");
     let models = random_of_all(0, 0).len() as u64;
     for (name, tried) in random_of_all(histories.div_ceil(models), seed) {

@@ -52,7 +52,8 @@ struct Tally {
 }
 
 fn compare<M: Model>(model: &M, task: &Task<M>, tally: &mut Tally) {
-    let (is_legal, calls) = (oracle(model, task), &task.calls);
+    let is_legal = oracle(model, task);
+    let calls = &task.calls;
     *(if is_legal { &mut tally.legal } else { &mut tally.illegal }) += 1;
     if let Some(reduced) = model.reduced(task) {
         let found = search(&Frontier, &reduced, task);
@@ -87,7 +88,8 @@ fn compare_random<M: Model>(model: &M, make: Maker) -> Tally {
     for round in 0..std::env::var("ORDALIA_SOAK").map_or(1_500, |rounds| rounds.parse().unwrap()) {
         let rng = &mut ChaCha8Rng::seed_from_u64(round);
         let domain = [2, 3, 1_000][rng.random_range(0..3)];
-        let (clients, count) = (rng.random_range(1..6), rng.random_range(3..11));
+        let clients = rng.random_range(1..6);
+        let count = rng.random_range(3..11);
         let mut operations = simulate(rng, make().as_mut(), clients, count, domain);
         (0..round % 3).for_each(|_| flip(rng, &mut operations, make, domain));
         let mut task = task(model, &operations);
@@ -202,7 +204,8 @@ fn with(mut object: Box<dyn Object>, f: &str, inputs: &[i64]) -> Box<dyn Object>
 /// the other in its middle, and the last of them must be blamed. Memory is too short for a general search to get far.
 fn decide<M: Model>(model: M, make: Maker, clients: usize, stale: &[(&str, Value, Value)]) {
     let mut operations = simulate(&mut ChaCha8Rng::seed_from_u64(1), make().as_mut(), clients, 600, 5);
-    let (checker, budget) = (Linearizable::new(model), Budget { time: Duration::MAX, memory_bytes: 1 << 21 });
+    let checker = Linearizable::new(model);
+    let budget = Budget { time: Duration::MAX, memory_bytes: 1 << 21 };
     let examine = |operations: &[Operation], progress: &Arc<Progress>| {
         checker.examine(&History { events: Vec::new(), operations: operations.to_vec() }, &budget, progress)
     };
@@ -216,7 +219,9 @@ fn decide<M: Model>(model: M, make: Maker, clients: usize, stale: &[(&str, Value
     }
     for (at, (f, input, output)) in (0..).zip(stale.iter().cloned()) {
         let invoke_index = operations[300].invoke_index + 1 + 2 * at;
-        let (f, outcome, complete_index) = (f.into(), Outcome::Ok, Some(invoke_index + 1));
+        let f = f.into();
+        let outcome = Outcome::Ok;
+        let complete_index = Some(invoke_index + 1);
         operations.push(Operation {
             f,
             input,
@@ -233,7 +238,8 @@ fn decide<M: Model>(model: M, make: Maker, clients: usize, stale: &[(&str, Value
 
 #[test]
 fn a_register_with_many_clients_and_crashes_is_decided() {
-    let (write, read) = (|value| ("write", json!(value), Value::Null), ("read", Value::Null, json!(7)));
+    let write = |value| ("write", json!(value), Value::Null);
+    let read = ("read", Value::Null, json!(7));
     decide(Register::with_cas(Value::Null), REGISTER, 100, &[write(7), write(7), write(1), read]);
 }
 

@@ -111,7 +111,8 @@ fn check_core(calls: &[Call<FencedLockOp>], core: &[usize]) {
 fn all_histories_of_three_calls_of_a_fenced_lock() {
     use FencedLockOp::{Acquire, CrashedAcquire, Held, NotHeld, Release};
     let v = ids(10);
-    let (p, q) = (v[8], v[9]);
+    let p = v[8];
+    let q = v[9];
     let alphabet = [
         Acquire(p, token(&v, 1)),
         Acquire(q, token(&v, 2)),
@@ -145,7 +146,10 @@ fn simulate(rng: &mut ChaCha8Rng, count: usize, clients: usize, refusals: bool) 
     let v = ids(64);
     let mut calls: Vec<Call<FencedLockOp>> = Vec::new();
     let mut processes: Vec<Client> = (0..clients).map(|client| (40 + client, None, None)).collect();
-    let (mut held, mut next_token, mut next_process, mut now) = (false, 1, 40 + clients, 0);
+    let mut held = false;
+    let mut next_token = 1;
+    let mut next_process = 40 + clients;
+    let mut now = 0;
     while calls.len() < count || processes.iter().any(|(.., open)| open.is_some()) {
         now += 1;
         let client = rng.random_range(0..clients);
@@ -215,7 +219,8 @@ fn mutate(rng: &mut ChaCha8Rng, calls: &mut [Call<FencedLockOp>]) {
 
 fn random_as_brute_force_decides(rounds: usize, seed: u64) {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
-    let (mut verdicts, mut abstained) = ([0usize; 2], 0);
+    let mut verdicts = [0usize; 2];
+    let mut abstained = 0;
     for round in 0..rounds {
         let count = rng.random_range(3..9);
         let mut calls = simulate(&mut rng, count, 2 + round % 3, round % 4 == 0);

@@ -50,7 +50,8 @@ fn follow<M: Model>(
     let mut online = checker.online_with_window(&Budget::default(), window);
     for (number, (index, one)) in (1..).zip(events) {
         if index == one.invoke_index {
-            let (outcome, output) = (Outcome::Info, Value::Null);
+            let outcome = Outcome::Info;
+            let output = Value::Null;
             online.invoked(&Operation { outcome, output, error: None, complete_index: None, ..one.clone() });
         } else {
             online.completed(one);
@@ -59,7 +60,8 @@ fn follow<M: Model>(
             online.status();
         }
     }
-    let (status, reread) = (online.status(), Counted::new(0));
+    let status = online.status();
+    let reread = Counted::new(0);
     let (judgement, files) = online.finish(&|keys| {
         reread.set(keys.len());
         Some(history(&Vec::from_iter(operations.iter().filter(|one| keys.contains(&one.key)).cloned())))
@@ -110,16 +112,20 @@ struct Tried {
 }
 
 fn random<M: Model>(model: M, make: Maker, rounds: u64) -> (&'static str, Tried) {
-    let (name, checker, mut tried) = (model.name(), Linearizable::new(model), Tried::default());
+    let name = model.name();
+    let checker = Linearizable::new(model);
+    let mut tried = Tried::default();
     for round in 0..rounds {
         let rng = &mut ChaCha8Rng::seed_from_u64(round);
         let domain = [2, 3, 1_000][rng.random_range(0..3)];
-        let (clients, count) = (rng.random_range(1..5), rng.random_range(2..24));
+        let clients = rng.random_range(1..5);
+        let count = rng.random_range(2..24);
         let mut operations = simulate(rng, make().as_mut(), clients, count, domain);
         (0..rng.random_range(0..3)).for_each(|_| flip(rng, &mut operations, make, domain));
         time_out(rng, &mut operations);
         assign_processes(&mut operations);
-        let (window, period) = ([1, 2, 4, 8, 16][rng.random_range(0..5)], rng.random_range(1..9));
+        let window = [1, 2, 4, 8, 16][rng.random_range(0..5)];
+        let period = rng.random_range(1..9);
         let followed = follow(&checker, &operations, window, period);
         let compared = std::panic::AssertUnwindSafe(|| compare(&checker, &operations, &followed));
         assert!(std::panic::catch_unwind(compared).is_ok(), "{name}, round {round}");

@@ -85,7 +85,8 @@ fn simulate(rng: &mut ChaCha8Rng, clients: usize, count: usize, domain: usize) -
         now += 1;
         if calls.len() < count && open.len() < clients && rng.random_bool(0.5) {
             let mut pick = || v[rng.random_range(0..v.len())];
-            let (a, b) = (pick(), pick());
+            let a = pick();
+            let b = pick();
             let op = match rng.random_range(0..4) {
                 0 | 1 => RegisterOp::Read(a),
                 2 => RegisterOp::Write(a),

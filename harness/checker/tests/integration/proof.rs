@@ -133,7 +133,8 @@ fn fenced_lock() -> Vec<Exchange> {
 fn history(rng: &mut ChaCha8Rng, exchanges: &[Exchange], count: usize, keys: usize) -> History {
     let mut events: Vec<Event> = Vec::new();
     let mut open: Vec<(usize, usize, usize)> = Vec::new();
-    let (mut idle, mut processes): (Vec<usize>, _) = (Vec::new(), 0..);
+    let mut idle: Vec<usize> = Vec::new();
+    let mut processes = 0..;
     let mut begun = 0;
     while begun < count || !open.is_empty() {
         let (what, key, process, kind) = if begun < count && (open.is_empty() || rng.random_bool(0.5)) {
@@ -186,7 +187,9 @@ fn pieces<M: Model>(model: &M, history: &History, key: &Option<Value>) -> (M::St
             Parsed::Ignored => continue,
         };
         let mut open = Operation { outcome: Outcome::Info, output: Value::Null, ..operation.clone() };
-        (open.error, open.complete_index, open.completed_ns) = (None, None, None);
+        open.error = None;
+        open.complete_index = None;
+        open.completed_ns = None;
         let forgotten = match model.parse(&open, &mut values) {
             Ok(Parsed::Optional(op)) => Some(op),
             _ => None,
@@ -236,7 +239,8 @@ fn reduced<M: Model>(rng: &mut ChaCha8Rng, model: &M, mut pieces: Vec<Piece<M>>)
         if rng.random_bool(0.2) && !goes_on && !model.is_observation(&piece.call.op) {
             // The completion can be ignored only if the model supports this.
             if let Some(open) = piece.forgotten.clone() {
-                (piece.call.op, piece.call.complete) = (open, None);
+                piece.call.op = open;
+                piece.call.complete = None;
             }
         }
     }
@@ -262,7 +266,8 @@ fn ungrouped<M: Model>(rng: &mut ChaCha8Rng, model: &M, pieces: Vec<Piece<M>>) -
             None => break,
         }
     }
-    let (mut kept, mut fixed) = (Vec::new(), false);
+    let mut kept = Vec::new();
+    let mut fixed = false;
     for (at, piece) in pieces.into_iter().enumerate().filter(|(at, _)| !gone.contains(at)) {
         match &dependencies[at] {
             Dependency::Values(named) if named.iter().all(|value| !values.contains(value)) => {
@@ -530,7 +535,8 @@ fn proofs_of_leases() {
 #[test]
 fn proofs_of_rising_revisions() {
     let of = |(value, revision): (u64, u64)| {
-        let (read, cas) = (json!([value, revision]), json!([revision - 2, value]));
+        let read = json!([value, revision]);
+        let cas = json!([revision - 2, value]);
         [
             ok("read", Value::Null, read),
             ok("write", json!(value), json!(revision)),
@@ -554,7 +560,8 @@ fn a_process_that_releases_a_lock_has_acquired_it() {
         event(2, "invoke", "release", json!(1)),
         event(3, "ok", "release", json!(1)),
     ];
-    let (history, checker) = (History::new(events).unwrap(), Linearizable::new(FencedLock));
+    let history = History::new(events).unwrap();
+    let checker = Linearizable::new(FencedLock);
     let found = examined(&checker, &history);
     assert_eq!(found.judgement.valid, Verdict::Valid);
     // Without the completion of the acquire, the process would release a lock that it does not hold.
@@ -588,7 +595,8 @@ fn crashed_takes_are_not_left_out_of_proofs() {
         event(5, 0, "fail", "dequeue", Value::Null),
     ];
     let queue = FifoQueue::default();
-    let (history, checker) = (History::new(events).unwrap(), Linearizable::new(queue.clone()));
+    let history = History::new(events).unwrap();
+    let checker = Linearizable::new(queue.clone());
     let found = examined(&checker, &history);
     assert_eq!(found.judgement.valid, Verdict::Valid);
     // Without the crashed dequeue, the queue would not be empty.

@@ -21,7 +21,9 @@ impl Script {
         let index = self.events.len() as u64;
         let key = Some(Value::from(key));
         let process = Process::Client(process);
-        let (error, node, intended) = (None, None, None);
+        let error = None;
+        let node = None;
+        let intended = None;
         self.events.push(Event {
             index,
             time: index,
@@ -57,7 +59,8 @@ fn registers(rng: &mut ChaCha8Rng, count: u64) -> Vec<Event> {
     let mut script = Script::default();
     let mut written = [vec![Value::Null], vec![Value::Null]];
     for number in 1..=count {
-        let (process, key) = (rng.random_range(0..3), rng.random_range(0..2));
+        let process = rng.random_range(0..3);
+        let key = rng.random_range(0..2);
         let name = ["x", "y"][key];
         if rng.random_bool(0.4) {
             written[key].push(json!(number));
@@ -80,7 +83,8 @@ fn interleaves(programs: &[Vec<(bool, usize, Value)>; 3], at: [usize; 3], held: 
         if !wrote && held[*key] != *value {
             return false;
         }
-        let (mut next, mut after) = (at, held.clone());
+        let mut next = at;
+        let mut after = held.clone();
         next[process] += 1;
         after[*key] = value.clone();
         interleaves(programs, next, &after)
@@ -102,7 +106,8 @@ fn programs(events: &[Event]) -> [Vec<(bool, usize, Value)>; 3] {
 #[test]
 fn sequential_agrees_with_brute_force_and_implies_the_session_guarantees() {
     let mut rng = ChaCha8Rng::seed_from_u64(7);
-    let (mut legal, mut broken) = (0, [0; 4]);
+    let mut legal = 0;
+    let mut broken = [0; 4];
     for round in 0..2_000 {
         let events = registers(&mut rng, 6 + round % 7);
         let expected = interleaves(&programs(&events), [0; 3], &[Value::Null, Value::Null]);
@@ -126,12 +131,16 @@ fn correct_histories_are_valid_and_an_injected_loss_is_found() {
     let mut rng = ChaCha8Rng::seed_from_u64(8);
     for _ in 0..100 {
         let mut script = Script::default();
-        let (mut held, mut set, mut sum) = (Value::Null, Vec::new(), 0);
-        let (mut registers, mut counters) = (Script::default(), Script::default());
+        let mut held = Value::Null;
+        let mut set = Vec::new();
+        let mut sum = 0;
+        let mut registers = Script::default();
+        let mut counters = Script::default();
         for number in 0..60 {
             let process = rng.random_range(0..4);
             if rng.random_bool(0.5) {
-                (held, sum) = (json!(number), sum + number);
+                held = json!(number);
+                sum = sum + number;
                 set.push(number);
                 script.done(process, "add", "k", json!(number), Value::Null);
                 registers.done(process, "write", "k", json!(number), Value::Null);
@@ -186,8 +195,10 @@ fn no_checker_panics_on_an_unsupported_history() {
         let mut script = Script::default();
         for _ in 0..round % 12 {
             let mut value = || values[rng.random_range(0..values.len())].clone();
-            let (input, output) = (value(), value());
-            let (f, process) = (names[rng.random_range(0..names.len())], rng.random_range(0..3));
+            let input = value();
+            let output = value();
+            let f = names[rng.random_range(0..names.len())];
+            let process = rng.random_range(0..3);
             script.event(process, EventType::Invoke, f, "k", input);
             script.event(process, kinds[rng.random_range(0..kinds.len())], f, "k", output);
         }

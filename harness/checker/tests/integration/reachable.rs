@@ -124,7 +124,8 @@ fn a_value_written_too_late_is_illegal_at_any_concurrency() {
     operations.push(("read", Value::Null, json!(9)));
     let mut events = side_by_side(&operations).events;
     for kind in [EventType::Invoke, EventType::Ok] {
-        let (value, process) = (json!(9), Process::Client(1_000));
+        let value = json!(9);
+        let process = Process::Client(1_000);
         events.push(Event { kind, value, process, f: "write".into(), ..events[0].clone() });
     }
     events.iter_mut().zip(0..).for_each(|(event, index)| event.index = index);
@@ -141,7 +142,8 @@ fn allows<M: Model>(model: &M, make: Maker) -> usize {
         let operations = simulate(rng, make().as_mut(), 1, 12, [2, 3, 1_000][round as usize % 3]);
         let mut values = Values::default();
         let mut state = model.init(&mut values);
-        let (mut reachable, fresh) = (model.reachable(&state).unwrap(), model.reachable(&state).unwrap());
+        let mut reachable = model.reachable(&state).unwrap();
+        let fresh = model.reachable(&state).unwrap();
         for operation in &operations {
             let (Parsed::Required(op) | Parsed::Optional(op)) = model.parse(operation, &mut values).unwrap()
             else {

@@ -132,7 +132,9 @@ fn effect(op: VersionedOp, held: Held) -> (VersionedOp, Held) {
 
 fn simulate(rng: &mut ChaCha8Rng, shape: &Shape) -> Task<VersionedRegister> {
     let init = rng.random_bool(0.2).then(|| (values(1)[0], 0));
-    let (mut held, mut calls, mut now) = (init, Calls::new(), 0);
+    let mut held = init;
+    let mut calls = Calls::new();
+    let mut now = 0;
     let mut open: Vec<(usize, bool)> = Vec::new();
     while calls.len() < shape.count || !open.is_empty() {
         now += 1;

@@ -143,7 +143,8 @@ struct Shape {
 fn simulate(rng: &mut ChaCha8Rng, shape: Shape) -> Calls {
     let v = values(shape.calls + 1);
     let mut calls: Calls = Vec::new();
-    let (mut state, mut before) = (ValueId::NIL, ValueId::NIL);
+    let mut state = ValueId::NIL;
+    let mut before = ValueId::NIL;
     let mut open: Vec<(usize, bool)> = Vec::new();
     let mut now = 0;
     while calls.len() < shape.calls || !open.is_empty() {
@@ -209,13 +210,15 @@ fn mutate(rng: &mut ChaCha8Rng, calls: &mut Calls, shape: Shape) {
 }
 
 fn shape(rng: &mut ChaCha8Rng, round: usize, calls: std::ops::Range<usize>) -> Shape {
-    let (cas, refused) = (!round.is_multiple_of(3), round.is_multiple_of(2));
+    let cas = !round.is_multiple_of(3);
+    let refused = round.is_multiple_of(2);
     Shape { clients: 2 + round % 5, calls: rng.random_range(calls), cas, refused }
 }
 
 fn random_as_brute_force_decides(rounds: usize, seed: u64) {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
-    let (mut verdicts, mut abstained) = ([0usize; 2], [0usize; 2]);
+    let mut verdicts = [0usize; 2];
+    let mut abstained = [0usize; 2];
     for round in 0..rounds {
         let shape = shape(&mut rng, round, 3..9);
         let mut calls = simulate(&mut rng, shape);
@@ -246,7 +249,8 @@ fn random_histories_agree_with_brute_force_soak() {
 #[test]
 fn long_histories_agree_with_the_search() {
     let mut rng = ChaCha8Rng::seed_from_u64(3);
-    let (mut decided, mut verdicts) = (0, [0; 2]);
+    let mut decided = 0;
+    let mut verdicts = [0; 2];
     for round in 0..200 {
         let shape = shape(&mut rng, round, 60..120);
         let mut calls = simulate(&mut rng, shape);

@@ -57,7 +57,8 @@ fn pair(text: &str) -> Result<(String, String), String> {
 }
 
 fn field(text: &str) -> Result<(String, String), String> {
-    let (pair, names) = (pair(text)?, FIELDS.map(|(name, _)| name));
+    let pair = pair(text)?;
+    let names = FIELDS.map(|(name, _)| name);
     if names.contains(&pair.0.as_str()) { Ok(pair) } else { Err(unknown("field", &pair.0, names)) }
 }
 

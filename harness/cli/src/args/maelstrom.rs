@@ -46,14 +46,17 @@ fn split(word: &OsString) -> Vec<OsString> {
 fn subcommand<'a>(mut command: &'a clap::Command, words: &[OsString]) -> (&'a clap::Command, usize) {
     let mut depth = 1;
     while let Some(inner) = words.get(depth).and_then(|word| command.find_subcommand(word)) {
-        (command, depth) = (inner, depth + 1);
+        command = inner;
+        depth = depth + 1;
     }
     (command, depth)
 }
 
 /// Separates the flags, in our spelling and with their values, from all other words.
 fn separate(command: &clap::Command, words: Vec<OsString>) -> (Vec<OsString>, Vec<OsString>) {
-    let (mut flags, mut others, mut words) = (Vec::new(), Vec::new(), words.into_iter());
+    let mut flags = Vec::new();
+    let mut others = Vec::new();
+    let mut words = words.into_iter();
     while let Some(word) = words.next() {
         match word.to_str().filter(|word| word.starts_with('-')) {
             None => others.push(word),

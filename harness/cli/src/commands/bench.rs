@@ -139,7 +139,9 @@ fn measure_target(
         ..args.plan()
     };
     // Nobody repeats it: its directory is removed at the end.
-    let (schedule, results, command) = (Schedule::empty(args.nodes), kept.clone(), String::new());
+    let schedule = Schedule::empty(args.nodes);
+    let results = kept.clone();
+    let command = String::new();
     let settings =
         TestSettings { plan, schedule, results, command, allows_hazards: false, has_drawn_kinds: false };
     let (_interrupted, interrupt) = watch::channel(false);
@@ -184,7 +186,8 @@ fn table(args: &BenchArgs, all: &[Metrics]) -> String {
         let of = |proxied: bool| -> Vec<Metrics> {
             all.iter().filter(|f| f.clients == clients && f.proxied == proxied).copied().collect()
         };
-        let (direct, proxied) = (of(false), of(true));
+        let direct = of(false);
+        let proxied = of(true);
         for metrics in [&direct, &proxied].into_iter().filter(|metrics| !metrics.is_empty()) {
             text += &format!("{}\n", row(&typical(metrics)));
         }

@@ -13,7 +13,8 @@ use crate::streams::{note, stdout};
 
 /// Prints the claims. There is a verdict only if they are tested first.
 pub fn claims(catalog: &Catalog, list: &ListArgs) -> Outcome {
-    let (args, is_wanted) = (&list.claims, |row: &Row| list.includes(row.target.info.name));
+    let args = &list.claims;
+    let is_wanted = |row: &Row| list.includes(row.target.info.name);
     let mut rows = claims::read(catalog, args.results())?;
     let mut tester = Tester::new(catalog, args.seeds.unwrap_or(100), processors());
     for at in 0..rows.len() {

@@ -19,9 +19,11 @@ use crate::view::View;
 
 /// Runs and compares the sides, or compares stored runs, and prints the result.
 pub fn compare(catalog: &Catalog, args: &CompareArgs) -> Outcome {
-    let (results, display) = (&args.output.results, args.output.display);
+    let results = &args.output.results;
+    let display = args.output.display;
     let (comparison, directory) = if args.runs.is_empty() {
-        let (plan, warm_up) = (args.plan(catalog), args.warm_up);
+        let plan = args.plan(catalog);
+        let warm_up = args.warm_up;
         let environment = args.environment.unwrap_or_default();
         let sides = Sides { catalog, sides: &args.sides, plan, warm_up, environment, results };
         // Before any thread: a side may need a user namespace, which only a single thread can enter.
@@ -79,7 +81,8 @@ fn curves_text(all: &Curves) -> String {
     let valid = all.runs.iter().filter(|run| run.verdict == Verdict::Valid).count();
     let mut text = format!("verdict     {}: {valid} of {} valid\n", all.verdict, many(all.runs.len(), "run"));
     for run in all.runs.iter().filter(|run| run.verdict != Verdict::Valid && !run.directory.is_empty()) {
-        let (side, why) = (&all.sides[run.side], one_line(&run.why));
+        let side = &all.sides[run.side];
+        let why = one_line(&run.why);
         text += &format!(
             "  {side}, {} {}, seed {} is {}: {why}\n",
             all.setting, run.value, run.seed, run.verdict

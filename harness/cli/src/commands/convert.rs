@@ -18,7 +18,8 @@ pub fn convert(args: &ConvertArgs) -> Outcome {
     let written = args.to.map_or_else(|| by_name(&args.output), Ok)?;
     let import = Import { fold_case: false, ..args.import.import(0) };
     let file = super::check::jepsen::history_file(&args.input)?;
-    let (mut recorded, keys) = (super::check::input::recorded(&file, &import)?, import.keys);
+    let mut recorded = super::check::input::recorded(&file, &import)?;
+    let keys = import.keys;
     // That flag also says how EDN is written.
     recorded.reading.idle.retain(|setting| *setting != Setting::PlainKeys || written != Written::Edn);
     super::check::for_reading(&mut recorded)?;

@@ -69,10 +69,8 @@ fn check(catalog: &Catalog, run: &RunDirectory) -> Outcome {
 }
 
 fn completed(event: &Event) -> Outcome {
-    let (node, why) = (
-        event.node.as_deref().unwrap_or_default(),
-        event.error.as_ref().map(ToString::to_string).unwrap_or_default(),
-    );
+    let node = event.node.as_deref().unwrap_or_default();
+    let why = event.error.as_ref().map(ToString::to_string).unwrap_or_default();
     let (text, status) = match event.kind {
         EventType::Ok if event.f == "read" => {
             // Only the value goes to the standard output, for scripts.

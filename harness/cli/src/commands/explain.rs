@@ -39,7 +39,8 @@ fn cells(row: &str) -> impl Iterator<Item = &str> {
 
 /// The rows of tables that are about a name. Each cell is a line that begins with the heading of its column.
 fn rows(name: &str) -> Vec<String> {
-    let (quoted, mut rows) = (format!("`{name}`"), Vec::new());
+    let quoted = format!("`{name}`");
+    let mut rows = Vec::new();
     for paragraph in TABLES.iter().flat_map(|page| page.split("\n\n")) {
         let mut table = paragraph.lines().filter(|line| line.starts_with("| "));
         let Some(headings) = table.next() else { continue };

@@ -17,7 +17,8 @@ use crate::view::waiting;
 
 /// Merges the shards in the given places.
 pub fn merge(catalog: &Catalog, args: &MergeArgs) -> Outcome {
-    let (shards, results) = (find(args)?, args.results.as_path());
+    let shards = find(args)?;
+    let results = args.results.as_path();
     let tests = shards.settings::<Tests>().map_err(as_failure)?.tests;
     check_flags(args, matches!(tests, Tests::Gate { .. }))?;
     match &tests {

@@ -29,7 +29,8 @@ pub fn mutants(catalog: &Catalog, args: &MutantsArgs) -> Outcome {
     };
     // Without threads there is no live view to close.
     let _ = super::interrupt::on_interrupt("no result", super::interrupt::exit);
-    let (view, total) = (View::new("mutants", args.display.plain), mutants.len() as u64 * args.rounds);
+    let view = View::new("mutants", args.display.plain);
+    let total = mutants.len() as u64 * args.rounds;
     let mut rows: Vec<Row> = Vec::new();
     for mutant in mutants {
         let done = rows.len() as u64 * args.rounds;

@@ -15,7 +15,8 @@ use crate::streams::stdout;
 
 /// Adds a description to a Compose file, and shows it.
 pub fn section(catalog: &Catalog, file: &Path) -> Outcome {
-    let (program, path) = (catalog.program(), file.display().to_string());
+    let program = catalog.program();
+    let path = file.display().to_string();
     if !TestPlan::is_compose_file(&path) {
         return Err(Failure::usage(format!("--from: expected a file such as compose.yaml, found {path}")));
     }
@@ -33,7 +34,8 @@ pub fn section(catalog: &Catalog, file: &Path) -> Outcome {
 
 /// Writes `NAME.toml`, unless it exists.
 pub fn target(catalog: &Catalog, name: &str) -> Outcome {
-    let (template, program) = (catalog.files()?.template, catalog.program());
+    let template = catalog.files()?.template;
+    let program = catalog.program();
     let name = name.strip_suffix(".toml").unwrap_or(name);
     if name.is_empty() || name.ends_with('/') {
         return Err(Failure::usage(format!("expected a name such as my-kv, found {name:?}")));

@@ -102,7 +102,8 @@ impl CheckedHistory<'_> {
 fn restore_process_order(events: &mut [Event]) {
     let mut is_open = HashMap::new();
     for at in 0..events.len() {
-        let (process, is_invocation) = (events[at].process, events[at].kind == EventType::Invoke);
+        let process = events[at].process;
+        let is_invocation = events[at].kind == EventType::Invoke;
         let is_completion = |event: &Event| event.process == process && event.kind != EventType::Invoke;
         if is_invocation
             && is_open.get(&process) == Some(&true)

@@ -21,7 +21,8 @@ const LISTED: usize = 3;
 
 /// Searches for a violation.
 pub fn search(catalog: &Catalog, args: &SearchArgs) -> Outcome {
-    let (plan, time) = (args.plan(), args.many.time);
+    let plan = args.plan();
+    let time = args.many.time;
     let mut search = Search::new(catalog, &plan, &args.output.results, args.many.jobs(), args.many.fresh)?;
     consent::ask_about_hazards(&mut search.first, args.many.yes)?;
     // Only now may there be a second thread: the target may have had to enter a user namespace.

@@ -37,7 +37,9 @@ pub fn print(shard: Shard, verdict: Verdict, published: &Published, unit: &str) 
     let Published { address, verdicts, planned, .. } = published;
     let with = |wanted| count(verdicts.iter().filter(|found| **found == wanted).count() as u64);
     let [valid, unknown, invalid] = [Verdict::Valid, Verdict::Unknown, Verdict::Invalid].map(with);
-    let (mut out, done, planned) = (stdout(), count(verdicts.len() as u64), many(*planned, unit));
+    let mut out = stdout();
+    let done = count(verdicts.len() as u64);
+    let planned = many(*planned, unit);
     writeln!(
         out,
         "{verdict}: shard {shard}: {done} of {planned}, {valid} valid, {unknown} unknown, {invalid} invalid"

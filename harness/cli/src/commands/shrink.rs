@@ -75,7 +75,8 @@ fn show(progress: Progress<'_>) {
 
 fn print(catalog: &Catalog, shrunk: &Shrunk, original: &Path) -> Result<(), Failure> {
     let Shrunk { before, after, trials, end, run, experiment, origins } = shrunk;
-    let (trials, smallest) = (many(*trials, "test"), RunDirectory::open(run)?);
+    let trials = many(*trials, "test");
+    let smallest = RunDirectory::open(run)?;
     let mut lines = vec![match experiment.smallest {
         Some(_) => format!("shrunk      from {before} to {after} ({trials})"),
         None => format!("not shrunk  no smaller test than {before} has failed ({trials})"),

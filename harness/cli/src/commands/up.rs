@@ -44,7 +44,8 @@ pub fn up(catalog: &Catalog, args: &UpArgs) -> Outcome {
     };
     let test =
         RealTest::new(catalog, &plan, &args.results)?.with_workload(Interactive::NAME, Box::new(Interactive));
-    let ((remote, orders), nodes) = (Remote::new(), test.settings().schedule.nodes);
+    let (remote, orders) = Remote::new();
+    let nodes = test.settings().schedule.nodes;
     let groups = test.target().layout().groups(nodes);
     let operator = Arc::new(Operator {
         remote: remote.clone(),

@@ -161,7 +161,8 @@ fn print(
     let mut out = stdout();
     match proved {
         Proved::Valid { keys, operations } => {
-            let (operations, objects) = (many(*operations, "operation"), many(*keys, "object"));
+            let operations = many(*operations, "operation");
+            let objects = many(*keys, "object");
             writeln!(out, "verified: the history is linearizable as {specification}")?;
             writeln!(out, "  the certificate has a legal order for {operations} on {objects}")?;
             Ok(Verdict::Valid)

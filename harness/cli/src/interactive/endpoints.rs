@@ -114,7 +114,8 @@ fn operation(body: &Value) -> Option<Op> {
         .splitn(2, [' ', '='])
         .map(|word| word.trim_start_matches([' ', '=']))
         .filter(|word| !word.is_empty());
-    let (verb, key) = (verb.to_lowercase(), words.next().or(body["key"].as_str())?);
+    let verb = verb.to_lowercase();
+    let key = words.next().or(body["key"].as_str())?;
     let (f, value) = match (verb.as_str(), words.next()) {
         ("get" | "read", None) => ("read", Value::Null),
         ("put" | "set" | "write", rest) => ("write", rest.map(typed).or(body.get("value").cloned())?),

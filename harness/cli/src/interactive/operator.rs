@@ -187,7 +187,8 @@ impl Operator {
     async fn roles(&self) -> Result<(Option<NodeId>, Vec<NodeId>), String> {
         let begun = Instant::now();
         loop {
-            let (mut states, mut view) = (self.states().await?, ClusterView::default());
+            let mut states = self.states().await?;
+            let mut view = ClusterView::default();
             states.retain(|state| state.health == Health::Up && !lock(&self.cut_off).contains(&state.node));
             let voters: Vec<&NodeState> =
                 states.iter().filter(|state| self.electing.contains(&state.node)).collect();

@@ -16,7 +16,9 @@ const SEARCHED: usize = 2_000_000;
 const LINE_BYTES: u64 = 1 << 16;
 
 pub(super) fn page(site: &Site, asked: &Asked) -> Page {
-    let (run, from, words) = (site.run(asked.text("name"))?, asked.from()?, asked.text("q"));
+    let run = site.run(asked.text("name"))?;
+    let from = asked.from()?;
+    let words = asked.text("q");
     let file = ordalia_history::decompress(plain_or_compressed(run.file("history.jsonl")).open()?)?;
     let (lines, next) = find(file, from, words)?;
     let content = html! {
@@ -44,7 +46,8 @@ fn has(line: &str, word: &str) -> bool {
 
 /// The lines of a page, and where the next page begins.
 fn find(mut file: impl BufRead, from: usize, words: &str) -> io::Result<(Vec<String>, Option<usize>)> {
-    let (mut lines, mut line) = (Vec::new(), Vec::new());
+    let mut lines = Vec::new();
+    let mut line = Vec::new();
     for at in 0..from + SEARCHED {
         if file.fill_buf()?.is_empty() {
             return Ok((lines, None));

@@ -21,8 +21,8 @@ fn paged<T>(asked: &Asked, from: usize, all: impl Iterator<Item = T>) -> (Vec<T>
 }
 
 pub(super) fn runs(site: &Site, asked: &Asked) -> Page {
-    let (all, [words, verdict, mode]) =
-        (store::runs(&site.results)?, ["q", "verdict", "mode"].map(|name| asked.text(name)));
+    let all = store::runs(&site.results)?;
+    let [words, verdict, mode] = ["q", "verdict", "mode"].map(|name| asked.text(name));
     let row_of = |run: &StoredRun| site.is_safe(&run.root).then(|| run.row()).flatten();
     let fitting = all
         .iter()
@@ -116,7 +116,8 @@ fn groups(site: &Site, asked: &Asked, title: &str, parents: &[String], summary: 
     all.sort_unstable();
     let (shown, links) = paged(asked, asked.from()?, all.into_iter().rev());
     let rows = shown.into_iter().map(|(stamp, parent)| {
-        let (directory, page) = (format!("{parent}/{stamp}"), format!("{parent}/{stamp}/index.html"));
+        let directory = format!("{parent}/{stamp}");
+        let page = format!("{parent}/{stamp}/index.html");
         let (state, name) = match Some(results.join(&directory).join(summary)).filter(ConfinedPath::exists).map(|file| read_json(&file, "a summary")) {
             _ if DirectoryLock::is_held(&site.results.join(&directory)) => ("running".to_owned(), directory),
             Some(Ok(Summary { verdict, name })) => (verdict.to_string(), shorten(&name, 160)),

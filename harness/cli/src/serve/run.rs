@@ -57,8 +57,8 @@ pub(super) fn page(site: &Site, asked: &Asked) -> Page {
 pub(super) fn head(site: &Site, run: &StoredRun) -> Markup {
     let info =
         RunDirectory::open(&run.root).map_err(Problem::from).and_then(|directory| Ok(info_of(&directory)?));
-    let (state, verdict) =
-        (state(site, run), read_json::<TestVerdict>(&run.file("verdict.json"), "a verdict"));
+    let state = state(site, run);
+    let verdict = read_json::<TestVerdict>(&run.file("verdict.json"), "a verdict");
     let pages = [("index", "Report"), ("linearization", "Timeline"), ("space-time", "Space–time diagram")];
     html! {
         p.links {

@@ -154,7 +154,8 @@ fn agent(authorities: Option<String>) -> Result<Agent, String> {
 fn refusal(status: StatusCode, body: &[u8]) -> String {
     let body = String::from_utf8_lossy(body);
     let element = |name: &str| Some(body.split_once(&format!("<{name}>"))?.1.split_once('<')?.0);
-    let (code, message) = (element("Code").unwrap_or("no code"), element("Message").unwrap_or("no message"));
+    let code = element("Code").unwrap_or("no code");
+    let message = element("Message").unwrap_or("no message");
     let remedy = match (status.as_u16(), code) {
         (_, "NoSuchBucket") => "; create the bucket",
         (301 | 307, _) => "; set AWS_REGION to the region of the bucket",
@@ -190,7 +191,8 @@ impl Storage for S3 {
 
     fn list(&self, key: &str) -> Result<Vec<(String, bool)>, RecordError> {
         let prefix = self.object(key)? + if key.is_empty() { "" } else { "/" };
-        let (mut entries, mut token) = (Vec::new(), None::<String>);
+        let mut entries = Vec::new();
+        let mut token = None::<String>;
         loop {
             let mut action = self.bucket.list_objects_v2(Some(&self.credentials));
             action.with_prefix(prefix.clone());

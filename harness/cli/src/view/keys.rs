@@ -33,7 +33,8 @@ impl Board {
             return Some(Order::End);
         }
         let progress = self.progress.as_ref()?;
-        let (node, nodes) = (progress.nodes.get(self.selected)?.node, progress.nodes.len());
+        let node = progress.nodes.get(self.selected)?.node;
+        let nodes = progress.nodes.len();
         self.selected = match key {
             KeyCode::Char('k') => return Some(Order::Inject(Fault::kill(node))),
             KeyCode::Char('p') => return Some(Order::Inject(Fault::pause(node))),

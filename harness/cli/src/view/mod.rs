@@ -133,8 +133,9 @@ impl Observer for View {
 fn line(progress: &Progress) -> String {
     let Progress { elapsed, total, ops_per_s, ok, fail, info, faults, .. } = progress;
     let faults = if faults.is_empty() { "no fault".to_owned() } else { faults.join(", ") };
-    let (elapsed, total, leader) =
-        (elapsed.min(total).as_secs_f64(), total.as_secs_f64(), board::leader(progress));
+    let elapsed = elapsed.min(total).as_secs_f64();
+    let total = total.as_secs_f64();
+    let leader = board::leader(progress);
     let check = board::check(progress).map(|check| format!(" · {check}")).unwrap_or_default();
     let headline = progress.headline.as_ref().map(|headline| format!(" · {headline}")).unwrap_or_default();
     format!(

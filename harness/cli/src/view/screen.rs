@@ -27,7 +27,8 @@ pub(super) struct Screen {
 impl Screen {
     /// Starts the thread that draws the board. `None` if there is no terminal that can be taken.
     pub fn open(board: Arc<Mutex<Board>>) -> Option<Self> {
-        let (taken, is_over) = (terminal::take()?, Arc::new(AtomicBool::new(false)));
+        let taken = terminal::take()?;
+        let is_over = Arc::new(AtomicBool::new(false));
         let flag = Arc::clone(&is_over);
         let thread = thread::Builder::new().spawn(move || {
             let _taken = taken;
@@ -49,7 +50,10 @@ impl Drop for Screen {
 
 fn show(board: &Mutex<Board>, is_over: &AtomicBool) -> io::Result<()> {
     let mut terminal = Terminal::new(CrosstermBackend::new(BufWriter::new(io::stderr())))?;
-    let (mut shown, mut is_frozen, mut notes, mut pending) = (Board::default(), false, 0, Vec::new());
+    let mut shown = Board::default();
+    let mut is_frozen = false;
+    let mut notes = 0;
+    let mut pending = Vec::new();
     while !is_over.load(Ordering::Relaxed) {
         let key = if event::poll(FRAME)? { event::read()?.as_key_press_event() } else { None };
         let mut board = lock(board);

@@ -7,7 +7,8 @@ use crate::streams::{is_live, note};
 
 /// Runs `work`. On a terminal, prints `what` after two seconds, and then less and less often.
 pub fn waiting<T>(what: &'static str, work: impl FnOnce() -> T) -> T {
-    let ((_working, ended), begun) = (channel::<()>(), Instant::now());
+    let (_working, ended) = channel::<()>();
+    let begun = Instant::now();
     if is_live(false) {
         // Without a thread there is only no sign.
         let _ = std::thread::Builder::new().spawn(move || {

@@ -118,7 +118,8 @@ fn a_killed_campaign_is_resumed() {
     assert!(stderr_of(&output).contains("resuming"), "{}", stderr_of(&output));
     let done = lines(&newest, "done");
     assert_eq!((done.len(), done.values().max()), (24, Some(&1)), "lost or repeated: {done:?}");
-    let (begun, abandoned) = (lines(&newest, "begun"), lines(&newest, "abandoned"));
+    let begun = lines(&newest, "begun");
+    let abandoned = lines(&newest, "abandoned");
     for (job, times) in begun {
         assert_eq!(times, 1 + abandoned.get(&job).copied().unwrap_or(0), "{job:?}");
     }
@@ -154,8 +155,8 @@ fn a_real_run_of_a_killed_campaign_is_marked_and_repeated() {
         .collect();
     let kinds: Vec<&str> = journal.iter().map(|line| line["line"].as_str().unwrap()).collect();
     assert_eq!(kinds, ["begun", "recording", "abandoned", "begun", "recording", "done"]);
-    let (left, whole) =
-        (journal[2]["directory"].as_str().unwrap(), journal[4]["directory"].as_str().unwrap());
+    let left = journal[2]["directory"].as_str().unwrap();
+    let whole = journal[4]["directory"].as_str().unwrap();
     assert_ne!(left, whole);
     let info = json(&directory.path().join(left).join("run.json"));
     assert_eq!(info["ended_early"], "its campaign was killed");
@@ -165,7 +166,8 @@ fn a_real_run_of_a_killed_campaign_is_marked_and_repeated() {
 #[test]
 fn a_journal_cannot_name_a_directory_outside_of_the_results() {
     let directory = results();
-    let (results, victim) = (directory.path().join("results"), directory.path().join("victim"));
+    let results = directory.path().join("results");
+    let victim = directory.path().join("victim");
     let text =
         "[matrix]\ntarget = \"raft-kv\"\nnodes = 3\nfaults = \"none\"\ntime-limit = \"1s\"\nseeds = 1\n";
     let file = file(directory.path(), text);

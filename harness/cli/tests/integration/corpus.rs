@@ -162,7 +162,8 @@ fn the_certificates_of_recorded_histories_are_correct() {
         let begun = Instant::now();
         let failing = found.first_failure(&history);
         let shrunk = failing.and_then(|key| checker.shrink(&history, key, &BUDGET));
-        let (shrinking, begun) = (begun.elapsed(), Instant::now());
+        let shrinking = begun.elapsed();
+        let begun = Instant::now();
         let core = shrunk.as_ref().map(|shrunk| &shrunk.proof);
         let certificate = Certificate::of(row.model, Some(&row.initial()), &history, &found, core);
         let proved = certificate.map_err(|error| error.to_string()).and_then(|certificate| {
@@ -177,7 +178,8 @@ fn the_certificates_of_recorded_histories_are_correct() {
             let events = shrunk.shown().events(&history.operations);
             let alone = History::new(events).unwrap();
             assert_eq!(checker.check(&alone, &BUDGET).valid, Verdict::Invalid, "{}", row.file);
-            let (proof, shown) = (shrunk.proof.operations.len(), shrunk.shown().operations.len());
+            let proof = shrunk.proof.operations.len();
+            let shown = shrunk.shown().operations.len();
             let all = history.operations.len();
             summary += &format!(
                 "  {}: {all} operations, {proof} in the proof, {shown} shown; shrunk in {shrinking:.1?}, verified in {:.1?}\n",

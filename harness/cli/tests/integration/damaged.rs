@@ -37,7 +37,8 @@ const SCHEDULE: &str = r#"{"version":1,"nodes":3,"seed":4,"faults":[
 /// A short simulated run.
 fn run() -> (TempDir, RunDirectory) {
     let directory = results();
-    let (root, schedule) = (directory.path().to_str().unwrap(), directory.path().join("schedule.json"));
+    let root = directory.path().to_str().unwrap();
+    let schedule = directory.path().join("schedule.json");
     fs::write(&schedule, SCHEDULE).unwrap();
     let test = ["sim", "raft-kv", "--seed", "7", "-n", "3", "-c", "2", "-r", "40", "-t", "800ms"];
     let faults = ["--beyond-assumptions", "--schedule", schedule.to_str().unwrap()];
@@ -146,10 +147,8 @@ fn no_damaged_value_causes_a_panic() {
 /// Tries one in `step` replacements in `sim.json`.
 fn damage_simulated_test(step: usize) {
     let (_results, directory) = run();
-    let (catalog, file) = (
-        catalog::systems().into_iter().fold(catalog::catalog(), ordalia::Catalog::system),
-        directory.simulation().path().to_owned(),
-    );
+    let catalog = catalog::systems().into_iter().fold(catalog::catalog(), ordalia::Catalog::system);
+    let file = directory.simulation().path().to_owned();
     let hostile = [
         json!(null),
         json!(-1),
@@ -163,7 +162,8 @@ fn damage_simulated_test(step: usize) {
         json!([]),
         json!({}),
     ];
-    let (mut refused, mut panicked) = (0, Vec::new());
+    let mut refused = 0;
+    let mut panicked = Vec::new();
     for (pointer, damaged) in damaged(&json(&file), usize::MAX, &hostile).into_iter().step_by(step) {
         fs::write(&file, damaged.to_string()).unwrap();
         let run = || match SimTest::read(&catalog, &file) {

@@ -10,7 +10,8 @@ use crate::support::{ordalia_with, results, status, stderr_of};
 #[test]
 fn a_fault_without_effect_is_named_in_simulated_and_real_runs() {
     let results = results();
-    let (directory, file) = (results.path().to_str().unwrap(), results.path().join("faults.json"));
+    let directory = results.path().to_str().unwrap();
+    let file = results.path().join("faults.json");
     let schedule = r#"{"version":1,"nodes":3,"faults":[
         {"id":0,"at_ms":300,"for_ms":300,"kind":"kill","targets":{"nodes":["n1"]}},
         {"id":1,"at_ms":90000,"for_ms":100,"kind":"pause","targets":{"nodes":["n2"]}}]}"#;

@@ -47,7 +47,8 @@ fn the_gate_passes_without_a_change_and_reports_a_planted_bug() {
         said(&unchanged)
     );
 
-    let (summary, xml) = (directory.path().join("summary.md"), directory.path().join("gate.xml"));
+    let summary = directory.path().join("summary.md");
+    let xml = directory.path().join("gate.xml");
     let outputs = ["--markdown", summary.to_str().unwrap(), "--junit", xml.to_str().unwrap(), "--github"];
     let broken = gate(&baseline, &[&["--bug", "ack-before-commit"][..], &outputs].concat());
     assert_eq!(status(&broken), 1, "{}{}", said(&broken), stderr_of(&broken));

@@ -82,8 +82,8 @@ fn what_is_not_supported_is_named_and_unknown() {
 fn commit_timestamps_order_the_writes_of_a_key() {
     let stamped =
         |first, second| concurrent(&[("[:r :a nil] [:w :b 1]", first), ("[:w :a 2] [:w :b 3]", second)]);
-    let (case, check) =
-        (stamped(":commit-ts 20", ":commit-ts 10"), "check h --level serializable --map commit=commit-ts");
+    let case = stamped(":commit-ts 20", ":commit-ts 10");
+    let check = "check h --level serializable --map commit=commit-ts";
     case.expect("check h --level serializable", 0, "--map commit=commit-ts");
     proved(&case, "serializable", "--map commit=commit-ts", "T4 has the commit timestamp 10, and T3 has 20");
     stamped(":commit-ts 1700000000.000000002", ":commit-ts 1700000000.000000001").expect(

@@ -41,7 +41,8 @@ fn statuses(args: &[&str]) -> [i32; 2] {
 #[test]
 fn a_verdict_keeps_its_status_if_it_cannot_be_printed() {
     let directory = results();
-    let (root, file) = (directory.path().to_str().unwrap(), directory.path().join("history.jsonl"));
+    let root = directory.path().to_str().unwrap();
+    let file = directory.path().join("history.jsonl");
     fs::write(&file, STALE).unwrap();
     assert_eq!(statuses(&["check", file.to_str().unwrap()]), [1, 1]);
     assert_eq!(statuses(&[&SIM[..], &["--seeds", "1..2"]].concat()), [0, 0]);
@@ -87,7 +88,8 @@ fn without_threads(args: &[&str]) -> Output {
 #[test]
 fn threads_that_cannot_be_started_are_an_error_or_not_needed() {
     let directory = results();
-    let (root, file) = (directory.path().to_str().unwrap(), directory.path().join("history.jsonl"));
+    let root = directory.path().to_str().unwrap();
+    let file = directory.path().join("history.jsonl");
     // Long histories are read by several threads.
     let pair = |at: u64| {
         let event = |index: u64, kind: &str| {
@@ -96,7 +98,8 @@ fn threads_that_cannot_be_started_are_an_error_or_not_needed() {
         format!("{}\n{}\n", event(2 * at, "invoke"), event(2 * at + 1, "ok"))
     };
     fs::write(&file, (0..20_000).map(pair).collect::<String>()).unwrap();
-    let (file, copy) = (file.to_str().unwrap(), directory.path().join("copy.edn"));
+    let file = file.to_str().unwrap();
+    let copy = directory.path().join("copy.edn");
     let sim = [&SIM[..], &["--seed", "1", "--results", root]].concat();
     for (args, expected, reason) in [
         (vec!["convert", file, copy.to_str().unwrap()], 0, ""),

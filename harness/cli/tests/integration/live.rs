@@ -25,7 +25,8 @@ fn the_first_stale_read_ends_a_long_run() {
     let output = expect_in(results.path(), &command, 1, "linearizable is violated");
     assert!(output.contains("--fail-fast") && !output.contains("ended early"), "{output}");
     let run = latest(results.path());
-    let (info, verdict) = (json(&run.join("run.json")), json(&run.join("verdict.json")));
+    let info = json(&run.join("run.json"));
+    let verdict = json(&run.join("verdict.json"));
     assert_eq!((info["phases"].as_array().unwrap().len(), &info["fail_fast"]), (1, &true.into()), "{info:#}");
     for (name, judgement) in verdict["checkers"].as_object().unwrap() {
         assert!(judgement["valid"] == (name != "linearizable"), "{name}: {judgement:#}");
@@ -55,7 +56,8 @@ struct Tally {
 /// Asserts that the online form of a checker agrees with it. Returns the verdict, whether a violation was reported early, and
 /// whether a key was deferred.
 fn compare(checker: &dyn Checker, history: &History, command: &str) -> Option<(Verdict, bool, bool)> {
-    let (budget, mut pairing) = (Budget::default(), Pairing::default());
+    let budget = Budget::default();
+    let mut pairing = Pairing::default();
     let mut online = checker.online(&budget)?;
     for event in history.events.iter().filter(|event| event.process.is_client()) {
         match pairing.push(event).unwrap() {
@@ -134,7 +136,8 @@ fn with_local_reads(catalog: &Catalog, plan: &TestPlan) -> Vec<SimTests> {
 fn agree(runs: u64, time_limit: Duration, wrong: fn(&Catalog, &TestPlan) -> Vec<SimTests>) -> Tally {
     // An invariant would end a run before its clients see the bug.
     let plan = TestPlan { time_limit: Some(time_limit), no_invariants: true, ..TestPlan::default() };
-    let (catalog, mut tally) = (catalog(), Tally::default());
+    let catalog = catalog();
+    let mut tally = Tally::default();
     let of_target = |name: &str| TestPlan { target: name.to_owned(), ..plan.clone() };
     let correct =
         catalog.targets().iter().map(|one| SimTests::with_all_workloads(&catalog, &of_target(one.info.name)));

@@ -36,7 +36,8 @@ fn history(run: &Path) -> Vec<Value> {
 fn a_run_under_way_is_neither_judged_nor_removed_and_keeps_its_history() {
     let results = results();
     let (mut controller, run) = begin(results.path());
-    let (directory, name) = (results.path().to_str().unwrap(), run.to_str().unwrap());
+    let directory = results.path().to_str().unwrap();
+    let name = run.to_str().unwrap();
     for args in [&["report", name][..], &["results", "--results", directory, "rm", name]] {
         let refused = ordalia_with(args);
         assert_eq!(status(&refused), 254, "{args:?}: {}", stderr_of(&refused));

@@ -71,7 +71,8 @@ fn targets() -> Vec<String> {
 /// The words of a line in lower case, separated by spaces. CamelCase names are included twice, split and whole:
 /// `RaftKv::new` gives ` raft kv new raftkv new `.
 fn words(line: &str) -> String {
-    let (mut split, mut whole) = (String::new(), String::new());
+    let mut split = String::new();
+    let mut whole = String::new();
     let mut last = ' ';
     for letter in line.chars() {
         if letter.is_uppercase() && last.is_lowercase() {

@@ -10,7 +10,8 @@ use crate::support::{json as read, ordalia_with, results, status, stderr_of};
 /// Stores a run with sequential operations on one key: `None` writes the next number, and `Some` is a read that
 /// returned this value.
 fn store(directory: &Path, operations: &[Option<u64>]) {
-    let (mut lines, mut written) = (String::new(), 0);
+    let mut lines = String::new();
+    let mut written = 0;
     for (at, returned) in operations.iter().enumerate() {
         written += u64::from(returned.is_none());
         let f = if returned.is_none() { "write" } else { "read" };

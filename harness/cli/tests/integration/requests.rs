@@ -10,7 +10,8 @@ fn every_request_each_target_is_made_by_a_workload() {
     let listed = ordalia_with(&["list", "requests"]);
     assert_eq!(status(&listed), 0, "{}", stderr_of(&listed));
     let text = String::from_utf8(listed.stdout).unwrap();
-    let (mut target, mut uncovered) = ("", Vec::new());
+    let mut target = "";
+    let mut uncovered = Vec::new();
     for line in text.lines() {
         if !line.starts_with(' ') {
             target = line.split(' ').next().unwrap_or_default();

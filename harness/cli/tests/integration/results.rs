@@ -119,7 +119,8 @@ fn a_run_is_shown_and_two_are_compared() {
         assert_eq!(status(&output), 0, "{}", stderr_of(&output));
         fs::canonicalize(latest(root)).unwrap()
     };
-    let (first, second) = (sim("1", &[]), sim("2", &["-r", "50"]));
+    let first = sim("1", &[]);
+    let second = sim("2", &["-r", "50"]);
     let shown = stdout_of(&of(root, &["show"]));
     assert!(shown.contains("to repeat: ordalia sim raft-kv") && shown.contains("VALID"), "{shown}");
     let shown: serde_json::Value =

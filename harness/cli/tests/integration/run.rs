@@ -62,7 +62,8 @@ fn a_run_stores_all_its_files_and_its_verdict() {
 #[second_tier]
 #[test]
 fn parallel_runs_of_one_seed_have_the_same_schedule_and_operations() {
-    let (first, second) = (results(), results());
+    let first = results();
+    let second = results();
     let begin = |results: &Path| {
         let directory = results.to_str().unwrap();
         let args =
@@ -74,10 +75,12 @@ fn parallel_runs_of_one_seed_have_the_same_schedule_and_operations() {
         // The verdict depends on the load of this machine, but the runs must not disturb each other.
         assert!(matches!(run.wait().unwrap().code(), Some(0 | 2)));
     }
-    let (first, second) = (latest(first.path()), latest(second.path()));
+    let first = latest(first.path());
+    let second = latest(second.path());
     let schedules = [&first, &second].map(|run| fs::read(run.join("schedule.json")).unwrap());
     assert_eq!(schedules[0], schedules[1]);
-    let (one, other) = (operations(&first), operations(&second));
+    let one = operations(&first);
+    let other = operations(&second);
     let common = one.len().min(other.len());
     assert!(common > 100, "{} and {} operations", one.len(), other.len());
     assert_eq!(one[..common], other[..common]);

@@ -27,7 +27,9 @@ fn stored(results: &Path) -> PathBuf {
 #[second_tier]
 #[test]
 fn the_same_seed_gives_the_same_run() {
-    let (first, second, third) = (results(), results(), results());
+    let first = results();
+    let second = results();
+    let third = results();
     let seed = ["--seed", "7", "-t", "5s"];
     let output = sim(first.path(), &seed);
     assert_eq!(status(&output), 0);
@@ -80,7 +82,8 @@ fn checking_a_stored_run_again_does_not_change_its_verdict() {
 fn all_commands_report_an_impossible_number_of_nodes() {
     let directory = results();
     let path = |name: &str| directory.path().join(name).to_str().unwrap().to_owned();
-    let (schedule, campaign) = (path("schedule.json"), path("campaign.toml"));
+    let schedule = path("schedule.json");
+    let campaign = path("campaign.toml");
     fs::write(&schedule, r#"{"version":1,"nodes":3,"faults":[]}"#).unwrap();
     fs::write(&campaign, "[matrix]\ntarget = \"sensor-barrier\"\nnodes = 3\nseeds = 1\n").unwrap();
     let cases: [&[&str]; 7] = [

@@ -65,7 +65,8 @@ fn each_anomaly_of_the_glossary_is_found_under_its_name_and_proved() {
         .collect();
     assert_eq!(entries.len(), 22);
     for entry in entries {
-        let (name, level) = (entry.lines().next().unwrap(), entry.split('`').nth(1).unwrap());
+        let name = entry.lines().next().unwrap();
+        let level = entry.split('`').nth(1).unwrap();
         let case = Case::of(entry.split("```").nth(1).unwrap().trim_start_matches("clojure"));
         case.expect(
             &format!("check h --level {level} --certificate c --minimal m --html p"),
@@ -207,10 +208,9 @@ fn a_history_that_may_be_misread_gets_a_hint() {
 #[second_tier]
 #[test]
 fn each_isolation_of_raft_kv_holds_and_the_next_stronger_one_does_not() {
-    let (case, levels) = (
-        Case::of(""),
-        ["read-uncommitted", "read-committed", "snapshot-isolation", "serializable", "strict-serializable"],
-    );
+    let case = Case::of("");
+    let levels =
+        ["read-uncommitted", "read-committed", "snapshot-isolation", "serializable", "strict-serializable"];
     for (at, level) in levels.iter().enumerate() {
         let test = format!(
             "sim raft-kv -w list-append --isolation {level} --faults none -n 3 -c 10 -r 1000 -t 1s --keys 3 --seeds 0..2 --shrink-time 1ms"

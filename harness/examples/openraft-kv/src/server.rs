@@ -69,20 +69,24 @@ struct Server {
 /// Runs a node until openraft or a listener fails.
 pub async fn run(settings: Settings) -> Result<(), Box<dyn Error>> {
     let Settings { id, listen, client, peers, data, bug } = settings;
-    let (log, state) = (Log::open(&data.join("log"), bug)?, State::open(&data.join("snapshot"), bug)?);
-    let (members, peers) = (BTreeSet::from_iter(peers.keys().copied().chain([id])), Peers::at(&peers));
+    let log = Log::open(&data.join("log"), bug)?;
+    let state = State::open(&data.join("snapshot"), bug)?;
+    let members = BTreeSet::from_iter(peers.keys().copied().chain([id]));
+    let peers = Peers::at(&peers);
     let raft = Raft::new(id, Arc::new(config().validate()?), peers.clone(), log, state.clone()).await?;
     if id == 1 && !raft.is_initialized().await? {
         raft.initialize(members).await?;
     }
     let server = Arc::new(Server { id, raft: raft.clone(), state, peers, bug });
-    let (of_peers, mut metrics) = (Arc::clone(&server), raft.metrics());
+    let of_peers = Arc::clone(&server);
+    let mut metrics = raft.metrics();
     let for_peers =
         serve(TcpListener::bind(listen).await?, move |call| Arc::clone(&of_peers).answer_peer(call));
     let for_clients =
         serve(TcpListener::bind(client).await?, move |message| Arc::clone(&server).answer_client(message));
     // The listeners have tasks of their own, so that a change of the metrics does not poll them.
-    let (for_peers, for_clients) = (tokio::spawn(for_peers), tokio::spawn(for_clients));
+    let for_peers = tokio::spawn(for_peers);
+    let for_clients = tokio::spawn(for_clients);
     tokio::select! {
         ended = for_peers => Ok(ended??),
         ended = for_clients => Ok(ended??),

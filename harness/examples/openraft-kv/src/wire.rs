@@ -52,7 +52,8 @@ where
     F: Future<Output = A> + Send,
 {
     loop {
-        let (stream, answer) = (listener.accept().await?.0, answer.clone());
+        let stream = listener.accept().await?.0;
+        let answer = answer.clone();
         tokio::spawn(async move {
             let mut connection = Connection::of(stream).ok()?;
             while let Ok(request) = connection.receive().await {

@@ -3,10 +3,10 @@
 use ordalia::Catalog;
 use ordalia::checker::properties::UniqueIds;
 use ordalia::checker::{Checker, Stats};
-use ordalia::node::{Body, Value};
 use ordalia::generator::{
     Completion, Generator, Op, Reply, Workload, WorkloadInfo, WorkloadSettings, generators,
 };
+use ordalia::node::{Body, Value};
 use own_node::ids::{Answer, Ids, Request};
 
 const INFO: WorkloadInfo = WorkloadInfo {

@@ -31,7 +31,8 @@ impl Spellings {
 
     /// The value as it was written, or else its canonical form.
     fn restore(&self, value: &Value) -> Value {
-        let (form, known) = (canonical(value.clone()), lock(&self.0));
+        let form = canonical(value.clone());
+        let known = lock(&self.0);
         known.get(value).or_else(|| known.get(&form)).cloned().unwrap_or(form)
     }
 

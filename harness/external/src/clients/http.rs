@@ -103,7 +103,8 @@ impl Http {
     ) -> io::Result<Answer> {
         let (head, body) = self.begin(method, path, headers, body).await?.into_parts();
         let body = Limited::new(body, LONGEST).collect().await.map_err(io::Error::other)?.to_bytes();
-        let (text, is_error) = (String::from_utf8_lossy(&body).into_owned(), !head.status.is_success());
+        let text = String::from_utf8_lossy(&body).into_owned();
+        let is_error = !head.status.is_success();
         let answer = Answer {
             number: Some(head.status.as_u16().into()),
             text: if is_error { self.access.hide(text) } else { text },

@@ -114,7 +114,8 @@ impl Caller {
 
     /// Sends a request, and follows redirects.
     async fn send(&mut self, request: &Body, within: Duration) -> Reply {
-        let (mut node, mut hops) = (self.node, 1);
+        let mut node = self.node;
+        let mut hops = 1;
         loop {
             self.last = node;
             let leader = match self.ask(node, request, within).await {
@@ -167,7 +168,9 @@ impl Caller {
         {
             return Ok(connection);
         }
-        let (client, address, name) = (&self.deployment.file.client, member.place.listen, &self.name);
+        let client = &self.deployment.file.client;
+        let address = member.place.listen;
+        let name = &self.name;
         if let Some(command) = &client.command {
             return Ok(Box::new(
                 json_lines::Exec::start(self.deployment.launch_here(member, command)).await?,

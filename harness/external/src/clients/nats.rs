@@ -61,7 +61,8 @@ pub(crate) async fn create_bucket(address: SocketAddr, nodes: usize, limit: Dura
 
 impl Nats {
     pub async fn connect(address: SocketAddr) -> io::Result<Self> {
-        let (mut stream, inbox) = (connect(address).await?, format!("_INBOX.{:x}", rand::random::<u64>()));
+        let mut stream = connect(address).await?;
+        let inbox = format!("_INBOX.{:x}", rand::random::<u64>());
         let options = json!({"verbose": false, "headers": true, "no_responders": true});
         stream.write_all(format!("CONNECT {options}\r\nSUB {inbox}.* 1\r\nPING\r\n").as_bytes()).await?;
         while line(&mut stream).await? != "PONG" {}
@@ -71,8 +72,8 @@ impl Nats {
     /// Returns the headers of the answer, and its JSON.
     async fn request(&mut self, subject: &str, headers: &str, body: &str) -> io::Result<(String, Value)> {
         self.sent += 1;
-        let (inbox, headers) =
-            (format!("{}.{}", self.inbox, self.sent), format!("NATS/1.0\r\n{headers}\r\n"));
+        let inbox = format!("{}.{}", self.inbox, self.sent);
+        let headers = format!("NATS/1.0\r\n{headers}\r\n");
         let lengths = format!("{} {}", headers.len(), headers.len() + body.len());
         self.stream
             .write_all(format!("HPUB {subject} {inbox} {lengths}\r\n{headers}{body}\r\n").as_bytes())

@@ -64,7 +64,8 @@ impl Redis {
         // The library sends nothing by itself, and leaves time limits to the caller.
         let info = RedisConnectionInfo::default().set_skip_set_lib_name();
         let config = AsyncConnectionConfig::new().set_response_timeout(None);
-        let ((input, output), received) = (tokio::io::split(access.open(address).await?), Arc::default());
+        let (input, output) = tokio::io::split(access.open(address).await?);
+        let received = Arc::default();
         let stream = tokio::io::join(Capped(input, Arc::clone(&received)), output);
         let (connection, driver) =
             MultiplexedConnection::new_with_config(&info, stream, config).await.map_err(failed)?;
@@ -88,7 +89,8 @@ impl Redis {
             return Err(malformed("the answer is longer than 16 MB"));
         }
         let reply = reply.map_err(failed)?;
-        let (is_error, value) = (matches!(reply, redis::Value::ServerError(_)), to_json(reply)?);
+        let is_error = matches!(reply, redis::Value::ServerError(_));
+        let value = to_json(reply)?;
         if !is_error {
             return Ok(Answer { number: value.as_i64(), ..Answer::text(plain(&value)) });
         }
@@ -181,9 +183,11 @@ mod tests {
     async fn meaning(reply: &str) -> String {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let mut redis = Redis::connect(listener.local_addr().unwrap(), &Arc::default()).await.unwrap();
-        let (command, expected) = (["PING".to_owned()], b"*1\r\n$4\r\nPING\r\n");
+        let command = ["PING".to_owned()];
+        let expected = b"*1\r\n$4\r\nPING\r\n";
         let serve = async {
-            let (mut stream, mut found) = (listener.accept().await.unwrap().0, [0; 14]);
+            let mut stream = listener.accept().await.unwrap().0;
+            let mut found = [0; 14];
             stream.read_exact(&mut found).await.unwrap();
             assert_eq!(&found, expected, "the library has sent something by itself");
             stream.write_all(reply.as_bytes()).await.unwrap();
@@ -198,8 +202,10 @@ mod tests {
     async fn each_reply_may_have_16_mb_and_an_endless_one_is_cut_off() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let mut redis = Redis::connect(listener.local_addr().unwrap(), &Arc::default()).await.unwrap();
-        let (mut stream, part) = (listener.accept().await.unwrap().0, "x".repeat(LONGEST / 4 * 3));
-        let (command, length) = (["PING".to_owned()], part.len());
+        let mut stream = listener.accept().await.unwrap().0;
+        let part = "x".repeat(LONGEST / 4 * 3);
+        let command = ["PING".to_owned()];
+        let length = part.len();
         let server = tokio::spawn(async move {
             for announced in [length, length, 1 << 40] {
                 stream.read_exact(&mut [0; 14]).await?;

@@ -27,7 +27,8 @@ impl Caller {
             Reply::Lost(error) => return Reply::NotSent(error),
             other => return other,
         };
-        let (value, version) = (field(&found, "value"), field(&found, "version"));
+        let value = field(&found, "value");
+        let version = field(&found, "version");
         if value != canonical(from.clone()) {
             return refused(ErrorCode::PreconditionFailed, format!("expected {from}, found {value}"));
         }

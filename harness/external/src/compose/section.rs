@@ -10,7 +10,8 @@ use crate::file::Source;
 
 /// The description in a Compose file. Errors in it have the lines of that file.
 pub(crate) fn source(path: &Path) -> Result<Source, String> {
-    let (document, name) = (read(path)?, path.display().to_string());
+    let document = read(path)?;
+    let name = path.display().to_string();
     let Some(Value::Object(mut section)) = document.value.get(SECTION).cloned() else {
         return Err(format!(
             "{name}: expected a section {SECTION}; `ordalia new target --from {name}` writes one"

@@ -187,10 +187,8 @@ mod tests {
     fn each_section_is_a_description_of_the_services_that_are_alike() {
         for (image, port) in KNOWN.map(|(word, port, _)| (word, port)) {
             let directory = tempfile::tempdir().unwrap();
-            let (file, node) = (
-                directory.path().join("compose.yml"),
-                format!("{{image: '{image}:1', ports: ['1:81/tcp']}}"),
-            );
+            let file = directory.path().join("compose.yml");
+            let node = format!("{{image: '{image}:1', ports: ['1:81/tcp']}}");
             std::fs::write(&file, format!("services:\n  b: {node}\n  proxy: {{image: x}}\n  a: {node}"))
                 .unwrap();
             let section = add_section(&file).unwrap().text;

@@ -106,7 +106,8 @@ impl<'t> Reader<'t> {
     }
 
     fn mapping(&mut self, keys: &[String]) -> Result<Value, Mistake> {
-        let (mut own, mut merged) = (Map::new(), Vec::new());
+        let mut own = Map::new();
+        let mut merged = Vec::new();
         loop {
             let key = match self.next()? {
                 Event::MappingEnd => break,

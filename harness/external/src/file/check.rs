@@ -378,8 +378,8 @@ impl Check<'_> {
 
     fn triggers(&self) -> Result<(), Mistake> {
         for (name, probe) in &self.file.triggers {
-            let (keys, is_free) =
-                (["triggers", name], ![TimedFault::NEW_LEADER, TimedFault::MESSAGE].contains(&name.as_str()));
+            let keys = ["triggers", name];
+            let is_free = ![TimedFault::NEW_LEADER, TimedFault::MESSAGE].contains(&name.as_str());
             self.demand(is_name(name), &keys, "expected a name of letters, digits, - and _")?;
             self.demand(is_free, &keys, format!("{name:?} has a meaning already; choose another name"))?;
             let is_plain =
@@ -481,7 +481,8 @@ impl Check<'_> {
 
     fn credentials(&self) -> Result<(), Mistake> {
         let ClientSpec { protocol, user, password, token, tls, headers, .. } = &self.file.client;
-        let (has_user, has_password) = (user.is_some(), password.is_some());
+        let has_user = user.is_some();
+        let has_password = password.is_some();
         self.demand(
             token.is_none() || !has_password,
             &["client", "token"],

@@ -246,7 +246,8 @@ impl Description {
 
     /// Each role with its nodes.
     pub fn cast(&self, nodes: u16) -> Vec<(&Role, Vec<NodeId>)> {
-        let (rest, mut all) = (nodes.saturating_sub(self.counted().0), NodeId::all(nodes).into_iter());
+        let rest = nodes.saturating_sub(self.counted().0);
+        let mut all = NodeId::all(nodes).into_iter();
         let count = |role: &Role| usize::from(role.count.map_or(rest, NonZeroU16::get));
         self.roles.iter().map(|role| (role, all.by_ref().take(count(role)).collect())).collect()
     }

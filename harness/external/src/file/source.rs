@@ -38,12 +38,14 @@ impl Source {
             |root| Description::deserialize(Deserializer::from(root)).map_err(|error| mistake(&error));
         let options = typed(root.clone())?.options;
         for (name, values) in when.iter().map(table).next().transpose()?.into_iter().flatten() {
-            let (at, name) = (name.span().start, name.get_ref().as_ref());
+            let at = name.span().start;
+            let name = name.get_ref().as_ref();
             let option = options
                 .get(name)
                 .ok_or_else(|| (at, unknown("option", name, options.keys().map(String::as_str))))?;
             for (value, changes) in table(values)? {
-                let (at, value) = (value.span().start, value.get_ref().to_string());
+                let at = value.span().start;
+                let value = value.get_ref().to_string();
                 if !option.values.contains(&value) {
                     return Err((
                         at,

@@ -69,8 +69,10 @@ impl Channel {
         command.args(arguments).current_dir(&program.directory).process_group(0);
         command.stdin(OwnedFd::from(theirs.try_clone()?)).stdout(OwnedFd::from(theirs));
         let mut child = command.stderr(std::process::Stdio::piped()).spawn()?;
-        let (stderr, (ended, errors_ended)) = (child.stderr.take(), channel());
-        let (stream, line) = (BufReader::new(ours), String::new());
+        let stderr = child.stderr.take();
+        let (ended, errors_ended) = channel();
+        let stream = BufReader::new(ours);
+        let line = String::new();
         let channel = Self { name, child, stream, errors: Arc::default(), errors_ended, line };
         let errors = Arc::clone(&channel.errors);
         std::thread::Builder::new().spawn(move || {
@@ -102,7 +104,8 @@ impl Channel {
     }
 
     fn read_line(&mut self, limit: Duration) -> io::Result<()> {
-        let (begun, mut bytes) = (Instant::now(), Vec::new());
+        let begun = Instant::now();
+        let mut bytes = Vec::new();
         while bytes.last() != Some(&b'\n') {
             let left = limit.checked_sub(begun.elapsed()).ok_or(ErrorKind::TimedOut)?;
             self.stream.get_ref().set_read_timeout(at_least_a_moment(left))?;

@@ -85,7 +85,8 @@ fn finding(reported: &Reported, history: &[Operation]) -> Result<Finding, String
 /// The first findings of each kind, violations before the others. The last one of a kind counts those that are left out.
 fn first_of_each_kind(mut all: Vec<Finding>) -> Vec<Finding> {
     all.sort_by_key(|finding| Reverse(finding.valid));
-    let (mut kept, mut kinds) = (Vec::<Finding>::new(), BTreeMap::<(Verdict, String), Vec<usize>>::new());
+    let mut kept = Vec::<Finding>::new();
+    let mut kinds = BTreeMap::<(Verdict, String), Vec<usize>>::new();
     for finding in all {
         let positions = kinds.entry((finding.valid, finding.kind.clone())).or_default();
         if let Some(last) = positions.get(DESCRIBED - 1) {

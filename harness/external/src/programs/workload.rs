@@ -75,8 +75,10 @@ impl Source {
         channel
             .ask(&start, ("start_ok", LIMIT), |answer| matches!(answer, Answer::StartOk {}).then_some(()))?;
         let first = next_batch(&mut channel)?;
-        let (channel, failure) = (Arc::new(Mutex::new(channel)), Arc::<OnceLock<String>>::default());
-        let ((sender, ahead), shared) = (sync_channel(BATCH), (Arc::clone(&channel), Arc::clone(&failure)));
+        let channel = Arc::new(Mutex::new(channel));
+        let failure = Arc::<OnceLock<String>>::default();
+        let (sender, ahead) = sync_channel(BATCH);
+        let shared = (Arc::clone(&channel), Arc::clone(&failure));
         let fetch =
             move || fetch_ahead(first, &shared.0, &sender).unwrap_or_else(|why| drop(shared.1.set(why)));
         std::thread::Builder::new()

@@ -137,7 +137,8 @@ mod tests {
 
     #[test]
     fn old_requests_are_forgotten_unless_a_client_waits() {
-        let (mut calls, node) = (Calls::default(), NodeId::new(1));
+        let mut calls = Calls::default();
+        let node = NodeId::new(1);
         let (awaited, mut reply) = calls.open("c0", node, "write");
         (0..3 * REMEMBERED).for_each(|_| drop(calls.open("c1", node, "write")));
         assert!(calls.remembered.len() <= 2 * REMEMBERED);

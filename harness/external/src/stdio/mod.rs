@@ -97,7 +97,8 @@ impl Hub {
 
     /// The violation of `--availability`.
     pub fn unavailability(&self) -> Option<Finding> {
-        let ((served, all), required) = (lock(&self.switch).calls.served(), self.settings.availability);
+        let (served, all) = lock(&self.switch).calls.served();
+        let required = self.settings.availability;
         let reason =
             format!("{served} of {all} requests were served; expected at least {} %", required * 100.0);
         let finding = Finding::violation(ordalia_store::record::REQUIRED_AVAILABILITY, "unavailable", reason);
@@ -114,7 +115,8 @@ impl Hub {
 
     /// Serves one incarnation, until it ends or breaks the protocol.
     async fn attend(&self, node: NodeId, input: Sender, output: Receiver) {
-        let ((queue, mut waiting), mut output) = (mpsc::channel(QUEUE), BufReader::new(output));
+        let (queue, mut waiting) = mpsc::channel(QUEUE);
+        let mut output = BufReader::new(output);
         tokio::spawn(async move { write_all(waiting.recv().await, &mut waiting, input).await });
         lock(&self.switch).up(node, queue);
         for number in 1_u64.. {
@@ -159,7 +161,8 @@ impl Hub {
     /// Gives a node what comes out of its links.
     async fn listen(self: Arc<Self>, node: NodeId, listener: TcpListener) {
         while let Ok((stream, _)) = listener.accept().await {
-            let (hub, mut stream) = (Arc::clone(&self), BufReader::new(stream));
+            let hub = Arc::clone(&self);
+            let mut stream = BufReader::new(stream);
             tokio::spawn(async move {
                 while let Ok(text) = line(&mut stream).await {
                     lock(&hub.switch).arrive(node, &text);

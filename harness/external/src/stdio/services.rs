@@ -86,7 +86,9 @@ impl Services {
     }
 
     fn at_any_replica(&mut self, request: &Value, rng: &mut impl Rng) -> Value {
-        let ([first, second], key, at) = (&mut self.last_write_wins, &request["key"], rng.random_range(0..2));
+        let [first, second] = &mut self.last_write_wins;
+        let key = &request["key"];
+        let at = rng.random_range(0..2);
         let (replica, other) = if at == 0 { (first, second) } else { (second, first) };
         if rng.random_bool(0.25) {
             replica.merge(other);
@@ -116,7 +118,8 @@ impl Replica {
 impl Sequential {
     /// A request that would change nothing in some old state takes effect there. Others take effect in the newest one.
     fn answer(&mut self, node: NodeId, request: &Value, rng: &mut impl Rng) -> Value {
-        let (key, seen) = (&request["key"], self.seen.entry(node).or_default());
+        let key = &request["key"];
+        let seen = self.seen.entry(node).or_default();
         let behind = rng.random_range(0..=self.undo.len().min(self.changes - *seen));
         let undone = self.undo.iter().take(behind).rfind(|(changed, _)| changed == key);
         let old = undone.map_or(self.newest.get(key), |(_, value)| value.as_ref());
@@ -144,7 +147,8 @@ mod tests {
 
     /// What n2 reads after each of n1's writes 0, 1, … 199, and then a hundred times more.
     fn reads(service: &str) -> Vec<Option<u64>> {
-        let (mut services, mut rng) = (Services::default(), rand_chacha::ChaCha8Rng::seed_from_u64(1));
+        let mut services = Services::default();
+        let mut rng = rand_chacha::ChaCha8Rng::seed_from_u64(1);
         let mut ask =
             |node, request| services.answer(service, NodeId::new(node), &request, &mut rng)["value"].as_u64();
         let step = |value| {

@@ -88,8 +88,10 @@ impl Meter {
         if self.since.elapsed() > FLOOD_TIME {
             *self = Self::new(calls);
         }
-        (self.lines, self.bytes) = (self.lines + 1, self.bytes + text.len());
-        let (lines, requests) = (self.lines, calls - self.calls);
+        self.lines = self.lines + 1;
+        self.bytes = self.bytes + text.len();
+        let lines = self.lines;
+        let requests = calls - self.calls;
         match lines >= FLOOD_LINES && lines > 100 * requests || self.bytes > FLOOD_BYTES {
             true => Err(format!(
                 "it floods: {lines} lines with {} MB in {:.1?}, for {requests} requests",
@@ -142,7 +144,9 @@ impl Switch {
     pub fn up(&mut self, node: NodeId, input: Queue) {
         let names: Vec<String> = (0..self.slots.len()).map(|number| format!("n{number}")).collect();
         let slot = &mut self.slots[node.index()];
-        (slot.input, slot.starts, slot.has_topology) = (Some(input), slot.starts + 1, false);
+        slot.input = Some(input);
+        slot.starts = slot.starts + 1;
+        slot.has_topology = false;
         let init = Body::of(&json!({"type": "init", "node_id": slot.name, "node_ids": names}));
         self.trace.add(|| Happened::Up { node });
         self.request(OWN_CLIENT, node, &init);
@@ -150,7 +154,8 @@ impl Switch {
 
     pub fn down(&mut self, node: NodeId) {
         let slot = &mut self.slots[node.index()];
-        (slot.input, slot.is_ready) = (None, false);
+        slot.input = None;
+        slot.is_ready = false;
         self.calls.abandon(node);
         self.trace.add(|| Happened::Down { node, why: "its output ended".to_owned() });
     }
@@ -232,7 +237,8 @@ impl Switch {
             return Ok(Onward::Nothing);
         }
         let message = parse(text)?;
-        let (dest, body) = (message["dest"].as_str().unwrap_or_default(), &message["body"]);
+        let dest = message["dest"].as_str().unwrap_or_default();
+        let body = &message["body"];
         let to = self.slots.iter().position(|slot| slot.name == dest).map(|at| NodeId::new(at as u16 + 1));
         self.traffic.between_nodes += u64::from(to.is_some());
         match to {

@@ -96,7 +96,8 @@ impl External {
             network::Links::Controlled(transport) => (Some(transport), None),
             network::Links::Direct(why) => (None, Some(format!("no link faults, because {why}"))),
         };
-        let (name, options) = (system.info.name.clone(), given.clone().into_iter().chain(level).collect());
+        let name = system.info.name.clone();
+        let options = given.clone().into_iter().chain(level).collect();
         let info = TargetInfo {
             settings: TargetSettings { name, options, bugs: Vec::new() },
             supports: system.info.supports.clone(),
@@ -193,8 +194,10 @@ impl Setup for External {
     fn build<'a>(&'a self, run_directory: &'a Path) -> Async<'a, Result<(), String>> {
         Box::pin(async move {
             let Some(command) = &self.file.build else { return Ok(()) };
-            let (words, directory) = (command.render(&self.common), &self.common["directory"]);
-            let (mut built, key) = (BUILT.lock().await, (directory.clone(), words.clone()));
+            let words = command.render(&self.common);
+            let directory = &self.common["directory"];
+            let mut built = BUILT.lock().await;
+            let key = (directory.clone(), words.clone());
             if built.contains(&key) {
                 return Ok(());
             }
@@ -229,7 +232,8 @@ impl Setup for External {
     }
 
     fn commands(&self, node: NodeId) -> Vec<(String, LaunchSpec)> {
-        let (deployment, file) = (self.deployment(), &self.file);
+        let deployment = self.deployment();
+        let file = &self.file;
         let via = deployment.members.keys().copied().find(|other| *other != node).unwrap_or(node);
         let member = deployment.with_peer(node, via);
         let mut all = vec![("reset".to_owned(), member.role.reset.as_ref())];

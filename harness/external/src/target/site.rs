@@ -125,7 +125,8 @@ fn already_running(
         common.clone().into_iter().chain(placeholders("", node, &names[node.index()])).collect::<Values>()
     };
     let node = |&node: &NodeId| {
-        let (name, values) = (names[node.index()].clone(), values(node));
+        let name = names[node.index()].clone();
+        let values = values(node);
         let stop_and_start = running.stop.as_ref().zip(running.start.as_ref());
         let stop_and_start =
             stop_and_start.map(|(stop, start)| (stop.render(&values), start.render(&values)));

@@ -38,7 +38,8 @@ impl External {
     }
 
     pub(super) async fn has_one_leader(&self) -> Result<(), String> {
-        let (mut leaders, mut others) = (Vec::new(), Vec::new());
+        let mut leaders = Vec::new();
+        let mut others = Vec::new();
         for (node, member) in &self.deployment().members {
             match self.status_of(member, PROBE_TIMEOUT).await {
                 Ok(status) if status.is_leader() => leaders.push((node.to_string(), status.term)),
@@ -65,7 +66,8 @@ impl External {
     }
 
     pub(super) async fn state_of(&self, member: &Member, probe: &Probe) -> Result<StateHash, String> {
-        let (node, values) = (member.place.node, &member.values);
+        let node = member.place.node;
+        let values = &member.values;
         let probed = self.deployment().probe(member, probe, PROBE_TIMEOUT).await;
         let Probed { passes, whole, .. } = probed.map_err(|error| format!("[state] of {node}: {error}"))?;
         let index = probe.index.as_ref().and_then(|index| index.text(&whole, values));

@@ -158,7 +158,8 @@ struct Any {
 
 impl Generator for Any {
     fn next(&mut self, context: &Context<'_>) -> Next {
-        let (count, mut waiting) = (self.children.len(), Waiting::default());
+        let count = self.children.len();
+        let mut waiting = Waiting::default();
         for child in (self.turn..count).chain(0..self.turn) {
             if let Some(op) = waiting.add(self.children.next_of(child, context)) {
                 self.turn = (child + 1) % count;

@@ -205,8 +205,11 @@ mod tests {
             let read = |key: u64| Op { f: "read", key: Some(key.into()), value: key.into() };
             let workload = Finals(0);
             let round = Box::new(ops([read(0), read(1)]));
-            let (invoked, limit_ns, begun_ns, has_operations, was_answered) =
-                (0, 10 * SECOND, 0, false, false);
+            let invoked = 0;
+            let limit_ns = 10 * SECOND;
+            let begun_ns = 0;
+            let has_operations = false;
+            let was_answered = false;
             let phase = FinalPhase {
                 workload: &workload,
                 invoked,

@@ -106,7 +106,8 @@ where
 {
     fn next(&mut self, context: &Context<'_>) -> Next {
         self.form(context.threads);
-        let (count, mut waiting) = (self.groups.len(), Waiting::default());
+        let count = self.groups.len();
+        let mut waiting = Waiting::default();
         for group in (self.turn..count).chain(0..self.turn) {
             if let Some(op) = waiting.add(self.next_of(group, context)) {
                 self.last = Some(group);

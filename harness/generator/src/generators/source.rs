@@ -10,7 +10,8 @@ where
     I: IntoIterator<Item = Op>,
     I::IntoIter: Send,
 {
-    let (mut ops, mut rotation) = (ops.into_iter(), Rotation::default());
+    let mut ops = ops.into_iter();
+    let mut rotation = Rotation::default();
     from_fn(move |context| {
         // Choose the thread first, because an operation must not be lost after it was taken from the iterator.
         let mut turned = rotation;

@@ -42,7 +42,9 @@ pub(crate) fn play_with(
 ) -> Vec<Step> {
     let mut interpreter = Interpreter::new(threads);
     interpreter.begin(Box::new(generator), 0);
-    let (mut now, mut steps, mut ended) = (0, Vec::new(), 0);
+    let mut now = 0;
+    let mut steps = Vec::new();
+    let mut ended = 0;
     let mut open: Vec<(u64, Thread, Op)> = Vec::new();
     while steps.len() < most {
         let until = match interpreter.poll(now) {

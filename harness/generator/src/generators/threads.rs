@@ -66,7 +66,8 @@ impl Divided {
     }
 
     fn next(&mut self, context: &Context<'_>) -> Next {
-        let (count, mut waiting) = (self.children.len(), Waiting::default());
+        let count = self.children.len();
+        let mut waiting = Waiting::default();
         for child in (self.turn..count).chain(0..self.turn) {
             if self.children.is_done(child) || self.members[child].is_empty() {
                 continue;

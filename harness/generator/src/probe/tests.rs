@@ -39,7 +39,9 @@ fn probe(
     latency_ns: u64,
     error: impl Fn(u16, &str) -> Option<&'static str>,
 ) -> (Probed, Vec<Value>) {
-    let (mut interpreter, mut now, mut values) = (Interpreter::new(1), 0, Vec::new());
+    let mut interpreter = Interpreter::new(1);
+    let mut now = 0;
+    let mut values = Vec::new();
     let groups = [Group { followers_refuse, ..Group::of_all(3).remove(0) }];
     interpreter.begin(workload.load(), now);
     loop {

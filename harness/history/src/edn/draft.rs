@@ -10,13 +10,15 @@ impl Parser<'_> {
     /// Reads the next operation into a draft. If it is unusual or wrong in any way, this takes nothing and returns false.
     #[inline]
     pub(super) fn draft(&mut self, draft: &mut Draft) -> bool {
-        let (at, line) = (self.at, self.line);
+        let at = self.at;
+        let line = self.line;
         draft.clear();
         self.depth = 1;
         let is_read = self.members(draft).is_some() && draft.finish();
         self.depth = 0;
         if !is_read {
-            (self.at, self.line) = (at, line);
+            self.at = at;
+            self.line = line;
             self.items.clear();
         }
         is_read

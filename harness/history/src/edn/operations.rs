@@ -18,7 +18,8 @@ pub(crate) fn read(
     entries: Entries<'_>,
 ) -> Result<(), ParseError> {
     let mut operations = Operations { import, draft, items: Vec::new(), line: 1, around: None };
-    let (mut window, mut is_last) = (Window::new(input), false);
+    let mut window = Window::new(input);
+    let mut is_last = false;
     loop {
         let length = operations.read_whole(window.text(), is_last, entries)?;
         if is_last {
@@ -57,7 +58,8 @@ impl Operations<'_> {
     /// Reads up to the end of the last operation that ends in a text. Returns the number of bytes that were read.
     fn read_whole(&mut self, text: &[u8], is_last: bool, entries: Entries<'_>) -> Result<usize, ParseError> {
         let mut parser = Parser::new(text, self.line);
-        (parser.import, parser.items) = (Some(self.import), std::mem::take(&mut self.items));
+        parser.import = Some(self.import);
+        parser.items = std::mem::take(&mut self.items);
         let mut length = 0;
         loop {
             match (self.next(&mut parser), &mut self.draft) {
@@ -68,7 +70,8 @@ impl Operations<'_> {
                 (Err(_), _) if !is_last && parser.is_near_end() => break,
                 (Err(error), _) => return Err(*error),
             }
-            (length, self.line) = (parser.at, parser.line);
+            length = parser.at;
+            self.line = parser.line;
         }
         self.items = parser.items;
         self.items.clear();

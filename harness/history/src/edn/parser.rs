@@ -24,7 +24,8 @@ const DELIMITER: u8 = 2;
 const BLANK: u8 = 3;
 
 const CLASSES: [u8; 256] = {
-    let (mut classes, mut byte) = ([OTHER; 256], 0_u8);
+    let mut classes = [OTHER; 256];
+    let mut byte = 0_u8;
     while byte < 0x7f {
         classes[byte as usize] = match byte {
             b' ' | b',' | b'\t'..=b'\r' => BLANK,
@@ -80,7 +81,8 @@ impl<'a> Parser<'a> {
     #[inline]
     pub(super) fn take(&mut self) -> Option<u8> {
         let byte = self.peek(0)?;
-        (self.at, self.line) = (self.at + 1, self.line + u64::from(byte == b'\n'));
+        self.at = self.at + 1;
+        self.line = self.line + u64::from(byte == b'\n');
         Some(byte)
     }
 
@@ -184,7 +186,8 @@ impl<'a> Parser<'a> {
 
     /// The forms up to a closing bracket; the opening one is next.
     fn sequence(&mut self, closer: u8) -> Parsed<Value> {
-        let (begun, first) = (self.line, self.items.len());
+        let begun = self.line;
+        let first = self.items.len();
         self.at += 1;
         while !self.closes(closer, begun)? {
             match self.integer() {
@@ -239,7 +242,9 @@ impl<'a> Parser<'a> {
         if self.next_form()? != Some(b'#') || matches!(self.peek(1), Some(b'{' | b'#' | b'\'')) {
             return Ok((None, self.value()?));
         }
-        let (line, tag, mut found) = (self.line, self.tag()?, self.nested(Self::value)?);
+        let line = self.line;
+        let tag = self.tag()?;
+        let mut found = self.nested(Self::value)?;
         if !TUPLES.contains(&tag) {
             return Ok((None, found));
         }

@@ -378,7 +378,8 @@ impl Column {
     }
 
     fn value_error(&self, are_all_missing: bool) -> ParseError {
-        let (name, f) = (&self.name, self.ignored.operations.first().map_or("", Name::as_str));
+        let name = &self.name;
+        let f = self.ignored.operations.first().map_or("", Name::as_str);
         let ours = if are_all_missing { "value" } else { "output" };
         let why = format!(
             "no {f} has a value, and the unused field {name} looks like one; use --map {ours}={name}, or --ignore {name}"

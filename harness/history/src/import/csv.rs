@@ -32,11 +32,14 @@ fn reader(header: &[u8]) -> Reader {
 }
 
 fn cells(reader: &mut Reader, mut line: &[u8]) -> Vec<String> {
-    let (mut cells, mut cell, mut filled) = (Vec::new(), vec![0; line.len() + 1], 0);
+    let mut cells = Vec::new();
+    let mut cell = vec![0; line.len() + 1];
+    let mut filled = 0;
     reader.reset();
     loop {
         let (result, read, written) = reader.read_field(line, &mut cell[filled..]);
-        (line, filled) = (&line[read..], filled + written);
+        line = &line[read..];
+        filled = filled + written;
         match result {
             ReadFieldResult::InputEmpty => {}
             ReadFieldResult::Field { .. } => {
@@ -62,7 +65,8 @@ fn value(cell: String, is_time: bool) -> Value {
 }
 
 pub(super) fn read(mut input: impl BufRead, import: &Import, entries: Entries<'_>) -> Result<(), ParseError> {
-    let (mut text, mut line) = (Vec::new(), 1);
+    let mut text = Vec::new();
+    let mut line = 1;
     read_line(&mut input, &mut text, line)?;
     let mut reader = reader(&text);
     let names = cells(&mut reader, &text);

@@ -89,7 +89,10 @@ impl Draft {
     #[inline]
     pub fn clear(&mut self) {
         let Event { key, value, error, node, intended, .. } = &mut self.event;
-        (*key, *error, *node, *intended) = (None, None, None, None);
+        *key = None;
+        *error = None;
+        *node = None;
+        *intended = None;
         if !value.is_null() {
             *value = Value::Null;
         }

@@ -53,7 +53,10 @@ fn form(parser: &mut Parser<'_>) -> Result<Value, ParseError> {
 
 /// Returns the number of lines that were skipped in a file that is no log, and the first of them.
 pub(super) fn read(mut input: impl BufRead, entries: Entries<'_>) -> Result<(u64, Vec<u64>), ParseError> {
-    let (mut bytes, mut line, mut is_log, mut skipped) = (Vec::new(), 0, None, Vec::new());
+    let mut bytes = Vec::new();
+    let mut line = 0;
+    let mut is_log = None;
+    let mut skipped = Vec::new();
     let mut count = 0;
     while read_line(&mut input, &mut bytes, line + 1)? {
         line += 1;
@@ -73,7 +76,8 @@ pub(super) fn read(mut input: impl BufRead, entries: Entries<'_>) -> Result<(u64
             utf8(&bytes, line)?;
         }
         let mut parser = Parser::new(rest.as_bytes(), line);
-        let (f, value) = (form(&mut parser)?, form(&mut parser));
+        let f = form(&mut parser)?;
+        let value = form(&mut parser);
         // Texts are printed without quotes. Only the tabs between the columns show where they end.
         let words = rest
             .split('\t')

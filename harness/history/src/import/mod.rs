@@ -119,7 +119,9 @@ impl Import {
         path: &Path,
         receiver: &mut dyn FnMut(Streamed<'_>) -> Result<(), String>,
     ) -> Result<Recorded, ReadError> {
-        let ((format, mut input), mut index, mut last) = (self.open(path)?, 0, 0);
+        let (format, mut input) = self.open(path)?;
+        let mut index = 0;
+        let mut last = 0;
         let mut give = |streamed: Streamed<'_>, line| {
             receiver(streamed).map_err(|why| ParseError::Refused { line, why })
         };
@@ -131,12 +133,9 @@ impl Import {
                 let time = time
                     .map_or(Some(index.max(last)), |time| time.nanoseconds_like(event.time))
                     .filter(|time| *time >= last);
-                (index, last) = (
-                    index + 1,
-                    time.ok_or_else(|| {
-                        ParseError::form(line, "times that are integers and rise", "another")
-                    })?,
-                );
+                index = index + 1;
+                last = time
+                    .ok_or_else(|| ParseError::form(line, "times that are integers and rise", "another"))?;
                 let event = Event { index: index - 1, time: last, ..event.take() };
                 match micro_ops {
                     Some(micro_ops) => give(Streamed::MicroOps(event, micro_ops), line),
@@ -156,8 +155,9 @@ impl Import {
         path: &Path,
         txns: sessions::Txns<'_>,
     ) -> Result<Recorded, ParseError> {
-        let (mut recorded, effects, mut count) =
-            (Recorded { format, ..Recorded::default() }, Effects::new(self), 0);
+        let mut recorded = Recorded { format, ..Recorded::default() };
+        let effects = Effects::new(self);
+        let mut count = 0;
         sessions::read(format, input, path, &mut |txn, line| {
             count += 1;
             txns(txn, line)
@@ -197,7 +197,8 @@ impl Import {
         takes_micro_ops: bool,
         events: Events<'_>,
     ) -> Result<Recorded, ParseError> {
-        let (effects, mut recorded) = (Effects::new(self), Recorded { format, ..Recorded::default() });
+        let effects = Effects::new(self);
+        let mut recorded = Recorded { format, ..Recorded::default() };
         let mut records = Records::new(self, format, &effects);
         let events: Events<'_> = &mut |event, micro_ops, time, line| {
             effects.adjust(event);

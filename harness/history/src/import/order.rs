@@ -37,7 +37,8 @@ impl Collector {
 
     #[inline]
     pub fn push(&mut self, event: &mut Event, time: Option<Time>, line: u64) -> Result<(), ParseError> {
-        let (index, time) = (self.events.len() as u64, time.unwrap_or(self.last));
+        let index = self.events.len() as u64;
+        let time = time.unwrap_or(self.last);
         let follows = time >= self.last && (self.last != NO_TIME || index == 0);
         let nanoseconds =
             if time == NO_TIME { Some(index) } else { time.nanoseconds_like(event.time).filter(|_| follows) };
@@ -73,7 +74,8 @@ impl Collector {
             return self.events;
         }
         let times = std::mem::take(self.times());
-        let (scale, mut heads) = (Scale::of(&times), Vec::from_iter(self.events.heads()));
+        let scale = Scale::of(&times);
+        let mut heads = Vec::from_iter(self.events.heads());
         recorded.numbering.time_zero = (scale.zero != 0).then(|| scale.first.to_string());
         if recorded.has_whole_operations {
             super::overlaps::separate(&mut heads, &times, recorded);
@@ -91,8 +93,8 @@ impl Collector {
         }
         self.events.select(&mut order.into_iter(), &mut |event| {
             let at = event.index as usize;
-            (event.process, event.time) =
-                (heads[at].process, scale.nanoseconds(times[at].max(scale.first).0 - scale.zero));
+            event.process = heads[at].process;
+            event.time = scale.nanoseconds(times[at].max(scale.first).0 - scale.zero);
         })
     }
 }
@@ -124,10 +126,13 @@ impl Scale {
 
 /// Says how many events stand after a later one, and by how much at most.
 fn describe_disorder(times: &[Time], order: &[u64], scale: &Scale) -> String {
-    let (mut latest, mut late, mut most) = (i128::MIN, 0, 0);
+    let mut latest = i128::MIN;
+    let mut late = 0;
+    let mut most = 0;
     for Time(time) in times.iter().filter(|time| **time != NO_TIME) {
         latest = latest.max(*time);
-        (late, most) = (late + u64::from(*time < latest), most.max(latest - time));
+        late = late + u64::from(*time < latest);
+        most = most.max(latest - time);
     }
     let positions = (0..).zip(order).map(|(now, before)| before.abs_diff(now)).max().unwrap_or(0);
     let span = std::time::Duration::from_nanos(scale.nanoseconds(most));
@@ -156,7 +161,8 @@ fn sort(order: &mut [u64], heads: &[Head], times: &[Time]) {
         turns.clear();
         for at in instant.iter() {
             let (process, is_completion) = event(*at);
-            let (counts, open) = (counts.entry(process).or_default(), open.get(&process).unwrap_or(&0));
+            let counts = counts.entry(process).or_default();
+            let open = open.get(&process).unwrap_or(&0);
             turns.push((if is_completion { 2 * counts[1] + 1 } else { 2 * (counts[0] + open) }, *at));
             counts[usize::from(is_completion)] += 1;
         }

@@ -25,7 +25,8 @@ pub(super) fn separate(events: &mut [Head], times: &[Time], recorded: &mut Recor
             _ => return,
         }
     }
-    let (used, mut overlapping) = (Vec::from_iter(calls.keys().copied()), None);
+    let used = Vec::from_iter(calls.keys().copied());
+    let mut overlapping = None;
     let mut unused = (0..).filter(|number| used.binary_search(number).is_err());
     for (client, mut calls) in calls {
         calls.sort_by_key(|at| (time(*at), time(at + 1)));

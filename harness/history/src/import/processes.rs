@@ -49,7 +49,8 @@ impl Processes {
                 Ok(own.unwrap_or_else(|| self.client(found)))
             }
             None if origin.kind != EventType::Invoke => {
-                (self.open, self.unnamed) = (None, self.unnamed + 1);
+                self.open = None;
+                self.unnamed = self.unnamed + 1;
                 Ok(Process::Client(self.unnamed - 1))
             }
             None => match self.open.replace(line) {

@@ -122,7 +122,8 @@ impl<'a> Records<'a> {
     /// Takes a record that is an event already. This does what [`Self::record`] would do with its map.
     #[inline]
     fn event(&mut self, draft: &mut Draft, line: u64, events: Events<'_>) -> Result<(), ParseError> {
-        let (event, fields) = (&mut draft.event, draft.fields);
+        let event = &mut draft.event;
+        let fields = draft.fields;
         if let Process::Client(number) = event.process {
             event.process = self.processes.numbered(number, line)?;
         }
@@ -195,14 +196,15 @@ impl<'a> Records<'a> {
         let node = fields
             .take(Field::Node)
             .map(|node| self.names.name(&node.as_str().map_or_else(|| node.to_string(), str::to_owned)));
-        let (key, intended) =
-            (fields.take_key(), fields.take(Field::Intended).and_then(|time| time.as_u64()));
+        let key = fields.take_key();
+        let intended = fields.take(Field::Intended).and_then(|time| time.as_u64());
         let ignored = fields.into_ignored();
         self.demand_outcome(&f, &outcome, line)?;
         if argument.as_ref().is_some_and(|argument| !argument.is_null()) {
             self.columns.note_value(&f);
         }
-        let (kind, error) = (outcome.kind, outcome.error.and_then(op_error));
+        let kind = outcome.kind;
+        let error = outcome.error.and_then(op_error);
         let mut event = Event { index: 0, time: 0, process, kind, f, key, value, error, node, intended };
         self.count(&event, false, &ignored, outcome.success, line)?;
         self.numbers.add(index, line, 1 + u64::from(is_whole));
@@ -318,14 +320,16 @@ fn values(
     is_whole: bool,
     line: u64,
 ) -> Result<(Option<Value>, Value), ParseError> {
-    let (is_read, is_write) = (fields.is(READS), fields.is(WRITES));
+    let is_read = fields.is(READS);
+    let is_write = fields.is(WRITES);
     if is_read
         && outcome.success == Success::Assumed
         && let (Some(value), Some(result @ Value::String(word))) =
             (fields.peek(Field::Value), fields.peek(Field::Output))
         && let Some((_, column)) = fields.column(Field::Output).filter(|_| value != result)
     {
-        let (name, word) = (&column.name, excerpt(word.as_bytes()));
+        let name = &column.name;
+        let word = excerpt(word.as_bytes());
         let why = format!(
             "the read has a value, and {word} in the field {name}, which may be its outcome; use --map type={name}, or --map value={name}"
         );
@@ -336,8 +340,9 @@ fn values(
         && is_whole
         && fields.has(Field::Output)
         && fields.peek(Field::Output).is_none();
-    let (input, value, output) =
-        (fields.take(Field::Input), fields.take(Field::Value), fields.take(Field::Output));
+    let input = fields.take(Field::Input);
+    let value = fields.take(Field::Value);
+    let output = fields.take(Field::Output);
     let argument = input.or_else(|| value.clone().filter(|_| is_whole)).filter(|_| !is_read);
     let value = if is_whole { output.or(value) } else { value.or(output) }.or_else(|| argument.clone());
     Ok((argument, value.filter(|_| !returns_null).unwrap_or_default()))

@@ -73,7 +73,8 @@ const MEMBERS: [&[(&str, &str)]; 8] = [
 fn texts() -> impl Strategy<Value = [String; 2]> {
     let record = (MEMBERS.map(select).to_vec().prop_shuffle(), select(&["", "#jepsen.history.Op"][..]));
     prop::collection::vec(record, 1..4).prop_map(|records| {
-        let (mut edn, mut json) = (String::new(), String::new());
+        let mut edn = String::new();
+        let mut json = String::new();
         for (members, tag) in records {
             let (of_edn, mut of_json): (Vec<_>, Vec<_>) = members.into_iter().unzip();
             of_json.retain(|member| !member.is_empty());
@@ -130,7 +131,8 @@ fn a_stream_with_micro_operations_has_the_events_of_the_file() {
     for (text, expected) in [(edn, 1), (json, 2)] {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(&file, text).unwrap();
-        let (mut events, mut count) = (Vec::new(), 0);
+        let mut events = Vec::new();
+        let mut count = 0;
         let streamed = Import::default().stream(file.path(), &mut |streamed| {
             count += usize::from(matches!(streamed, Streamed::MicroOps(..)));
             events.extend(match streamed {

@@ -21,7 +21,8 @@ impl From<u64> for Time {
 /// A decimal number without trailing zeros.
 impl std::fmt::Display for Time {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let (sign, size) = (if self.0 < 0 { "-" } else { "" }, self.0.abs());
+        let sign = if self.0 < 0 { "-" } else { "" };
+        let size = self.0.abs();
         let fraction = format!(".{:09}", size % BILLION);
         write!(f, "{sign}{}{}", size / BILLION, fraction.trim_end_matches('0').trim_end_matches('.'))
     }

@@ -183,7 +183,8 @@ impl<'a> Reader<'a> {
 
     /// Parses the value of the member with this name.
     fn member(&mut self, name: &str) -> Result<Value, Refusal> {
-        let (begun, value) = (self.at, self.value()?);
+        let begun = self.at;
+        let value = self.value()?;
         // Records are at the top, or in a list in an object around them.
         if value.is_f64()
             && matches!(self.depth, 1 | 3)

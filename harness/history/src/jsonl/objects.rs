@@ -58,7 +58,8 @@ impl Objects<'_> {
             match byte {
                 b'{' => {
                     let Some(length) = self.object(&text[at..], entries)? else { break };
-                    (at, self.has_objects) = (at + length, true);
+                    at = at + length;
+                    self.has_objects = true;
                     continue;
                 }
                 b'\n' => self.line += 1,
@@ -126,7 +127,9 @@ fn finish(draft: &mut Draft, reader: &Reader<'_>) -> bool {
 
 /// The object with which a text begins, going by its braces; `None` if it does not end in the text.
 fn first_object(text: &[u8]) -> Option<&[u8]> {
-    let (mut depth, mut is_in_string, mut is_escaped) = (0_usize, false, false);
+    let mut depth = 0_usize;
+    let mut is_in_string = false;
+    let mut is_escaped = false;
     for (at, &byte) in text.iter().enumerate() {
         match byte {
             _ if is_in_string => {

@@ -132,7 +132,8 @@ impl PackedEvents {
 
     /// Appends an event. Its index is not kept.
     pub fn push(&mut self, event: &Event) {
-        let (f, node) = (self.number(&event.f), event.node.as_ref().map(|node| self.number(node)));
+        let f = self.number(&event.f);
+        let node = event.node.as_ref().map(|node| self.number(node));
         if self.len.is_multiple_of(BLOCK_EVENTS) {
             self.begin_block();
         }
@@ -180,7 +181,10 @@ impl PackedEvents {
     pub(super) fn begin(&self, at: usize) -> Begun<'_> {
         let block = &self.blocks[at / BLOCK_EVENTS];
         let mut rest = Cursor(&block.bytes[block.start(at % BLOCK_EVENTS) as usize..]);
-        let (flags, time, f, number) = (rest.byte(), rest.word(), rest.number() as usize, rest.number());
+        let flags = rest.byte();
+        let time = rest.word();
+        let f = rest.number() as usize;
+        let number = rest.number();
         let process = match flags >> 2 & 3 {
             0 => Process::Client(number),
             1 => Process::Node(number),
@@ -229,7 +233,8 @@ impl PackedEvents {
         positions: &mut dyn Iterator<Item = u64>,
         change: &mut dyn FnMut(&mut Event),
     ) -> Self {
-        let (mut selected, mut event) = (Self::default(), Event::blank(Name::default()));
+        let mut selected = Self::default();
+        let mut event = Event::blank(Name::default());
         for at in positions {
             self.read(self.begin(at as usize), &mut event);
             change(&mut event);
@@ -258,7 +263,8 @@ impl PackedEvents {
         if self.unpacked_bytes <= most_bytes {
             return None;
         }
-        let (mut sum, mut bytes) = (0, Vec::new());
+        let mut sum = 0;
+        let mut bytes = Vec::new();
         let beyond = self.find(&mut |event| {
             bytes.clear();
             sum += 400 + 2 * pack(event, 0, None, &mut bytes) as u64;
@@ -314,7 +320,8 @@ impl<'a> Begun<'a> {
 
     #[inline(always)]
     pub fn read_rest(self, names: &[Name], into: Rest<'_>) {
-        let (Self { flags, mut rest, .. }, Rest { key, value, node, intended, error }) = (self, into);
+        let Self { flags, mut rest, .. } = self;
+        let Rest { key, value, node, intended, error } = into;
         match (key, flags & HAS_KEY != 0) {
             (Some(key), true) => rest.value(key.get_or_insert_default()),
             (Some(key), false) => *key = None,
@@ -343,7 +350,8 @@ mod tests {
 
     #[test]
     fn events_are_found_beyond_four_gibibytes() {
-        let (starts, mut block) = ([0, 7, 1 << 32, (1 << 32) + 5, (3 << 32) + 1], Block::default());
+        let starts = [0, 7, 1 << 32, (1 << 32) + 5, (3 << 32) + 1];
+        let mut block = Block::default();
         starts.iter().for_each(|start| block.begin_event(*start));
         assert_eq!([0, 1, 2, 3, 4].map(|event| block.start(event)), starts);
     }

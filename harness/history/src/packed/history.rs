@@ -38,8 +38,8 @@ struct Differences {
 impl Differences {
     #[inline(always)]
     fn add(&mut self, invocation: Begun<'_>, completion: Begun<'_>) {
-        let ((key, value), (key_after, value_after)) =
-            (invocation.key_and_value(), completion.key_and_value());
+        let (key, value) = invocation.key_and_value();
+        let (key_after, value_after) = completion.key_and_value();
         self.in_keys |= key_after.is_some() && key_after != key;
         let in_values = &mut self.in_values[completion.f];
         *in_values = *in_values || value != value_after;
@@ -56,7 +56,8 @@ impl PackedHistory {
     /// Fails at the first event that does not follow from the events before it; see [`PairError`].
     pub fn new(events: PackedEvents) -> Result<Self, PairError> {
         let mut operations: Vec<[u32; 2]> = Vec::with_capacity(events.len() / 2 + 1);
-        let (mut open, mut previous) = (Open::default(), 0);
+        let mut open = Open::default();
+        let mut previous = 0;
         let name = |f: usize| events.names()[f].clone();
         let mut differences = Differences { in_keys: false, in_values: vec![false; events.names().len()] };
         for at in 0..events.len() {
@@ -80,7 +81,8 @@ impl PackedHistory {
             let [invocation, completion] = &mut operations[open.remove(process).ok_or_else(nothing_open)?];
             let invoked = events.begin(*invocation as usize);
             if invoked.f != f {
-                let (open, expected) = ((*invocation).into(), name(invoked.f));
+                let open = (*invocation).into();
+                let expected = name(invoked.f);
                 return Err(PairError::OtherOperation { index, process, f: name(f), open, expected });
             }
             *completion = at as u32;
@@ -165,10 +167,15 @@ impl PackedHistory {
 
     /// Reads the operation at a position into the place of another one, whose memory is used again.
     pub(super) fn read(&self, at: usize, into: &mut Operation) {
-        let ((invocation, completion), names) = (self.begin(at), self.events.names());
-        let (begin, end) = (invocation.head, completion.map(|completion| completion.head));
-        (into.process, into.invoke_index, into.invoked_ns) = (begin.process, begin.index, begin.time);
-        (into.complete_index, into.completed_ns) = (end.map(|end| end.index), end.map(|end| end.time));
+        let (invocation, completion) = self.begin(at);
+        let names = self.events.names();
+        let begin = invocation.head;
+        let end = completion.map(|completion| completion.head);
+        into.process = begin.process;
+        into.invoke_index = begin.index;
+        into.invoked_ns = begin.time;
+        into.complete_index = end.map(|end| end.index);
+        into.completed_ns = end.map(|end| end.time);
         into.outcome = outcome(end.unwrap_or(begin).kind);
         let Operation { f, key, input, output, error, node, intended_ns: intended, .. } = into;
         f.assign(&names[invocation.f]);

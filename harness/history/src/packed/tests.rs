@@ -45,7 +45,8 @@ fn events() -> impl Strategy<Value = Vec<Event>> {
                     Some(f) => (index * 1000, kinds[kind % 3], f),
                     None => (index * 1000, EventType::Invoke, *open[at].insert(f)),
                 };
-                let (error, node) = (error.map(|(kind, text)| OpError { kind, text }), node.map(Into::into));
+                let error = error.map(|(kind, text)| OpError { kind, text });
+                let node = node.map(Into::into);
                 let event = Event::new(index, time, processes[at], kind, f.into(), value);
                 events.push(Event { key, error, node, intended, ..event });
             }
@@ -80,7 +81,8 @@ proptest! {
                 return Ok(());
             }
         };
-        let (packed, expected) = (Operations::Packed(&history), Operations::Listed(&listed));
+        let packed = Operations::Packed(&history);
+        let expected = Operations::Listed(&listed);
         prop_assert_eq!(&history.unpack().operations, &listed);
         prop_assert_eq!(packed.find(&mut |at, one| *one != listed[at]), None);
         prop_assert!(packed.briefs().eq(expected.briefs()));
@@ -106,7 +108,8 @@ fn writes(count: u64) -> Vec<Event> {
 #[test]
 fn operations_are_found_in_every_block() {
     let events = writes(17_000);
-    let (history, listed) = (PackedHistory::new(packed(&events)).unwrap(), pair(&events).unwrap());
+    let history = PackedHistory::new(packed(&events)).unwrap();
+    let listed = pair(&events).unwrap();
     for at in [0, 63, 64, 16_383, 16_384, 16_999] {
         assert_eq!(Operations::Packed(&history).at(at), &listed[at]);
     }

@@ -27,7 +27,10 @@ fn begins_log_line(text: &[u8]) -> bool {
 
 /// Reads the log.
 pub(super) fn read(mut input: impl BufRead, entries: Entries<'_>) -> Result<(), ParseError> {
-    let (mut draft, mut text, mut line, mut position) = (Draft::default(), Vec::new(), 1, 0);
+    let mut draft = Draft::default();
+    let mut text = Vec::new();
+    let mut line = 1;
+    let mut position = 0;
     draft.fields = FieldSet::REQUIRED.with(Field::Time).with(Field::Value);
     while read_line(&mut input, &mut text, line)? {
         if let Some(entry) = operation_text(&text, line)? {
@@ -96,7 +99,9 @@ fn event(entry: &[u8], position: u64, line: u64, names: &mut Names) -> Result<Ev
     if process != Process::Nemesis && !matches!(f.as_str(), "read" | "write" | "cas") {
         return Err(refused("the operation :read, :write or :cas"));
     }
-    let (index, time, f) = (position, position, names.name(&f));
+    let index = position;
+    let time = position;
+    let f = names.name(&f);
     let event = Event::new(index, time, process, kind, f, value);
     Ok(if process == Process::Nemesis { event } else { with_outcome(event) })
 }

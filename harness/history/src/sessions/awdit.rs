@@ -16,12 +16,14 @@ pub(super) fn begins(head: &[u8]) -> bool {
 fn operation(line: &[u8]) -> Option<SessionOp> {
     let mut words = str::from_utf8(line).ok()?.split_ascii_whitespace();
     let is_write = words.next().filter(|verb| matches!(*verb, "r" | "w"))? == "w";
-    let (key, value) = (words.next()?.parse().ok()?, words.next()?.parse().ok()?);
+    let key = words.next()?.parse().ok()?;
+    let value = words.next()?.parse().ok()?;
     words.next().is_none().then_some(SessionOp { is_write, key, value: Some(value) })
 }
 
 pub(super) fn read(mut input: impl BufRead, txns: Txns<'_>) -> Result<(), ParseError> {
-    let (mut txn, mut begun) = (SessionTxn { is_committed: true, ..SessionTxn::default() }, 0);
+    let mut txn = SessionTxn { is_committed: true, ..SessionTxn::default() };
+    let mut begun = 0;
     let mut give = |txn: &mut SessionTxn, begun| {
         let given = if txn.ops.is_empty() { Ok(()) } else { txns(txn, begun) };
         txn.ops.clear();

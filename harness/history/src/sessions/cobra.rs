@@ -25,7 +25,8 @@ pub(super) fn read_directory(directory: &Path, txns: Txns<'_>) -> Result<(), Par
 }
 
 pub(super) fn read(mut input: impl BufRead, session: u64, txns: Txns<'_>) -> Result<(), ParseError> {
-    let (mut open, mut count) = (None, 0);
+    let mut open = None;
+    let mut count = 0;
     while !input.fill_buf()?.is_empty() || open.is_some() {
         let [letter] = bytes(&mut input, count)?;
         let mut number = || bytes(&mut input, count).map(i64::from_be_bytes);

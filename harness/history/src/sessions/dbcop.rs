@@ -31,7 +31,8 @@ pub(super) fn read(mut input: impl BufRead, txns: Txns<'_>) -> Result<(), ParseE
 }
 
 fn binary(mut input: impl Read, txns: Txns<'_>) -> Result<(), ParseError> {
-    let (input, mut count) = (&mut input, 0);
+    let input = &mut input;
+    let mut count = 0;
     let number = |input: &mut _, count| bytes(input, count).map(u64::from_le_bytes);
     bytes::<40>(input, count)?;
     // A description and two dates.
@@ -44,12 +45,10 @@ fn binary(mut input: impl Read, txns: Txns<'_>) -> Result<(), ParseError> {
             count += 1;
             let mut parts = Parts::of(session);
             for _ in 0..number(input, count)? {
-                let ([write], key, value, [success]) = (
-                    bytes(input, count)?,
-                    number(input, count)?,
-                    number(input, count)?,
-                    bytes(input, count)?,
-                );
+                let [write] = bytes(input, count)?;
+                let key = number(input, count)?;
+                let value = number(input, count)?;
+                let [success] = bytes(input, count)?;
                 parts.0[usize::from(success != 0)].push(write != 0, key as i64, value as i64, count)?;
             }
             parts.give(bytes(input, count)? != [0], count, txns)?;

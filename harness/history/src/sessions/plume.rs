@@ -12,17 +12,21 @@ use crate::source::read_line;
 /// The operation at the beginning of a text, and the length of its line; `None` if that is malformed or incomplete.
 fn operation(text: &[u8]) -> Option<(bool, [i64; 4], usize)> {
     let [verb @ (b'r' | b'w'), b'(', ..] = text else { return None };
-    let (mut numbers, mut at) = ([0; 4], 2);
+    let mut numbers = [0; 4];
+    let mut at = 2;
     for (number, end) in numbers.iter_mut().zip(*b",,,)") {
         at += usize::from(*text.get(at)? == b' ');
         let is_negative = *text.get(at)? == b'-';
         at += usize::from(is_negative);
-        let (start, mut value) = (at, 0_u64);
+        let start = at;
+        let mut value = 0_u64;
         while let digit @ b'0'..=b'9' = *text.get(at)? {
-            (value, at) = (value.checked_mul(10)?.checked_add((digit - b'0').into())?, at + 1);
+            value = value.checked_mul(10)?.checked_add((digit - b'0').into())?;
+            at = at + 1;
         }
         (at > start && text[at] == end).then_some(())?;
-        (*number, at) = (if is_negative { value.wrapping_neg() } else { value } as i64, at + 1);
+        *number = if is_negative { value.wrapping_neg() } else { value } as i64;
+        at = at + 1;
     }
     (*text.get(at)? == b'\n').then_some((*verb == b'w', numbers, at + 1))
 }
@@ -55,8 +59,11 @@ fn next(input: &mut impl BufRead, line: &mut u64) -> Result<Option<(bool, [i64; 
 
 pub(super) fn read(input: impl BufRead, txns: Txns<'_>) -> Result<(), ParseError> {
     // The lines of different sessions may be mixed. So a transaction ends where the next one of its session begins.
-    let (mut input, mut line) = (std::io::BufReader::with_capacity(1 << 17, input), 0);
-    let (mut open, mut positions, mut last) = (Vec::new(), HashMap::default(), None);
+    let mut input = std::io::BufReader::with_capacity(1 << 17, input);
+    let mut line = 0;
+    let mut open = Vec::new();
+    let mut positions = HashMap::default();
+    let mut last = None;
     while let Some((is_write, [key, value, session, id])) = next(&mut input, &mut line)? {
         let name = (session, id == -1);
         let at = match last {
@@ -71,7 +78,8 @@ pub(super) fn read(input: impl BufRead, txns: Txns<'_>) -> Result<(), ParseError
         let (current, begun, txn) = &mut open[at];
         if *current != id {
             txns(txn, *begun)?;
-            (*current, *begun) = (id, line);
+            *current = id;
+            *begun = line;
             txn.ops.clear();
         }
         txn.push(is_write, key, value, line)?;

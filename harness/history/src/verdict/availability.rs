@@ -61,7 +61,10 @@ impl Checker for Availability {
 
 impl Availability {
     fn judge_source(&self, source: &dyn OperationSource) -> Judgement {
-        let (mut all, mut answered, mut ok, mut gaps) = (0, 0, 0, Gaps::new(self.min_gap));
+        let mut all = 0;
+        let mut answered = 0;
+        let mut ok = 0;
+        let mut gaps = Gaps::new(self.min_gap);
         source.each_of_clients(&mut |one| {
             all += 1;
             answered += usize::from(one.is_answered());

@@ -79,9 +79,11 @@ impl Judgement {
 
     /// The [reasons](Self::reasons) without the sentence of a finding that is shown elsewhere.
     pub fn reasons_without(&self, shown: Option<&Finding>) -> Vec<String> {
-        let (mut reasons, mut said) = (Vec::new(), BTreeSet::from_iter(shown.map(Finding::sentence)));
+        let mut reasons = Vec::new();
+        let mut said = BTreeSet::from_iter(shown.map(Finding::sentence));
         for finding in &self.findings {
-            let (is_first, sentence) = (said.is_empty(), finding.sentence());
+            let is_first = said.is_empty();
+            let sentence = finding.sentence();
             if said.insert(sentence.clone()) {
                 reasons.push(if is_first { finding.to_string() } else { sentence });
             }
@@ -105,7 +107,8 @@ impl Judgement {
 
     /// Whether both judgements are invalid and have a kind of violation in common, or have no findings.
     pub fn fails_like(&self, other: &Self) -> bool {
-        let (own, others) = (self.kinds(), other.kinds());
+        let own = self.kinds();
+        let others = other.kinds();
         let is_alike = own == others || own.iter().any(|kind| others.contains(kind));
         self.valid == Verdict::Invalid && other.valid == Verdict::Invalid && is_alike
     }

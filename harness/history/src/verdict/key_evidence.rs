@@ -91,7 +91,8 @@ impl KeyEvidence {
     fn add_transaction(&mut self, one: &Operation) -> bool {
         let mut own: Vec<&Value> = Vec::new();
         for step in one.steps() {
-            let (name, is_own) = (&step[1], own.contains(&&step[1]));
+            let name = &step[1];
+            let is_own = own.contains(&&step[1]);
             if step[0] != "r" && !is_own {
                 own.push(name);
                 update(&mut self.keys, name, |key| {
@@ -123,19 +124,22 @@ impl KeyEvidence {
 
     /// Makes the verdict unknown if most keys rejected all writes, or if no read ever showed the writes of most keys.
     pub fn judge(&self, judgement: &mut Judgement) {
-        let (starved, working) = (self.names(Key::is_starved), self.count(|key| key.committed.is_some()));
+        let starved = self.names(Key::is_starved);
+        let working = self.count(|key| key.committed.is_some());
         if are_most_keys(starved.len(), working) {
-            let (count, names) = (starved.len(), values(starved));
+            let count = starved.len();
+            let names = values(starved);
             let why = message!(
                 "{count} keys rejected every write while no fault was active, and only {working} took one: {}",
                 names
             );
             judgement.unknown("keys-not-written", why);
         }
-        let (unseen, seen) =
-            (self.names(|key| key.is_read_later && !key.is_seen), self.count(|key| key.is_seen));
+        let unseen = self.names(|key| key.is_read_later && !key.is_seen);
+        let seen = self.count(|key| key.is_seen);
         if are_most_keys(unseen.len(), seen) {
-            let (count, names) = (unseen.len(), values(unseen));
+            let count = unseen.len();
+            let names = values(unseen);
             let why = message!(
                 "later reads never showed the committed writes of {count} keys, and only those of {seen}: {}",
                 names
@@ -208,7 +212,8 @@ mod tests {
             |working: u64| (0..50).map(move |at| (json!([["append", at % 5, at]]), at % 5 < working));
         assert_eq!(judged(writes(1), &[]), ["keys-not-written"]);
         assert_eq!(judged(writes(3), &[]), [""; 0]);
-        let (kind, label) = ("partition".to_owned(), String::new());
+        let kind = "partition".to_owned();
+        let label = String::new();
         let fault = FaultWindow {
             fault: 0,
             effects: Vec::new(),

@@ -85,7 +85,8 @@ impl ShapeEvidence {
                 (ENOUGH_EXPECTED_COMMITS, "")
             };
             if expected >= enough {
-                let (tried, committed) = (count(shaped.invoked), count(others.committed));
+                let tried = count(shaped.invoked);
+                let committed = count(others.committed);
                 let why = format!(
                     "none of the {last}{tried} transactions that {what} committed, but {committed} others did"
                 );

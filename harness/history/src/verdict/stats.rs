@@ -170,7 +170,8 @@ impl WriteEvidence {
     }
 
     fn judge_counts(&self, judgement: &mut Judgement) {
-        let (counts, invoked) = (self.counts, many(self.counts.invoked, "write"));
+        let counts = self.counts;
+        let invoked = many(self.counts.invoked, "write");
         if counts.committed == 0 {
             judgement.unknown(
                 "nothing-committed",
@@ -218,7 +219,8 @@ impl Stats {
     }
 
     fn too_few(&self, kind: &str, count: &Count) -> Option<String> {
-        let (answered, ok) = (count.ok + count.refused, count.ok);
+        let answered = count.ok + count.refused;
+        let ok = count.ok;
         let tried = count.ok + count.fail + count.info;
         if answered < self.min_answered {
             let needed = self.min_answered;

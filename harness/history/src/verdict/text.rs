@@ -147,7 +147,8 @@ pub fn abridge(text: &str, most: usize) -> String {
     if length <= most {
         return shorten(text, most);
     }
-    let (head, tail) = (most - most / 3, (most / 3).saturating_sub(1));
+    let head = most - most / 3;
+    let tail = (most / 3).saturating_sub(1);
     let ends = text.chars().take(head).chain(['…']).chain(text.chars().skip(length - tail));
     shorten(&ends.collect::<String>(), most)
 }

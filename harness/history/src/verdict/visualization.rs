@@ -84,8 +84,9 @@ impl Visualization {
     /// Removes the results of all keys that did not fail, except their verdicts.
     pub fn keep_failures(&mut self) {
         for key in self.keys.iter_mut().filter(|key| key.verdict != Verdict::Invalid) {
-            let (name, verdict, algorithm) =
-                (key.key.take(), key.verdict, std::mem::take(&mut key.algorithm));
+            let name = key.key.take();
+            let verdict = key.verdict;
+            let algorithm = std::mem::take(&mut key.algorithm);
             *key = KeyVisualization { key: name, verdict, algorithm, ..KeyVisualization::default() };
         }
     }

@@ -32,7 +32,8 @@ pub fn expected(value: &Value) -> Message {
 
 /// A list, shortened: `1, 2 and 7 more`.
 pub fn listed<T: Into<Message>>(items: impl IntoIterator<Item = T>) -> Message {
-    let (mut items, mut list) = (items.into_iter(), Message::default());
+    let mut items = items.into_iter();
+    let mut list = Message::default();
     for (at, item) in items.by_ref().take(SHOWN).enumerate() {
         list.push(if at == 0 { "" } else { ", " });
         list.push(item);

@@ -200,7 +200,8 @@ fn trial(rng: &mut Rng, directory: &Path) -> bool {
 /// read.
 fn trials(mut enough: impl FnMut(u64) -> bool) -> (u64, u64) {
     let directory = tempfile::tempdir().unwrap();
-    let (mut done, mut held) = (0, 0);
+    let mut done = 0;
+    let mut held = 0;
     while !enough(done) {
         let seed = done;
         let trial = std::panic::AssertUnwindSafe(|| trial(&mut Rng(seed), directory.path()));

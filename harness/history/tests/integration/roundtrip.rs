@@ -73,7 +73,8 @@ fn history() -> impl Strategy<Value = Vec<Event>> {
         let mut time = 0;
         for (index, event) in events.iter_mut().enumerate() {
             time += event.time;
-            (event.index, event.time) = (index as u64, time);
+            event.index = index as u64;
+            event.time = time;
         }
         events
     })

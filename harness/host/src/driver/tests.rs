@@ -84,8 +84,10 @@ fn describe(outbound: &Outbound) -> String {
 
 impl Fixture {
     fn over(path: &Path) -> Self {
-        let (journal, status) = (Journal::default(), Rc::<RefCell<Status>>::default());
-        let (seen, shown) = (Arc::clone(&journal), Rc::clone(&status));
+        let journal = Journal::default();
+        let status = Rc::<RefCell<Status>>::default();
+        let seen = Arc::clone(&journal);
+        let shown = Rc::clone(&status);
         let outlet: Outlet = Box::new(move |batch| {
             seen.lock().unwrap().extend(batch.iter().map(describe));
             for outbound in batch {

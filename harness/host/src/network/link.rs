@@ -135,7 +135,8 @@ async fn until_closed(mut stream: OwnedReadHalf) -> io::Result<()> {
 
 /// Connects, and reconnects whenever the connection ends.
 pub(super) async fn keep(link: std::rc::Rc<Link>) {
-    let (node, peer) = (link.me, link.peer);
+    let node = link.me;
+    let peer = link.peer;
     let mut attempt = 0;
     loop {
         match connect(link.address, CONNECT_TIMEOUT).await {

@@ -109,7 +109,8 @@ async fn core<D: Disk>(
         for outbound in batch {
             match outbound {
                 Outbound::HttpCall { call, url, body, timeout } => {
-                    let (http_client, router) = (http_client.clone(), Rc::clone(&router));
+                    let http_client = http_client.clone();
+                    let router = Rc::clone(&router);
                     spawn_local(async move {
                         let outcome = http_client.post(&url, &body, timeout).await;
                         router.inbox().push_own(Inbound::HttpReply { call, outcome });

@@ -79,7 +79,8 @@ impl Lines {
             self.block = Vec::new();
         }
         std::mem::swap(&mut self.waiting, &mut self.block);
-        (self.messages, self.written) = (0, 0);
+        self.messages = 0;
+        self.written = 0;
         !self.block.is_empty()
     }
 }

@@ -68,7 +68,8 @@ impl Router {
     /// Closes a connection that speaks as a node, but does not have the token of the run.
     fn turn_away(&self, connection: &Connection, from: NodeId) {
         if let Some(count) = self.strangers.occur() {
-            let (node, remote) = (self.me, connection.remote);
+            let node = self.me;
+            let remote = connection.remote;
             tracing::warn!(%node, %remote, count, "refused to hear {from}: the token of this run is missing");
         }
         connection.close();
@@ -261,7 +262,9 @@ impl Router {
     }
 
     fn reply_status(&self, connection: &Connection, pending: &PendingRequest, status: Status, fsyncs: u64) {
-        let (in_reply_to, node, pid) = (pending.msg_id, self.me, std::process::id());
+        let in_reply_to = pending.msg_id;
+        let node = self.me;
+        let pid = std::process::id();
         let body = StatusBody { in_reply_to, node, pid, fsyncs: Some(fsyncs), status };
         self.write(connection, &pending.client, body);
     }

@@ -45,7 +45,8 @@ pub(super) fn read(bytes: &[u8], offset: usize) -> Found<'_> {
     let Some((header, rest)) = rest.split_at_checked(HEADER) else {
         return Found::Short(format!("expected a header of {HEADER} bytes, found {}", rest.len()));
     };
-    let (length, expected) = (number(&header[..4]), number(&header[4..]));
+    let length = number(&header[..4]);
+    let expected = number(&header[4..]);
     let Some(payload) = rest.get(..length as usize) else {
         return Found::Short(format!("expected a payload of {length} bytes, found {}", rest.len()));
     };

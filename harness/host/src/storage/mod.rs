@@ -61,7 +61,10 @@ impl<D: Disk> Storage<D> {
         let found = Generations::of(&names);
         let generation = found.committed();
         let log = log_name(generation);
-        let (staged, required, snapshot, fsyncs) = (Vec::new(), 0, None, 0);
+        let staged = Vec::new();
+        let required = 0;
+        let snapshot = None;
+        let fsyncs = 0;
         let mut storage = Self { disk, generation, log, staged, required, snapshot, fsyncs };
         if found.is_empty() {
             storage.create_first_log()?;
@@ -155,11 +158,13 @@ impl<D: Disk> Storage<D> {
         self.write_whole(&temporary_name(next), Some(snapshot))?;
         // The name of the log must be durable before the name of the snapshot.
         self.sync_directory()?;
-        let (from, to) = (temporary_name(next), snapshot_name(next));
+        let from = temporary_name(next);
+        let to = snapshot_name(next);
         self.disk.rename(&from, &to).map_err(|source| failed(&self.disk, "rename", &from, source))?;
         self.sync_directory()?;
         let old = (self.log.clone(), snapshot_name(self.generation), self.generation);
-        (self.generation, self.log) = (next, log);
+        self.generation = next;
+        self.log = log;
         self.remove_superseded(&old.0);
         if old.2 > 0 {
             self.remove_superseded(&old.1);
@@ -221,7 +226,8 @@ impl<D: Disk> Storage<D> {
             offset: offset as u64,
             problem,
         };
-        let (mut records, mut offset) = (Vec::new(), 0);
+        let mut records = Vec::new();
+        let mut offset = 0;
         loop {
             match frame::read(&bytes, offset) {
                 Found::Frame { payload, next } => {

@@ -310,7 +310,8 @@ impl Disk for &mut Fragile {
 /// Writes the records 0, 1, 2, … until the disk fails; the state of a snapshot is the number of records that it
 /// replaces. Returns how many records were confirmed, and how many were attempted.
 fn count_up(disk: &mut Fragile) -> (u32, u32) {
-    let (mut confirmed, mut attempted) = (0, 0);
+    let mut confirmed = 0;
+    let mut attempted = 0;
     let mut write = || -> Result<(), StorageError> {
         let (mut storage, _) = Storage::open(&mut *disk, number)?;
         for round in 0..4 {

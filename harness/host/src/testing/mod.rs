@@ -111,7 +111,9 @@ impl<N: Node> TestHost<N> {
         });
         self.incarnations += 1;
         let tickets = Tickets::new(self.incarnations);
-        let (disk, clock, seed) = (self.disk.clone(), self.clock.clone(), u64::from(self.incarnations));
+        let disk = self.disk.clone();
+        let clock = self.clock.clone();
+        let seed = u64::from(self.incarnations);
         let started = guarded(|| Driver::start(program::<N>(), &self.config, seed, disk, clock, outlet));
         self.read_journal(&tickets, started.is_ok());
         let process = started.inspect_err(|_| self.disk.crash())?;
@@ -253,7 +255,8 @@ impl<N: Node> TestHost<N> {
 
     fn note_durable(&mut self, written: Option<Image>, succeeded: bool) {
         let Some(image) = written else { return };
-        let (before, after) = (self.recovered(&self.durable), self.recovered(&image));
+        let before = self.recovered(&self.durable);
+        let after = self.recovered(&image);
         if succeeded || format!("{before:?}") != format!("{after:?}") {
             self.events.extend(after.map(Event::Durable));
         }

@@ -144,7 +144,8 @@ async fn a_closed_connection_is_indefinite_and_a_refused_one_definite() {
     // The port is reserved, so that no other process listens on it after the node has stopped.
     let (_reserved, address) = reserve();
     let mut settings = settings(directory.path(), 1, 1);
-    (settings.listen, settings.reuse_port) = (address, true);
+    settings.listen = address;
+    settings.reuse_port = true;
     let host = Host::spawn::<Ledger>(settings).unwrap();
     let mut client = client(address).await;
     client.call(&write("x", 1), TIMEOUT).await.unwrap();
@@ -285,12 +286,15 @@ fn reserve() -> (Socket, SocketAddr) {
 
 #[tokio::test]
 async fn peers_reconnect_after_a_restart() {
-    let (reserved, directories) = ([reserve(), reserve()], [tempdir().unwrap(), tempdir().unwrap()]);
+    let reserved = [reserve(), reserve()];
+    let directories = [tempdir().unwrap(), tempdir().unwrap()];
     let peers: BTreeMap<_, _> = NodeId::all(2).into_iter().zip(reserved.iter().map(|(_, at)| *at)).collect();
     let start = |node: usize| {
         let number = u16::try_from(node + 1).unwrap();
         let mut settings = settings(directories[node].path(), number, 2);
-        (settings.listen, settings.peers, settings.reuse_port) = (reserved[node].1, peers.clone(), true);
+        settings.listen = reserved[node].1;
+        settings.peers = peers.clone();
+        settings.reuse_port = true;
         Host::spawn::<Ledger>(settings).unwrap()
     };
     let first = start(0);

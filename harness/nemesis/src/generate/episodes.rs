@@ -83,7 +83,8 @@ impl<'a> Episodes<'a> {
     /// shorter than usual, so that some end before the next one begins, and others overlap.
     fn burst(&mut self, at_ms: u64) -> Option<u64> {
         let count = self.draw.one_of(&BURST);
-        let (mut next_ms, mut end_ms) = (at_ms, None);
+        let mut next_ms = at_ms;
+        let mut end_ms = None;
         for _ in 0..count {
             self.scale_percent = if count == 1 { 100 } else { self.draw.one_of(&[10, 30, 100]) };
             let Some(row) = self.table.draw(&mut self.draw.rng, |_| true) else { break };

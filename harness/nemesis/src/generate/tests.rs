@@ -79,7 +79,9 @@ fn a_first_group_without_links_is_not_divided_alone() {
 #[test]
 fn each_group_is_targeted_and_of_a_large_one_a_few_nodes_or_all() {
     let profile = Profile::parse("kill,pause,clock,disk,partition").unwrap();
-    let (mut hits, mut inner, mut outer) = ([0, 0], 0, 0);
+    let mut hits = [0, 0];
+    let mut inner = 0;
+    let mut outer = 0;
     for seed in 0..30 {
         let schedule = generate_for(seed, &two_groups(3, 13), 60_000, &profile);
         assert_eq!(schedule.check(), Ok(()));

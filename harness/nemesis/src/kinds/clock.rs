@@ -75,7 +75,8 @@ pub(crate) const INFO: KindInfo = KindInfo {
             }
             "far" => Clock { jump_ms: ms(&[10_000, 60_000, 3_600_000]), ..right },
             _ => {
-                let (jump_ms, percent) = (ms(&[0, 0, 20, 100, 300, 1000, 2000]), ms(&[0, 1, 5, 10, 20]));
+                let jump_ms = ms(&[0, 0, 20, 100, 300, 1000, 2000]);
+                let percent = ms(&[0, 1, 5, 10, 20]);
                 let drift_ppm = if draw.rng.one_in(2) { percent * 10_000 } else { percent * -10_000 };
                 Clock {
                     jump_ms: if (jump_ms, drift_ppm) == (0, 0) { 500 } else { jump_ms },
@@ -97,7 +98,8 @@ impl Definition for Clock {
     fn label(&self, resolved: Option<&Injection>) -> String {
         let percent = self.drift_ppm.unsigned_abs() as f64 / 10_000.0;
         let rate = if self.drift_ppm > 0 { "fast" } else { "slow" };
-        let (jump_ms, way) = (self.jump_ms.unsigned_abs(), if self.jump_ms > 0 { "ahead" } else { "back" });
+        let jump_ms = self.jump_ms.unsigned_abs();
+        let way = if self.jump_ms > 0 { "ahead" } else { "back" };
         let jumps = match self.strobe_ms {
             0 => format!("jumps {jump_ms} ms {way}"),
             strobe_ms => format!("jumps {jump_ms} ms to and fro every {strobe_ms} ms"),

@@ -53,7 +53,8 @@ impl Definition for Delay {
     }
 
     fn label(&self, _: Option<&Injection>) -> String {
-        let (least, most) = (self.delay_ms, self.delay_ms.saturating_add(self.jitter_ms));
+        let least = self.delay_ms;
+        let most = self.delay_ms.saturating_add(self.jitter_ms);
         let span = if least == most { least.to_string() } else { format!("{least}–{most}") };
         format!("delay {span} ms {}", links_label(&self.links))
     }

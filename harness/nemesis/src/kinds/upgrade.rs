@@ -106,7 +106,8 @@ mod tests {
     fn each_drawn_fault_changes_the_version_of_all_its_nodes_and_the_first_one_upgrades() {
         for seed in 0..50 {
             let schedule = generate(seed, 5, 30_000, &Profile::parse("upgrade").unwrap());
-            let (mut upgraded, mut versions) = (BTreeSet::new(), Vec::new());
+            let mut upgraded = BTreeSet::new();
+            let mut versions = Vec::new();
             for timed in schedule.faults {
                 let Fault::Upgrade(Upgrade { targets: Targets::Nodes(nodes), to }) = timed.fault else {
                     panic!()

@@ -117,7 +117,9 @@ impl Nemesis {
     /// Creates the nemesis for a valid schedule.
     pub fn new(schedule: &Schedule, polling: Polling) -> Self {
         let faults: Vec<Progress> = schedule.faults.iter().cloned().map(Progress::new).collect();
-        let (planned, nodes, seed) = (faults.len(), schedule.nodes, schedule.seed);
+        let planned = faults.len();
+        let nodes = schedule.nodes;
+        let seed = schedule.seed;
         Self { faults, planned, listening: BTreeSet::new(), nodes, seed, leader: schedule.leader, polling }
     }
 

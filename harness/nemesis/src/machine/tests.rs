@@ -72,7 +72,9 @@ impl Driver {
     }
 
     fn fire(&mut self, now_ms: u64, node: u16, receiver: Option<u16>) -> &mut Self {
-        let (node, receiver, view) = (NodeId::new(node), receiver.map(NodeId::new), self.view.clone());
+        let node = NodeId::new(node);
+        let receiver = receiver.map(NodeId::new);
+        let view = self.view.clone();
         self.run_until(now_ms).tell(now_ms, Input::Fired { node, receiver, view });
         self
     }

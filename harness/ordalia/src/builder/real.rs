@@ -80,10 +80,11 @@ impl Test<Real> {
                 "this process is a node: expected `real` to come first in the test function",
             ));
         }
-        let (results, (_sender, never)) = (std::path::absolute(&self.results)?, watch::channel(false));
+        let results = std::path::absolute(&self.results)?;
+        let (_sender, never) = watch::channel(false);
         for seed in self.chosen_seeds()? {
-            let (plan, command) =
-                (TestPlan { mode: Mode::Real, ..self.plan.with_seed(seed) }, self.repeat_command(seed));
+            let plan = TestPlan { mode: Mode::Real, ..self.plan.with_seed(seed) };
+            let command = self.repeat_command(seed);
             let test = RealTest::new(&self.catalog, &plan, &results)?;
             let test = test.in_test_function(&self.catalog, &test_function(), command.clone())?;
             let (run, verdict) = test.run(&Silent, never.clone())?;

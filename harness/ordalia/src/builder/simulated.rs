@@ -91,14 +91,15 @@ impl Test<Simulated> {
 
     /// Stores a run that is not valid, and describes it. It is shrunk first if a checker has `failed`.
     fn describe(&self, mut test: SimTest, seed: u64, failed: Option<&str>) -> Result<String, Failure> {
-        let (budget, command) = (self.plan.budget(), self.repeat_command(seed));
+        let budget = self.plan.budget();
+        let command = self.repeat_command(seed);
         if let Some(checker) = failed {
             test = test.with(&shrink(&test, &[checker], &budget, self.driver.shrink_time)?.settings);
         }
         test.command = Some(command.clone());
         let kept = keep(&self.catalog, &test, &std::path::absolute(&self.results)?, &budget, &|_| {})?;
-        let (title, faults) =
-            (if failed.is_some() { "shrunk to" } else { "ran" }, fault_lines(&test.settings));
+        let title = if failed.is_some() { "shrunk to" } else { "ran" };
+        let faults = fault_lines(&test.settings);
         let sizes = [
             many(test.settings.nodes, "node"),
             many(kept.operations, "operation"),

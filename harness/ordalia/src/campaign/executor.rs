@@ -91,7 +91,8 @@ impl<'a> LocalExecutor<'a> {
         on_directory: OnDirectory<'_>,
     ) -> Result<TestResult, Failure> {
         let plan = self.plan(cell, seed);
-        let (test, budget) = (SimTests::new(self.campaign.catalog, &plan)?.test(seed), plan.budget());
+        let test = SimTests::new(self.campaign.catalog, &plan)?.test(seed);
+        let budget = plan.budget();
         let (verdict, metrics, info) = test.measured(&budget)?;
         let repeat = test.command.clone().unwrap_or_default();
         let mut result = TestResult {

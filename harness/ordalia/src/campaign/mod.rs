@@ -70,7 +70,8 @@ impl Campaign<'_> {
         let (journal, past) = Journal::open(&directory.journal()).map_err(as_usage)?;
         let _lock = DirectoryLock::new(directory.root())?;
         if !past.done.is_empty() || !past.begun.is_empty() {
-            let (done, begun) = (many(past.done.len(), "run"), past.begun.len());
+            let done = many(past.done.len(), "run");
+            let begun = past.begun.len();
             watcher.note(&format!("already done: {done}; interrupted and run again: {begun}"));
         }
         let executor = LocalExecutor::new(self, interrupted.clone());
@@ -103,7 +104,8 @@ impl Campaign<'_> {
         }
         let stamp = ordalia_store::record::time_stamp();
         let directory = CampaignDirectory::create(&self.results, &stamp, &record, self.text)?;
-        let (runs, cells) = (many(self.plan.job_count(), "run"), many(self.plan.cells.len(), "cell"));
+        let runs = many(self.plan.job_count(), "run");
+        let cells = many(self.plan.cells.len(), "cell");
         watcher.note(&format!("{runs} in {cells}; recording to {}", directory.root().display()));
         Ok((directory, record))
     }

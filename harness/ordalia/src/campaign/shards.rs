@@ -80,7 +80,8 @@ impl Campaign<'_> {
         let directory = worker.directory();
         let journal = ConfinedPath::new(&directory).join(format!("journal-{}.jsonl", round + 1));
         let (journal, past) = Journal::open(&journal).map_err(as_usage)?;
-        let (runs, done) = (many(self.order.len(), "run"), past.done.len());
+        let runs = many(self.order.len(), "run");
+        let done = past.done.len();
         watcher.note(&format!(
             "shard {}: {runs}, {done} already done; working in {}",
             worker.shard(),
@@ -175,7 +176,8 @@ pub fn merge(
 
 /// The record of the plan, with the build of the workers and the start of the first.
 fn record(plan: &Plan, shards: &Shards, attempts: &[Attempt<Totals>]) -> Result<PlanRecord, Failure> {
-    let (own, settings) = (PlanRecord::new(plan), shards.settings::<IgnoredAny>().map_err(as_failure)?);
+    let own = PlanRecord::new(plan);
+    let settings = shards.settings::<IgnoredAny>().map_err(as_failure)?;
     let started =
         attempts.iter().map(|attempt| &attempt.header.started).min().unwrap_or(&own.started).clone();
     Ok(PlanRecord { version: settings.version, binary: settings.build, started, ..own })
@@ -187,7 +189,8 @@ fn summaries(plan: &Plan, record: &PlanRecord, merged: Merged<Totals, Row>) -> (
     let mut rows: Vec<Row> = tests.into_iter().map(|(_, row)| row).collect();
     let later = rows.split_off(rows.partition_point(|row| row.round == 0));
     let of_round = |rows: &[Row]| {
-        let (rows, not_reached) = (rows.to_vec(), NotReached::default());
+        let rows = rows.to_vec();
+        let not_reached = NotReached::default();
         Summary::of_results(plan, record, Results { rows, not_reached, ended: Ended::All, gaps: Vec::new() })
     };
     let again = later.chunk_by(|a, b| a.round == b.round).map(of_round).collect();

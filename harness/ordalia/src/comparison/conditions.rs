@@ -96,7 +96,8 @@ fn check_all_sides(schedule: &Schedule, sides: &[Side]) -> Result<(), Failure> {
 
 /// The selected faults that all sides support. The others are left out, with a note.
 fn profile(plan: &TestPlan, sides: &[Side], notes: &mut Vec<String>) -> Result<Profile, Failure> {
-    let (mut left, mut kept): (Vec<String>, Vec<&str>) = (Vec::new(), Vec::new());
+    let mut left: Vec<String> = Vec::new();
+    let mut kept: Vec<&str> = Vec::new();
     let requested = plan.faults.clone().unwrap_or_else(|| Profile::default().to_string());
     for name in requested.split(',').map(str::trim).filter(|name| !name.is_empty()) {
         let refused = |side: &Side| Some((side.name.clone(), Profile::parse_for(name, &side.scope).err()?));

@@ -51,7 +51,8 @@ impl Directory {
     /// The path of a run, relative to this directory. Runs outside of the results directory have an absolute path.
     pub(super) fn relative(&self, run: &RunDirectory) -> String {
         let whole = |path: &Path| fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
-        let (here, run) = (whole(&self.root), whole(run.root()));
+        let here = whole(&self.root);
+        let run = whole(run.root());
         let inside = here.ancestors().nth(2).and_then(|results| run.strip_prefix(results).ok());
         inside.map_or(run.clone(), |inside| Path::new("../..").join(inside)).display().to_string()
     }

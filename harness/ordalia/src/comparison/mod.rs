@@ -135,7 +135,8 @@ impl Sides<'_> {
                 }
                 let entry = entry(number, info_of(&run)?, &run, directory.relative(&run))?;
                 observer.note(&line(&side.name, seed, &entry));
-                let (done, all) = (at * sides.len() + turn + 1, count.saturating_mul(sides.len() as u64));
+                let done = at * sides.len() + turn + 1;
+                let all = count.saturating_mul(sides.len() as u64);
                 observer.tested(&side.name, entry.verdict.valid, done as u64, all);
                 of_seed.push((entry, run));
             }
@@ -148,7 +149,8 @@ impl Sides<'_> {
             entries.append(&mut of_seed);
         }
         let names = sides.iter().map(|side| side.name.clone()).collect();
-        let (notes, interrupted) = (conditions.notes.clone(), *interrupted.borrow());
+        let notes = conditions.notes.clone();
+        let interrupted = *interrupted.borrow();
         Ok(Runs { names, entries, notes, interrupted, command: self.command().to_string() })
     }
 
@@ -186,7 +188,8 @@ fn line(side: &str, seed: u64, entry: &Entry) -> String {
     let metrics = &entry.metrics;
     let p99 = metrics.latency.map_or("–".to_owned(), |all| Unit::Microseconds.text(all.invocation.p99_us));
     let unavailable = Unit::Milliseconds.text(metrics.unavailable_ms as f64);
-    let (verdict, ok) = (entry.verdict.valid, Unit::PerSecond.text(metrics.ok_per_s));
+    let verdict = entry.verdict.valid;
+    let ok = Unit::PerSecond.text(metrics.ok_per_s);
     format!("seed {seed}, {side}: {verdict}, {ok} ok, p99 {p99}, unavailable {unavailable}")
 }
 

@@ -116,7 +116,8 @@ fn pairs(mut entries: Vec<(Entry, RunDirectory)>, work: &Path) -> Vec<Pair> {
     entries.sort_by_key(|(entry, _)| entry.side);
     let mut pairs = BTreeMap::new();
     for (entry, run) in entries {
-        let (seed, verdict) = (entry.info.seed, entry.verdict.valid);
+        let seed = entry.info.seed;
+        let verdict = entry.verdict.valid;
         let pair = pairs.entry(seed).or_insert(Pair { seed, verdict, runs: Vec::new() });
         pair.verdict = pair.verdict.max(verdict);
         pair.runs.push(run.root().strip_prefix(work).unwrap_or(run.root()).display().to_string());

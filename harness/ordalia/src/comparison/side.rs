@@ -102,7 +102,8 @@ pub fn sides(requested: &Sides<'_>, least: usize) -> Result<(Vec<Side>, Vec<Stri
         let found = requested.sides.first().map_or("", String::as_str);
         return Err(Failure::usage(format!("expected at least two sides, found only {found:?}")));
     }
-    let (mut sides, mut notes): (Vec<Side>, Vec<String>) = (Vec::new(), Vec::new());
+    let mut sides: Vec<Side> = Vec::new();
+    let mut notes: Vec<String> = Vec::new();
     for text in requested.sides {
         match Side::new(requested.catalog, &requested.plan, text)? {
             Ok(side) if sides.iter().any(|other| other.name == side.name) => {

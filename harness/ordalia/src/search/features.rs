@@ -21,7 +21,8 @@ pub(super) fn features(run: &RunDirectory, nodes: u16) -> BTreeSet<u32> {
             Ok(())
         });
     }
-    let (mut statuses, mut before) = (BTreeMap::new(), String::new());
+    let mut statuses = BTreeMap::new();
+    let mut before = String::new();
     let _ = each_json_line(&run.status(), "a status", |StatusSample { node, status, .. }| {
         statuses.insert(node, status);
         // All nodes are polled in each round.

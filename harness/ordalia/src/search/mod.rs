@@ -100,7 +100,8 @@ impl<'a> Search<'a> {
         }
         let seed = plan.seeds.get(0).unwrap_or_else(|| rand::random::<u32>().into());
         let first = RealTest::new(catalog, &plan.with_seed(seed), results)?;
-        let (jobs, journal) = (first.jobs(jobs)?, Journal::open(results, &plan, fresh)?);
+        let jobs = first.jobs(jobs)?;
+        let journal = Journal::open(results, &plan, fresh)?;
         let profiles = first.allowed_profiles().iter().copied().collect();
         Ok(Self { catalog, plan, results, first, jobs, journal, profiles })
     }
@@ -127,11 +128,14 @@ impl<'a> Search<'a> {
         on_test: &dyn Fn(&[Tested]),
     ) -> Result<Searched, Failure> {
         let earlier = Duration::from_millis(self.journal.tests.last().map_or(0, |last| last.after_ms));
-        let (begun, (stop, stopped), (sender, receiver)) =
-            (Instant::now(), watch::channel(false), mpsc::channel());
+        let begun = Instant::now();
+        let (stop, stopped) = watch::channel(false);
+        let (sender, receiver) = mpsc::channel();
         let elapsed = || earlier.saturating_add(begun.elapsed());
         let last_seed = self.journal.tests.iter().map(|tested| tested.seed.wrapping_add(1)).max();
-        let (mut seed, mut running, mut error) = (last_seed.unwrap_or(self.first.settings().seed()), 0, None);
+        let mut seed = last_seed.unwrap_or(self.first.settings().seed());
+        let mut running = 0;
+        let mut error = None;
         std::thread::scope(|scope| {
             loop {
                 if *interrupted.borrow()
@@ -141,7 +145,8 @@ impl<'a> Search<'a> {
                     stop.send_replace(true);
                 }
                 if running < self.jobs && elapsed() < time && !*stopped.borrow() {
-                    let (sender, stopped) = (sender.clone(), stopped.clone());
+                    let sender = sender.clone();
+                    let stopped = stopped.clone();
                     let begin = |test| {
                         let work = move || sender.send(run_one(&test, stopped)).is_ok();
                         Ok(Builder::new()
@@ -195,7 +200,9 @@ impl<'a> Search<'a> {
     }
 
     fn record(&mut self, mut ended: Ended, after: Duration) -> Result<(), Failure> {
-        let (seed, profile, after_ms) = (ended.settings.seed(), ended.profile.to_owned(), span::in_ms(after));
+        let seed = ended.settings.seed();
+        let profile = ended.profile.to_owned();
+        let after_ms = span::in_ms(after);
         let (new, effective, triggers, has_compared_states) = Default::default();
         let mut tested = Tested {
             seed,
@@ -227,7 +234,8 @@ impl<'a> Search<'a> {
                         status.details.get("states_compared")? != 0 && !status.details.contains_key(LEFT_OUT),
                     )
                 });
-                (tested.verdict, tested.new) = (verdict.valid, features);
+                tested.verdict = verdict.valid;
+                tested.new = features;
             }
         }
         let unknown = self.journal.tests.iter().filter(|earlier| earlier.verdict == Verdict::Unknown).count();
@@ -277,7 +285,8 @@ impl Ended {
 }
 
 fn run_one(test: &RealTest, stopped: watch::Receiver<bool>) -> Ended {
-    let (directory, settings) = (Directory::default(), test.settings().clone());
+    let directory = Directory::default();
+    let settings = test.settings().clone();
     // The search waits for an answer from each test.
     let ran = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| test.run(&directory, stopped)));
     let ran = ran.unwrap_or_else(|_| Err(anyhow::anyhow!("the test panicked").into()));

@@ -45,8 +45,9 @@ pub(super) struct Expected {
 
 impl Searched {
     pub(super) fn of(tests: &[Tested], expected: &Expected, is_interrupted: bool) -> Self {
-        let (mut profiles, mut effective, mut triggers) =
-            (BTreeMap::new(), BTreeMap::<_, u64>::new(), BTreeMap::new());
+        let mut profiles = BTreeMap::new();
+        let mut effective = BTreeMap::<_, u64>::new();
+        let mut triggers = BTreeMap::new();
         for tested in tests {
             *profiles.entry(tested.profile.clone()).or_default() += 1;
             for (kind, count) in &tested.effective {
@@ -114,9 +115,10 @@ mod tests {
     use super::*;
 
     fn valid(kills: u64, has_fired: bool) -> Tested {
-        let (effective, triggers) =
-            ([("kill".to_owned(), kills)].into(), [("elected".to_owned(), has_fired)].into());
-        let (profile, new) = ("mixed".to_owned(), BTreeSet::new());
+        let effective = [("kill".to_owned(), kills)].into();
+        let triggers = [("elected".to_owned(), has_fired)].into();
+        let profile = "mixed".to_owned();
+        let new = BTreeSet::new();
         Tested {
             seed: 0,
             profile,
@@ -168,7 +170,8 @@ mod tests {
 
     #[test]
     fn a_profile_that_finds_nothing_new_is_chosen_less_often() {
-        let (old, new) = (valid(1, true), Tested { new: [1].into(), ..valid(1, true) });
+        let old = valid(1, true);
+        let new = Tested { new: [1].into(), ..valid(1, true) };
         let percent = |tests: &[Tested]| (100.0 * weight(tests, "mixed")) as u32;
         assert_eq!(
             [percent(&[]), percent(&vec![old.clone(); 9]), percent(&[old.clone(), old, new])],

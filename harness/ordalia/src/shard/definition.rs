@@ -65,7 +65,8 @@ impl Definition {
             Tests::Sweep(_) => "sim",
             Tests::Comparison(_) => "compare",
         };
-        let (name, build) = (name.to_owned(), binary_checksum());
+        let name = name.to_owned();
+        let build = binary_checksum();
         if u32::from_str_radix(&build, 16).is_err() {
             return Err(anyhow::anyhow!(
                 "shards must have the same build, but this executable cannot be read"
@@ -74,7 +75,8 @@ impl Definition {
         }
         let plans = Vec::from_iter(plans);
         let has_real_tests = plans.iter().any(|plan| plan.mode == Mode::Real);
-        let (version, inputs) = (env!("CARGO_PKG_VERSION").to_owned(), inputs(plans)?);
+        let version = env!("CARGO_PKG_VERSION").to_owned();
+        let inputs = inputs(plans)?;
         let settings = Settings { format: FORMAT, version, build, shards, inputs, tests };
         let content = serde_json::to_vec(&settings)?;
         Ok(Self {

@@ -33,8 +33,8 @@ pub(crate) fn import<X>(attempt: &Attempt<X>, run: &str, results: &Path) -> anyh
     let root = parent.join(&name);
     let _lock = DirectoryLock::new(root.path())?;
     for (file, content) in files.keys().zip(contents) {
-        let (directory, path) =
-            (root.join(file.rsplit_once('/').map_or("", |(above, _)| above)), root.join(file));
+        let directory = root.join(file.rsplit_once('/').map_or("", |(above, _)| above));
+        let path = root.join(file);
         directory.create_dir_all().and_then(|()| path.write(content)).map_err(RecordError::at(&path))?;
     }
     let copied = format!("{test}/{name}");

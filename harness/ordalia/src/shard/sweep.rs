@@ -78,7 +78,8 @@ pub fn sweep_shard(
     note: Note<'_>,
 ) -> Result<Published, Failure> {
     let worker = Worker::begin(assignment, settings.definition(assignment.shard.count())?, false)?;
-    let (seeds, mut results) = (assignment.shard.part(&settings.seeds), Vec::new());
+    let seeds = assignment.shard.part(&settings.seeds);
+    let mut results = Vec::new();
     let planned = seeds.end - seeds.start;
     let swept = settings.sweep(tests, seeds, jobs).run_each(stop, &mut |so_far, result| {
         results.push(result);

@@ -87,7 +87,8 @@ impl Worker {
     pub fn begin(assignment: &Assignment, definition: Definition, resumes: bool) -> Result<Self, Failure> {
         let Assignment { shard, destination, submission } = assignment;
         submission.iter().try_for_each(|submission| definition.check(submission))?;
-        let (name, local) = (definition.directory(submission.as_ref()), destination.local.clone());
+        let name = definition.directory(submission.as_ref());
+        let local = destination.local.clone();
         let set = ShardSet::new(&destination.storage, &name);
         definition.write(&set)?;
         let is_repeated = submission.is_none() && set.finished()?.contains(&shard.number());
@@ -183,7 +184,8 @@ impl Worker {
         left_out: &mut Vec<RecordError>,
     ) -> Result<RunFiles, RecordError> {
         let root = ConfinedPath::new(self.directory()).join(run);
-        let (mut files, mut waiting) = (RunFiles::new(), vec![String::new()]);
+        let mut files = RunFiles::new();
+        let mut waiting = vec![String::new()];
         while let Some(prefix) = waiting.pop() {
             let directory = root.join(&prefix);
             let entries =

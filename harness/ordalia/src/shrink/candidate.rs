@@ -69,8 +69,8 @@ impl Candidate {
     pub(super) fn stretched(&self, factor: u64) -> Self {
         let mut test = Self { time_limit_ms: self.time_limit_ms.saturating_mul(factor), ..self.clone() };
         for Traced { timed, .. } in &mut test.faults {
-            (timed.at_ms, timed.for_ms) =
-                (timed.at_ms.saturating_mul(factor), timed.for_ms.saturating_mul(factor));
+            timed.at_ms = timed.at_ms.saturating_mul(factor);
+            timed.for_ms = timed.for_ms.saturating_mul(factor);
         }
         test
     }
@@ -115,10 +115,13 @@ impl Candidate {
 
     /// Moves the faults forward, so that no time passes without one that the cluster does not need.
     fn close_gaps(&mut self) {
-        let (mut shift_ms, mut busy_until_ms, mut allowed_ms) = (0, 0, LEAD_MS);
+        let mut shift_ms = 0;
+        let mut busy_until_ms = 0;
+        let mut allowed_ms = LEAD_MS;
         for Traced { timed, .. } in &mut self.faults {
             shift_ms += timed.at_ms.saturating_sub(busy_until_ms).saturating_sub(allowed_ms);
-            (busy_until_ms, allowed_ms) = (busy_until_ms.max(timed.end_ms()), GAP_MS);
+            busy_until_ms = busy_until_ms.max(timed.end_ms());
+            allowed_ms = GAP_MS;
             timed.at_ms = timed.at_ms.saturating_sub(shift_ms);
         }
     }

@@ -149,7 +149,8 @@ impl<'a> Shrink<'a> {
         // Each trial has its final phase, in which a checker may find what the run has found earlier.
         let plan = TestPlan { fail_fast: false, ..plan };
         let first = RealTest::new(catalog, &plan, Path::new(RESULTS))?;
-        let (schedule, settings) = (&first.settings().schedule, first.settings().workload());
+        let schedule = &first.settings().schedule;
+        let settings = first.settings().workload();
         let faults =
             schedule.faults.iter().map(|timed| Traced { origin: timed.id, timed: timed.clone() }).collect();
         let test = Candidate {
@@ -203,7 +204,8 @@ impl<'a> Shrink<'a> {
         interrupted: watch::Receiver<bool>,
         on_progress: &dyn Fn(Progress<'_>),
     ) -> Result<Shrunk, Failure> {
-        let (directory, begun) = (self.run.file(DIRECTORY), Instant::now());
+        let directory = self.run.file(DIRECTORY);
+        let begun = Instant::now();
         directory.create_dir_all().map_err(RecordError::at(&directory))?;
         let _lock = DirectoryLock::new(directory.path())?;
         let mut trials = RealTrials::open(self, directory.path().to_owned(), interrupted, on_progress)?;
@@ -223,7 +225,8 @@ impl<'a> Shrink<'a> {
             Some(Stop::Broken(failure)) => return Err(failure),
         };
         let (run, experiment) = self.store(&strategy, directory.path())?;
-        let (before, after) = ((&self.original.test).into(), (&strategy.test).into());
+        let before = (&self.original.test).into();
+        let after = (&strategy.test).into();
         let faults = self.original.test.faults.iter();
         let origins = faults.map(|fault| (fault.origin, fault.timed.label(None))).collect();
         Ok(Shrunk { before, after, trials: trials.count(), end, run, experiment, origins })

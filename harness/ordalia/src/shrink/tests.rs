@@ -56,7 +56,8 @@ fn original(finding_ms: Option<u64>) -> Failing {
 }
 
 fn shrunk(finding_ms: Option<u64>, fails: Rule) -> (Strategy, usize) {
-    let (mut strategy, mut trials) = (Strategy::new(original(finding_ms), 3), Ruled { fails, left: 10_000 });
+    let mut strategy = Strategy::new(original(finding_ms), 3);
+    let mut trials = Ruled { fails, left: 10_000 };
     strategy.minimize(&mut trials).and_then(|()| strategy.blame(&mut trials)).unwrap();
     (strategy, 10_000 - trials.left)
 }

@@ -112,7 +112,9 @@ impl<'a> RealTrials<'a> {
 
     fn run_new(&mut self, trials: &[Trial<'_>]) -> Result<(), Failure> {
         let plans = trials.iter().map(|(test, _)| self.plan(test)).collect::<Result<Vec<_>, _>>()?;
-        let (shrink, directory, interrupted) = (self.shrink, &self.directory, &self.interrupted);
+        let shrink = self.shrink;
+        let directory = &self.directory;
+        let interrupted = &self.interrupted;
         let ran: Vec<_> = std::thread::scope(|scope| {
             let begin = |plan| {
                 Builder::new().spawn_scoped(scope, move || run_one(shrink, plan, directory, interrupted))
@@ -259,7 +261,8 @@ pub(super) fn failing(
         .zip(schedule.faults)
         .map(|(fault, timed)| Traced { origin: fault.origin, timed })
         .collect();
-    let (mut view, mut leaders) = (ClusterView::default(), Vec::new());
+    let mut view = ClusterView::default();
+    let mut leaders = Vec::new();
     each_json_line(&run.status(), "the status of a node", |StatusSample { time, node, status, .. }| {
         view.update(node, status);
         let leader =

@@ -57,7 +57,8 @@ pub struct Differences {
 impl Differences {
     /// Compares two stored runs. With `with_metrics`, it loads both histories to compute their metrics.
     pub fn of(results: &Path, first: &Path, second: &Path, with_metrics: bool) -> Result<Self, Failure> {
-        let (first, second) = (side(results, first, with_metrics)?, side(results, second, with_metrics)?);
+        let first = side(results, first, with_metrics)?;
+        let second = side(results, second, with_metrics)?;
         Ok(Self {
             settings: differences(&first.settings, &second.settings, false),
             verdicts: differences(&first.verdicts, &second.verdicts, true),

@@ -81,7 +81,8 @@ pub fn results_directory(results: &Path) -> Result<PathBuf, Failure> {
 /// # Errors
 /// Fails if a directory cannot be read.
 pub fn runs(results: &Path) -> Result<Vec<StoredRun>, Failure> {
-    let (mut runs, all) = (Vec::new(), ConfinedPath::new(results));
+    let mut runs = Vec::new();
+    let all = ConfinedPath::new(results);
     for test in directories(&all)? {
         if OTHERS.contains(&test.as_str()) || !test.contains('.') || test.starts_with('.') {
             continue;
@@ -185,7 +186,8 @@ pub fn resolve(results: &Path, name: &Path) -> Result<PathBuf, Failure> {
 /// # Errors
 /// Fails if a directory or a file cannot be read. Then it is unknown which runs are still needed.
 pub fn references(results: &Path) -> Result<BTreeMap<String, String>, Failure> {
-    let (mut all, results) = (BTreeMap::new(), ConfinedPath::new(results));
+    let mut all = BTreeMap::new();
+    let results = ConfinedPath::new(results);
     for name in directories(&results.join("campaigns"))? {
         let campaigns = results.join("campaigns").join(&name);
         for stamp in directories(&campaigns)? {

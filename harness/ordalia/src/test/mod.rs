@@ -70,8 +70,10 @@ pub(crate) fn check_length(plan: &TestPlan, nodes: usize, profile: &Profile) -> 
     if size <= MAX_SCHEDULE {
         return Ok(());
     }
-    let (faults, time) = (many(faults, "fault"), span::text(plan.time_limit()));
-    let (size, most) = (bytes(size), bytes(MAX_SCHEDULE));
+    let faults = many(faults, "fault");
+    let time = span::text(plan.time_limit());
+    let size = bytes(size);
+    let most = bytes(MAX_SCHEDULE);
     Err(Failure::usage(format!(
         "about {faults} in {time} are a schedule of {size}, but at most {most} are possible; use less time, a longer \
          --fault-interval, or --faults none"
@@ -106,7 +108,8 @@ fn impossible_faults(plan: &TestPlan, nodes: u16, profile: &Profile) -> Failure 
             format!("{faults:?} only says when faults begin; add a kind, as in kill,{faults}"),
         );
     }
-    let (nodes, limit) = (many(nodes, "node"), span::text(plan.time_limit()));
+    let nodes = many(nodes, "node");
+    let limit = span::text(plan.time_limit());
     let hint = match profile.kinds.contains_key(&ordalia_nemesis::FaultKind::Disk) {
         true => {
             "; data is damaged only on a minority, unless `damaged_nodes` in [disk] of a target file says otherwise"

@@ -191,7 +191,8 @@ impl RealTest {
         observer: &dyn Observer,
         interrupted: watch::Receiver<bool>,
     ) -> Result<(RunDirectory, TestVerdict), Failure> {
-        let (target, workload) = (self.target.as_ref(), self.workload.as_ref());
+        let target = self.target.as_ref();
+        let workload = self.workload.as_ref();
         let test = async || run_test(target, workload, &self.settings, observer, interrupted).await;
         let directory = block_on(target, test)?.map_err(as_usage)?;
         observer.phase("checking the history");
@@ -282,8 +283,9 @@ pub(super) fn generate(
     nodes: u16,
     seed: u64,
 ) -> Result<Schedule, Failure> {
-    let (profile, groups, model) =
-        (profile(plan, scope)?, target.layout().groups(nodes), target.info().fault_model);
+    let profile = profile(plan, scope)?;
+    let groups = target.layout().groups(nodes);
+    let model = target.info().fault_model;
     let subject = Subject {
         within_first: has_inner_links(target, nodes, &groups),
         groups,
@@ -296,7 +298,8 @@ pub(super) fn generate(
 
 /// Whether the nodes of the first group are connected to each other.
 fn has_inner_links(target: &dyn Target, nodes: u16, groups: &[Group]) -> bool {
-    let (all, first) = (NodeId::all(nodes), groups.first().map_or(&[][..], |group| &group.nodes));
+    let all = NodeId::all(nodes);
+    let first = groups.first().map_or(&[][..], |group| &group.nodes);
     let is_linked =
         |node: &NodeId| target.layout().neighbours(*node, &all).iter().any(|peer| first.contains(peer));
     first.iter().any(is_linked)

@@ -88,7 +88,8 @@ fn settings(
     let workload = catalog.find_workload(plan.workload.as_deref().unwrap_or(default_workload))?;
     if let Some(request) = unsupported(&workload.requires, &info.supports) {
         let possible = catalog.workloads_for(info);
-        let (target, workload) = (&info.name, &workload.name);
+        let target = &info.name;
+        let workload = &workload.name;
         let why = format!(
             "{target} does not support {request} requests, which {workload} requires; it can run: {possible}"
         );
@@ -108,7 +109,8 @@ fn settings(
 
 /// Checks that the nodes of this program accept their options, and tolerate the requested number of Byzantine nodes.
 fn check_own(own: &TargetEntry, plan: &TestPlan, nodes: Option<u16>) -> Result<(), Failure> {
-    let (name, nodes) = (own.info.name, nodes.unwrap_or(own.nodes));
+    let name = own.info.name;
+    let nodes = nodes.unwrap_or(own.nodes);
     if plan.executable.is_none() && !plan.options.is_empty() {
         let settings =
             TargetSettings { name: plan.target.clone(), options: plan.options.clone(), bugs: Vec::new() };

@@ -16,7 +16,9 @@ pub(crate) fn simulated(entry: &TargetEntry, plan: &TestPlan) -> Scope {
     let most = (topology.sizes)().iter().copied().max().unwrap_or(2);
     let nodes = NodeId::all(most);
     let has_neighbours = |id: &NodeId| {
-        let (nodes, options, bugs) = (nodes.clone(), plan.options.clone(), Default::default());
+        let nodes = nodes.clone();
+        let options = plan.options.clone();
+        let bugs = Default::default();
         !(topology.neighbours)(&NodeConfig { id: *id, nodes, options, bugs }).is_empty()
     };
     let assumes = (topology.fault_model)(&plan.options).assumes;

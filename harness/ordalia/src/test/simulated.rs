@@ -89,7 +89,8 @@ impl SimTest {
         let named = ConfinedPath::new(path);
         let file = if path.is_dir() { named.join("sim.json") } else { named };
         let SimFile { workload, settings, command, .. } = SimFile::read(&file)?;
-        let (workload, nodes) = (Some(workload), Some(settings.nodes));
+        let workload = Some(workload);
+        let nodes = Some(settings.nodes);
         let plan = TestPlan { workload, nodes, ..target_of(&settings.target) };
         let (target, Resolved { workload, .. }) = resolve_simulated(catalog, &plan)?;
         if target.engine().is_some() {
@@ -103,7 +104,8 @@ impl SimTest {
     /// # Errors
     /// Fails if the file cannot be written.
     pub fn write(&self, file: &Path) -> Result<(), Failure> {
-        let (settings, command) = (self.settings.clone(), self.command.clone());
+        let settings = self.settings.clone();
+        let command = self.command.clone();
         let workload = self.workload.name.clone();
         Ok(write_json(&ConfinedPath::new(file), &SimFile { version: VERSION, workload, settings, command })?)
     }
@@ -265,7 +267,8 @@ impl SimTests {
         };
         // Faults that nobody has named are no reason to refuse a test that is too short for them.
         if has_no_faults && check_faults(&swarm).is_err() {
-            (swarm.profile, swarm.plan.faults) = (None, None);
+            swarm.profile = None;
+            swarm.plan.faults = None;
         }
         check_faults(&swarm)?;
         let program = catalog.program().to_owned();
@@ -292,8 +295,8 @@ impl SimTests {
                 .filter(|name| !target.workloads.contains(name));
             let find = |name: &&str| catalog.find_workload(name);
             let rare = BTreeSet::from_iter(others).into_iter().map(find).collect::<Result<_, _>>()?;
-            (tests.workloads, tests.rare) =
-                (target.workloads.iter().map(find).collect::<Result<_, _>>()?, rare);
+            tests.workloads = target.workloads.iter().map(find).collect::<Result<_, _>>()?;
+            tests.rare = rare;
         }
         Ok(tests)
     }

@@ -66,14 +66,16 @@ fn unknown_does_not_pass() {
 
 #[test]
 fn a_workload_can_be_made_at_run_time() {
-    let (results, made) = (tempfile::tempdir().unwrap(), Arc::new(AtomicBool::new(false)));
+    let results = tempfile::tempdir().unwrap();
+    let made = Arc::new(AtomicBool::new(false));
     let test = |request: &str| {
         let made = Arc::clone(&made);
         let make: MakeWorkload = Box::new(move |settings| {
             made.store(true, Ordering::Relaxed);
             (register().make)(settings)
         });
-        let (name, requires) = (format!("needs-{request}"), vec![request.to_owned()]);
+        let name = format!("needs-{request}");
+        let requires = vec![request.to_owned()];
         let entry = WorkloadEntry { name, about: String::new(), make, requires, checkers: &[] };
         ordalia::sim::<Store>().workload(entry).faults("none").seeds(0..1).results(results.path())
     };

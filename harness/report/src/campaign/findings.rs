@@ -26,7 +26,8 @@ pub(super) fn section(summary: &Summary) -> Markup {
 
 fn judgement(number: usize, cell: &CellSummary, finding: &Finding) -> Markup {
     let (class, sign) = appearance(finding.verdict);
-    let (id, first) = (format!("repeat-{number}"), &finding.first);
+    let id = format!("repeat-{number}");
+    let first = &finding.first;
     let runs = cell.valid + cell.unknown + cell.invalid;
     html! {
         div.judgement.(class) {

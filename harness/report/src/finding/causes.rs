@@ -106,7 +106,8 @@ impl<'a> Explanation<'a> {
 
     pub(super) fn clause(&self, fault: &FaultWindow) -> String {
         let mut records = self.loaded.faults.iter().filter(|record| record.fault == fault.fault);
-        let (nodes, leader) = (self.loaded.nodes(), self.leader_at(fault.start_ns).map(|(node, _)| node));
+        let nodes = self.loaded.nodes();
+        let leader = self.leader_at(fault.start_ns).map(|(node, _)| node);
         let injection = records.find_map(|record| Injection::deserialize(&record.resolved).ok());
         let clause = injection.map(|injection| injection.clause(&Surroundings { nodes: &nodes, leader }));
         format::shorten(&clause.unwrap_or_else(|| format!("the fault “{}” was in force", fault.label)), 110)
@@ -116,10 +117,8 @@ impl<'a> Explanation<'a> {
     fn no_cause(&self) -> String {
         let earlier = self.earlier_faults();
         if let Some(healed) = earlier.iter().filter_map(|fault| fault.end_ns).max() {
-            let (number, gap) = (
-                format::many(earlier.len(), "fault"),
-                self.loaded.span(self.start_ns.saturating_sub(healed)),
-            );
+            let number = format::many(earlier.len(), "fault");
+            let gap = self.loaded.span(self.start_ns.saturating_sub(healed));
             return format!(
                 "None while this happened. The run had {number} before; the last was healed {gap} earlier."
             );
@@ -136,7 +135,8 @@ impl<'a> Explanation<'a> {
 
     /// What is left of a fault that is over.
     fn new_leader(&self, fault: &FaultWindow) -> Option<String> {
-        let (then, now) = (self.leader_at(fault.start_ns)?, self.leader_at(self.end_ns)?);
+        let then = self.leader_at(fault.start_ns)?;
+        let now = self.leader_at(self.end_ns)?;
         (then != now).then(|| {
             format!(
                 " Since that fault began, the leadership had passed {}to {}.",
@@ -156,7 +156,8 @@ impl<'a> Explanation<'a> {
     }
 
     fn when(&self, fault: &FaultWindow) -> String {
-        let (start, healed) = (fault.start_ns, fault.end_ns.unwrap_or(u64::MAX));
+        let start = fault.start_ns;
+        let healed = fault.end_ns.unwrap_or(u64::MAX);
         let before = self.core.iter().filter(|one| end(one) <= start).max_by_key(|one| end(one));
         // A kill is healed only when a probe has seen the node, so a client can get an answer a little earlier.
         let is_after_restart = |one: &Operation| {

@@ -35,7 +35,8 @@ impl Explanation<'_> {
 
     /// A row for each node at the beginning and at the end, and then the messages.
     pub(super) fn context(&self) -> Markup {
-        let (mut moments, mut nodes) = (vec![self.start_ns, self.end_ns], self.nodes());
+        let mut moments = vec![self.start_ns, self.end_ns];
+        let mut nodes = self.nodes();
         moments.dedup();
         nodes.extend(moments.iter().filter_map(|at| Some(self.leader_at(*at)?.0)));
         let files = Logs::of(self.loaded);

@@ -84,7 +84,8 @@ impl<'a> Explanation<'a> {
         let Interval { start_ns, end_ns } =
             facts.interval.unwrap_or(Interval { start_ns: 0, end_ns: u64::MAX });
         let end_ns = end_ns.min(loaded.end_ns);
-        let (start_ns, is_timed) = (start_ns.min(end_ns), facts.interval.is_some());
+        let start_ns = start_ns.min(end_ns);
+        let is_timed = facts.interval.is_some();
         Some(Self { loaded, checker, judgement, finding, core, start_ns, end_ns, is_timed })
     }
 

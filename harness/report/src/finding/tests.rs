@@ -18,9 +18,11 @@ struct Script(Vec<Event>);
 
 impl Script {
     fn event(&mut self, process: Process, kind: EventType, f: &str, key: Option<&str>, value: Value) {
-        let (index, key) = (self.0.len() as u64, key.map(Value::from));
+        let index = self.0.len() as u64;
+        let key = key.map(Value::from);
         let node = process.is_client().then(|| format!("n{}", index / 2 % 3 + 1).into());
-        let (time, f) = (index * 100_000_000, f.into());
+        let time = index * 100_000_000;
+        let f = f.into();
         self.0.push(Event { index, time, process, kind, f, key, value, error: None, node, intended: None });
     }
 
@@ -46,8 +48,8 @@ impl Script {
 
     /// The run of five clients, judged by one checker.
     fn judged(self, checker: Box<dyn Checker>) -> Loaded {
-        let (history, info) =
-            (History::new(self.0).unwrap(), RunInfo { concurrency: 5, ..RunInfo::default() });
+        let history = History::new(self.0).unwrap();
+        let info = RunInfo { concurrency: 5, ..RunInfo::default() };
         let schedule = Schedule::empty(3);
         let run =
             Recorded { info: &info, schedule: &schedule, faults: &[], history: &history, is_torn: false };
@@ -58,7 +60,9 @@ impl Script {
 
 /// A run with a violation for each of several checkers, with this key and these two values.
 fn violations(key: &str, [a, b]: [&str; 2]) -> Vec<Loaded> {
-    let (key, nil, start) = (Some(key), || Value::Null, || Script::default().kill(0, "kill n1"));
+    let key = Some(key);
+    let nil = || Value::Null;
+    let start = || Script::default().kill(0, "kill n1");
     let put = |script: Script, f, value: &str| script.ok(f, key, json!(value), json!(value));
     let ids = [b, a, a].iter().fold(start(), |script, id| script.ok("generate", None, nil(), json!(id)));
     let register =
@@ -156,7 +160,8 @@ fn the_violation_in_a_long_history_is_shown_without_loading_it() {
     let writes = [("other", 1), ("k", 1), ("other", 2), ("k", 2)];
     let script = writes.into_iter().fold(Script::default(), |script, (key, value)| write(script, key, value));
     let script = script.ok("read", Some("k"), Value::Null, json!(1));
-    let (events, directory) = (script.0.clone(), tempfile::tempdir().unwrap());
+    let events = script.0.clone();
+    let directory = tempfile::tempdir().unwrap();
     let file = ConfinedPath::new(directory.path()).join("history.jsonl");
     write_history(&file, &events).unwrap();
     let checker = || Linearizable::new(Register::with_cas(Value::Null));

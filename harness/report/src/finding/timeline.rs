@@ -105,7 +105,9 @@ fn operation(finding: &Explanation<'_>, one: &Operation) -> Row {
 }
 
 fn bar(row: &Row, [left, right]: [f64; 2], top: f64, bottom: f64) -> Markup {
-    let (ink, width, label) = (row.ink.hex(), px((right - left).max(5.0)), format::shorten(&row.label, 88));
+    let ink = row.ink.hex();
+    let width = px((right - left).max(5.0));
+    let label = format::shorten(&row.label, 88);
     let fits = left + text_width(&label, SIZE) <= RIGHT;
     html! {
         @if row.is_fault { rect x=(px(left)) y=(top + 21.0) width=(width) height=(bottom - top - 21.0) fill=(ink) fill-opacity="0.1" {} }

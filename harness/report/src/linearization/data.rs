@@ -183,11 +183,13 @@ impl Columns {
             page.visualization.keys.iter().enumerate().map(|(at, key)| (&key.key, at)).collect();
         let mut columns = Columns { row: rows(operations), ..Columns::default() };
         columns.fill_texts(page, drawn, texts);
-        let (mut event, mut time) = (0, 0);
+        let mut event = 0;
+        let mut time = 0;
         for operation in operations {
             columns.invoke.push(operation.invoke_index.saturating_sub(event));
             columns.start.push(operation.invoked_ns.saturating_sub(time));
-            (event, time) = (operation.invoke_index, operation.invoked_ns);
+            event = operation.invoke_index;
+            time = operation.invoked_ns;
             columns.events.push(since(operation.complete_index, operation.invoke_index));
             columns.span.push(since(operation.completed_ns, operation.invoked_ns));
             if page.numbering.is_some() {

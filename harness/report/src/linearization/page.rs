@@ -88,7 +88,8 @@ fn header(page: &LinearizationPage<'_>) -> Markup {
 
 /// The size and the model of the history, in a line.
 fn scope(page: &LinearizationPage<'_>) -> String {
-    let (keys, operations) = (page.visualization.keys.len(), page.operations.len());
+    let keys = page.visualization.keys.len();
+    let operations = page.operations.len();
     let mut scope = vec![format::many(operations, "operation")];
     if keys > 1 {
         let failing = page.visualization.keys.iter().filter(|key| key.verdict == Verdict::Invalid).count();

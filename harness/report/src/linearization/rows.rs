@@ -11,7 +11,9 @@ pub(super) fn rows(operations: &[Operation]) -> Vec<usize> {
     for (at, operation) in operations.iter().enumerate() {
         last.insert(operation.process, at);
     }
-    let (mut row_of, mut free, mut rows) = (HashMap::new(), BTreeSet::new(), 0);
+    let mut row_of = HashMap::new();
+    let mut free = BTreeSet::new();
+    let mut rows = 0;
     // Rows of processes whose last operation was invoked, with the event of its completion.
     let mut ending: Vec<(u64, usize)> = Vec::new();
     let mut found = Vec::with_capacity(operations.len());

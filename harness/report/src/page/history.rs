@@ -38,7 +38,8 @@ impl HistoryReport<'_> {
         let loaded =
             Loaded { verdict: Some(self.verdict), lacks_times: self.lacks_times, ..Loaded::default() }
                 .with_history(self.history.into());
-        let (plots, finding) = (plots::all(&loaded)?, Explanation::of(&loaded));
+        let plots = plots::all(&loaded)?;
+        let finding = Explanation::of(&loaded);
         let main = html! {
             header { p.kicker { "Ordalia · report of a recorded history" } h1 { (self.title) } }
             nav {

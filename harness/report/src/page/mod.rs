@@ -42,7 +42,8 @@ pub(crate) fn render(
     sections: &[Shown],
 ) -> Markup {
     let find = |file: &str| plots.iter().find(|plot| plot.file == file);
-    let (title, finding) = (title(loaded), Explanation::of(loaded));
+    let title = title(loaded);
+    let finding = Explanation::of(loaded);
     let is_of_isolation = finding.as_ref().is_some_and(|finding| finding.checker == Isolation::NAME);
     let isolation = loaded.verdict.as_ref().and_then(|verdict| verdict.checkers.get(Isolation::NAME));
     let main = html! {

@@ -54,7 +54,8 @@ impl Scale {
         let (least, most) = ends(values);
         let is_logarithmic = least > 0.0 && most >= WIDE * least;
         let axis = if is_logarithmic {
-            let (low, high) = (least.log10().floor(), most.log10().ceil());
+            let low = least.log10().floor();
+            let high = most.log10().ceil();
             let ticks = (low as i32..=high as i32).map(f64::from).collect();
             Axis::new(low, high, ticks, move |at| unit.text(10_f64.powi(at as i32)))
         } else {

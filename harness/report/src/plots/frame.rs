@@ -145,11 +145,14 @@ impl Frame {
         let end_of = |fault: &FaultWindow| fault.end_ns.map_or(f64::MAX, |end| end as f64);
         let shown =
             faults.iter().filter(|fault| fault.start_ns as f64 <= end_ns && end_of(fault) >= start_ns);
-        let (is_crowded, rows) = (shown.clone().count() > MOST_SHADING, Rows::default());
+        let is_crowded = shown.clone().count() > MOST_SHADING;
+        let rows = Rows::default();
         let mut frame = Self { across: None, start_ns, end_ns, height, rows, bands: Vec::new(), is_crowded };
-        let (mut spans, mut pixels) = (Vec::new(), HashSet::new());
+        let mut spans = Vec::new();
+        let mut pixels = HashSet::new();
         for fault in shown {
-            let (left, right) = (frame.x(fault.start_ns as f64), frame.x(end_of(fault)));
+            let left = frame.x(fault.start_ns as f64);
+            let right = frame.x(end_of(fault));
             if is_crowded && !pixels.insert((&fault.kind, left as u32, right as u32)) {
                 continue;
             }
@@ -290,11 +293,13 @@ impl Frame {
 
 /// The legend, in one or two rows at the top.
 pub fn legend(entries: &[(String, Ink, Mark)]) -> Markup {
-    let (mut x, mut y) = (LEFT, 10.0);
+    let mut x = LEFT;
+    let mut y = 10.0;
     let mut placed = Vec::new();
     for (text, ink, mark) in entries {
         if x + 15.0 + text_width(text, 12.0) > WIDTH {
-            (x, y) = (LEFT, y + 16.0);
+            x = LEFT;
+            y = y + 16.0;
         }
         placed.push((x, y, text, ink, *mark));
         x += 16.0 + text_width(text, 12.0) + 6.0;

@@ -54,14 +54,16 @@ pub(super) fn draw(loaded: &Loaded) -> Result<Option<Plot>, ReportError> {
 
 /// All segments if they are few, and otherwise those that last over one of [`MOST_BARS`] evenly spaced moments.
 fn visible(segments: &[Segment], end_ns: u64) -> impl Iterator<Item = &Segment> {
-    let (are_few, step_ns) = (segments.len() as u64 <= MOST_BARS, end_ns / MOST_BARS + 1);
+    let are_few = segments.len() as u64 <= MOST_BARS;
+    let step_ns = end_ns / MOST_BARS + 1;
     segments.iter().filter(move |segment| are_few || segment.start_ns / step_ns != segment.end_ns / step_ns)
 }
 
 /// A span of one state, with the term if there is room.
 fn bar(frame: &Frame, segment: &Segment, y: f64) -> Markup {
     let (fill, ink, name) = appearance(&segment.state);
-    let (left, right) = (frame.x(segment.start_ns as f64), frame.x(segment.end_ns as f64));
+    let left = frame.x(segment.start_ns as f64);
+    let right = frame.x(segment.end_ns as f64);
     let width = (right - left).max(1.0);
     let number = segment.term.map(|term| term.to_string()).unwrap_or_default();
     let term = segment.term.map(|term| format!(", term {term}")).unwrap_or_default();

@@ -62,7 +62,8 @@ pub(super) fn draw(loaded: &Loaded, finding: Option<&Explanation<'_>>) -> Result
 fn mark(finding: &Explanation<'_>, frame: &Frame, y: &LogSpan) -> Markup {
     let wrong = finding.failing();
     let x = frame.x(wrong.and_then(|one| one.completed_ns).unwrap_or(finding.end_ns) as f64);
-    let (ink, paper) = (palette::BAD.hex(), palette::SURFACE.hex());
+    let ink = palette::BAD.hex();
+    let paper = palette::SURFACE.hex();
     let (anchor, label_x) = if x < RIGHT - 80.0 { ("start", x + 6.0) } else { ("end", x - 6.0) };
     html! {
         g.finding {

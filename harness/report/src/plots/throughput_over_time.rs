@@ -45,7 +45,8 @@ pub(super) fn draw(loaded: &Loaded) -> Result<Option<Plot>, ReportError> {
     let above = html! {
         (legend(&entries))
         @for (start, end) in &gaps {
-            @let (left, right) = (frame.x(*start as f64), frame.x(*end as f64));
+            @let left = frame.x(*start as f64);
+            @let right = frame.x(*end as f64);
             rect x=(px(left)) y=(px(frame.bottom() - 6.0)) width=(px((right - left).max(2.0))) height="6"
                 fill=(palette::BAD.hex()) {
                 title { "no ok operation for " (format::duration(end.saturating_sub(*start))) }

@@ -174,7 +174,8 @@ mod tests {
     #[test]
     fn clocks_of_an_example_with_three_processes() {
         let step = |lane, sends, receives| Step { lane, sends, receives };
-        let (one, two) = (Some(Signal::Message(1)), Some(Signal::Message(2)));
+        let one = Some(Signal::Message(1));
+        let two = Some(Signal::Message(2));
         let steps = [
             step(0, one, None),
             step(1, None, None),

@@ -217,7 +217,8 @@ impl Events {
         let mut latest: Vec<Option<usize>> = vec![None; lanes];
         let mut time = 0;
         for position in shown {
-            let (event, lane) = (&diagram.events[position], diagram.steps[position].lane);
+            let event = &diagram.events[position];
+            let lane = diagram.steps[position].lane;
             columns.at.push(event.at - time);
             time = event.at;
             columns.lane.push(lane);
@@ -246,7 +247,8 @@ fn position(event: Option<usize>, shown: &Range<usize>) -> i64 {
 
 impl Arrows {
     fn of<'a>(arrows: &[&'a Arrow], kinds: &[&str], shown: &Range<usize>, texts: &mut Texts<'a>) -> Self {
-        let (mut columns, mut time) = (Arrows::default(), 0);
+        let mut columns = Arrows::default();
+        let mut time = 0;
         for arrow in arrows {
             columns.from.push(arrow.from);
             columns.to.push(arrow.to);
@@ -271,7 +273,8 @@ impl Arrows {
 
 impl Calls {
     fn of<'a>(calls: &[&'a Call], shown: &Range<usize>, texts: &mut Texts<'a>) -> Self {
-        let (mut columns, mut time) = (Calls::default(), 0);
+        let mut columns = Calls::default();
+        let mut time = 0;
         for call in calls {
             columns.node.push(call.node);
             columns.client.push(call.client);

@@ -326,7 +326,8 @@ impl Builder {
     }
 
     fn invoked(&mut self, at: i64, node: NodeId, thread: usize, number: u64, text: &str) {
-        let (node, client) = (self.diagram.lanes.node(node), self.diagram.lanes.thread(thread));
+        let node = self.diagram.lanes.node(node);
+        let client = self.diagram.lanes.thread(thread);
         let step = Step { lane: client, sends: Some(Signal::Request(number)), receives: None };
         let invoked = self.note(Event { at, mark: Mark::Invoked, text: text.to_owned(), became: None }, step);
         self.calls.insert(number, self.diagram.calls.len());
@@ -340,7 +341,8 @@ impl Builder {
         let completed =
             self.note(Event { at, mark: Mark::Completed, text: text.to_owned(), became: None }, step);
         if let Some(call) = self.call(number) {
-            (call.end, call.completed) = (Some(at), Some(completed));
+            call.end = Some(at);
+            call.completed = Some(completed);
             text.clone_into(&mut call.result);
         }
     }

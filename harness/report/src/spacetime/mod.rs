@@ -57,7 +57,8 @@ pub(crate) fn draw(
         return Ok(false);
     }
     let diagram = Diagram::of(&loaded.trace, &loaded.nodes(), loaded.load_start());
-    let (events, processes) = (diagram.events.len(), diagram.lanes.count());
+    let events = diagram.events.len();
+    let processes = diagram.lanes.count();
     if events.saturating_mul(processes) > MOST_CLOCKS_OF_RUN {
         let size = format!("{} of {processes} nodes and clients", many(events, "event"));
         loaded.missing.push(format!("There is no space–time diagram, because the run is too large: {size}."));

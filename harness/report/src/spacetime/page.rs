@@ -90,7 +90,8 @@ pub(super) fn cut_sentence(diagram: &Diagram, shown: &Range<usize>) -> Option<St
     if shown.len() == diagram.events.len() {
         return None;
     }
-    let ((start, end), count) = (extent(diagram, shown), |number: usize| format::count(number as u64));
+    let (start, end) = extent(diagram, shown);
+    let count = |number: usize| format::count(number as u64);
     let sides = [(shown.start, "before"), (diagram.events.len() - shown.end, "after")];
     let left: Vec<String> = sides
         .iter()

@@ -46,7 +46,8 @@ pub(super) fn log(diagram: &Diagram, shown: Range<usize>) -> String {
         };
         let known = names.iter().zip(clocks.vector(at)).filter(|(_, count)| **count > 0);
         let clock: Vec<String> = known.map(|(name, count)| format!("\"{name}\":{count}")).collect();
-        let (host, clock) = (&names[step.lane], clock.join(","));
+        let host = &names[step.lane];
+        let clock = clock.join(",");
         // Writing to a string cannot fail.
         let _ = writeln!(log, "{}\n{host} {{{clock}}}", line(&text));
     }

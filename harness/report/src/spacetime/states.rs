@@ -53,11 +53,13 @@ pub(super) fn node_states(diagram: &Diagram) -> Vec<Span> {
 
 /// The state after an event.
 fn after(span: &Span, event: &Event) -> Span {
-    let (mut next, mark) = (span.clone(), event.mark);
+    let mut next = span.clone();
+    let mark = event.mark;
     match mark {
         Mark::Up | Mark::Down => {
             next.condition = if mark == Mark::Up { Condition::Up } else { Condition::Down };
-            (next.role, next.term) = (String::new(), None);
+            next.role = String::new();
+            next.term = None;
         }
         Mark::Paused => next.condition = Condition::Paused,
         Mark::Resumed => next.condition = Condition::Up,
@@ -98,7 +100,9 @@ mod tests {
         let spans = node_states(&Diagram::of(&trace, &[], 0));
         let shown: Vec<_> =
             spans.iter().map(|s| (s.lane, s.start, s.end, s.condition, s.role.as_str(), s.term)).collect();
-        let (down, up, paused) = (Condition::Down, Condition::Up, Condition::Paused);
+        let down = Condition::Down;
+        let up = Condition::Up;
+        let paused = Condition::Paused;
         assert_eq!(
             shown,
             [

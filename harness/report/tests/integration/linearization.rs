@@ -15,7 +15,8 @@ fn stale(value: impl Fn(u64) -> Value) -> History {
     let line = |index: u64, process: u64, kind: &str, f: &str, value: Value| json!({"index": index, "time": index * 1000, "process": process, "type": kind, "f": f, "value": value});
     let mut events = Vec::new();
     for round in 0..10 {
-        let (at, read) = (round * 4, if round == 9 { 3 } else { round });
+        let at = round * 4;
+        let read = if round == 9 { 3 } else { round };
         events.push(line(at, 0, "invoke", "write", value(round)));
         events.push(line(at + 1, 0, "ok", "write", value(round)));
         events.push(line(at + 2, 1, "invoke", "read", Value::Null));
@@ -47,7 +48,8 @@ fn the_page_agrees_with_the_checker() {
     let found = checker.examine(&history, &Budget::default(), &Arc::default());
     let html = page(&history, &checker.visualize(&history, &found));
     let data = data(&html);
-    let (key, columns) = (&data["keys"][0], &data["columns"]);
+    let key = &data["keys"][0];
+    let columns = &data["columns"];
     assert_eq!(found.keys[0].stuck, Some(19));
     assert_eq!(key["stuck"], 19);
     assert_eq!(key["ordered"], found.keys[0].order.len());

@@ -46,7 +46,10 @@ fn trace(rounds: u64, text: impl Fn(u64) -> String) -> Vec<Value> {
     let mut trace =
         vec![json!({"at": 5, "what": "up", "node": "n1"}), json!({"at": 6, "what": "up", "node": "n2"})];
     for round in 0..rounds {
-        let (at, first, second, call) = (LOAD + round * 1000, round * 3, round * 3 + 1, round * 3 + 2);
+        let at = LOAD + round * 1000;
+        let first = round * 3;
+        let second = round * 3 + 1;
+        let call = round * 3 + 2;
         if round.is_multiple_of(10) {
             trace.push(json!({"at": at, "what": "asked", "node": "n1", "thread": 0, "call": call, "text": text(round)}));
             trace.push(json!({"at": at + 10, "what": "heard", "node": "n1", "call": call}));
@@ -91,7 +94,8 @@ fn the_page_agrees_with_the_trace() {
     assert_eq!(numbers(&data["events"]["mark"]), [0, 0, 9, 10, 4, 4, 5, 8, 11, 12, 4, 4, 5, 8]);
     assert_eq!(numbers(&data["events"]["lane"]), [0, 1, 2, 0, 0, 0, 1, 1, 0, 2, 0, 0, 1, 1]);
     assert_eq!(numbers(&data["events"]["at"])[..4], [5 - LOAD as i64, 1, LOAD as i64 - 6, 10]);
-    let (arrows, calls) = (&data["arrows"], &data["calls"]);
+    let arrows = &data["arrows"];
+    let calls = &data["calls"];
     assert_eq!(
         (numbers(&arrows["sent"]), numbers(&arrows["received"])),
         (vec![4, 5, 10, 11], vec![6, -1, 12, -1])
@@ -169,7 +173,8 @@ fn of_a_long_run_the_part_around_the_failure_is_drawn() {
         drawn(&trace(11_000, |round| format!("Append {round} {}", "x".repeat((round % 300) as usize))));
     assert!(page.len() < 4_000_000, "{}", page.len());
     let data = data(&page);
-    let (start, end) = (data["start"].as_i64().unwrap(), data["end"].as_i64().unwrap());
+    let start = data["start"].as_i64().unwrap();
+    let end = data["end"].as_i64().unwrap();
     assert!(start <= 0 && end > 900_000, "{start} {end}");
     let count = numbers(&data["events"]["at"]).len();
     assert_eq!(count, 40_000);

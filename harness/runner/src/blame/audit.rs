@@ -43,7 +43,8 @@ impl<'a> Audit<'a> {
         if !self.is_external {
             return;
         }
-        let (f, key) = (job.op.f, job.op.key.as_ref());
+        let f = job.op.f;
+        let key = job.op.key.as_ref();
         match &mut completion.error {
             None if completion.kind == EventType::Ok => self.fits.note(f, key, &completion.value, now_ns),
             Some(error) if OpError::is_refusal(&error.kind) => self.fits.note(f, key, &Value::Null, now_ns),
@@ -108,8 +109,8 @@ impl<'a> Audit<'a> {
             }
             _ => self.world.target.inspector().client_kind(job.node).remedy(),
         };
-        let (request, text) =
-            (shorten(&job.request.to_string(), SHOWN), error.text.as_ref().unwrap_or(&error.kind));
+        let request = shorten(&job.request.to_string(), SHOWN);
+        let text = error.text.as_ref().unwrap_or(&error.kind);
         self.world.client_error.get_or_init(|| format!("{request} to {}: {text}; {remedy}", job.node));
     }
 }

@@ -34,7 +34,9 @@ struct Log {
 impl StallMeter {
     pub(crate) fn start(recorder: &Arc<Recorder>) -> Self {
         let log = Arc::new(Mutex::new(Log { due_ns: recorder.now_ns(), stalls: Vec::new() }));
-        let (shared, clock, mut task) = (Arc::clone(&log), Arc::clone(recorder), JoinSet::new());
+        let shared = Arc::clone(&log);
+        let clock = Arc::clone(recorder);
+        let mut task = JoinSet::new();
         // A task of its own waits in the same queue as those of clients and proxies.
         task.spawn(async move {
             loop {

@@ -163,7 +163,8 @@ mod tests {
 
     #[test]
     fn only_requests_that_were_sent_to_a_stopped_node_count() {
-        let (stopped, before) = (Stopped { is_external: true, ..Stopped::default() }, Instant::now());
+        let stopped = Stopped { is_external: true, ..Stopped::default() };
+        let before = Instant::now();
         stopped.begin(ONE);
         let later = Instant::now() + GRACE;
         [(ONE, before), (TWO, later), (ONE, later)]
@@ -186,10 +187,12 @@ mod tests {
 
     #[test]
     fn only_a_short_stop_of_an_external_node_is_prolonged() {
-        let (external, built_in) = (Stopped { is_external: true, ..Stopped::default() }, Stopped::default());
+        let external = Stopped { is_external: true, ..Stopped::default() };
+        let built_in = Stopped::default();
         external.begin(ONE);
         built_in.begin(ONE);
-        let (since, short) = (lock(&external.stops)[&ONE].since, Duration::from_millis(10));
+        let since = lock(&external.stops)[&ONE].since;
+        let short = Duration::from_millis(10);
         let rest = external.time_until_probed(ONE, since + short).unwrap();
         // A probe is due after one period of grace, and the runner looks for due probes once in each period.
         assert!(short + rest > 2 * GRACE && rest < ENOUGH_TIME, "{rest:?}");

@@ -166,7 +166,8 @@ impl Instance<'_> {
             let after = self.prove().await;
             match after {
                 Ok(after) if after.passes && after != before && (started.is_ok() || !before.passes) => {
-                    let (before, after) = (shorten(&before.answer, SHOWN), shorten(&after.answer, SHOWN));
+                    let before = shorten(&before.answer, SHOWN);
+                    let after = shorten(&after.answer, SHOWN);
                     return Ok(shown(self.node, true, &json!({"before": before, "after": after})));
                 }
                 _ if started.is_ok() && begun.elapsed() < limit => sleep(PERIOD).await,
@@ -210,7 +211,8 @@ impl Instance<'_> {
 
     /// Starts a new process, also if the old one has not reached its failpoint. Otherwise it could end later without an excuse.
     async fn restart(&self, fault: u64) -> Outcome {
-        let (processes, node) = (Processes::new(self.world), self.node);
+        let processes = Processes::new(self.world);
+        let node = self.node;
         let exit = self.world.placement.try_exit(node).filter(|exit| !exit.asked);
         // The command may fail because the node has ended.
         let _ = self.run_stop().await;

@@ -88,7 +88,8 @@ fn copy(world: &World<'_>, node: NodeId, fault: u64, purpose: &str) -> PathBuf {
 
 /// Copies the data while the nodes are down, so that the copy is one from which they can start.
 async fn keep_copies(processes: &Processes<'_>, fault: u64, nodes: &[NodeId]) -> Outcome {
-    let (world, killed) = (processes.world, processes.kill(fault, nodes).await);
+    let world = processes.world;
+    let killed = processes.kill(fault, nodes).await;
     let copied = order_all(world, nodes, |node| Order::Copy(copy(world, node, fault, "older"))).await;
     let failures = copied.err().into_iter();
     Outcome::gather(failures.chain([without_proof(killed), processes.restart(fault, nodes).await]).collect())
@@ -111,7 +112,8 @@ async fn damage_one(
     if world.placement.pid(node).is_some() {
         return Ok(shown(node, false, &json!({"left_alone": "its kill has not ended"})));
     }
-    let (files, spared) = (world.info.data.damaged_files.clone(), world.launches[&node].files.keys());
+    let files = world.info.data.damaged_files.clone();
+    let spared = world.launches[&node].files.keys();
     let spared = spared.map(PathBuf::from).collect();
     let damage = match what {
         DiskFault::Truncate => Damage::Truncate { files, spared },
@@ -119,7 +121,8 @@ async fn damage_one(
         DiskFault::Wipe => Damage::Wipe { spared },
         _ => Damage::Flip { files, spared },
     };
-    let (backup, seed) = (copy(world, node, fault, "before"), world.seed_of(fault, node));
+    let backup = copy(world, node, fault, "before");
+    let seed = world.seed_of(fault, node);
     let Report::Damaged { file, offset } = order(world, node, Order::Damage { damage, backup, seed }).await?
     else {
         let why = match what {

@@ -69,7 +69,8 @@ pub(crate) async fn prepare(world: &mut World<'_>, schedule: &Schedule) -> Resul
         allow_many_files();
         amendments.push(Box::new(move |_, launch| launch.watched = watched));
     }
-    (world.amendments, world.is_supervised) = (amendments, watched.is_some());
+    world.amendments = amendments;
+    world.is_supervised = watched.is_some();
     Ok(())
 }
 

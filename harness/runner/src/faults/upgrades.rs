@@ -25,7 +25,8 @@ const PATIENCE: Duration = Duration::from_secs(3);
 pub(super) async fn check(world: &World<'_>) -> Result<(), RunError> {
     let mut has_two_versions = false;
     for &node in &world.nodes {
-        let (old, new) = (launch(world, node, Version::Old), launch(world, node, Version::New));
+        let old = launch(world, node, Version::Old);
+        let new = launch(world, node, Version::New);
         if old == new {
             continue;
         }
@@ -88,7 +89,8 @@ impl Restarts {
 }
 
 async fn change_version(processes: &Processes<'_>, fault: u64, node: NodeId, version: Version) -> Outcome {
-    let (world, before) = (processes.world, ask_version(processes.world, node).await);
+    let world = processes.world;
+    let before = ask_version(processes.world, node).await;
     let stopped = without_proof(processes.stop(fault, node, GRACE).await);
     world.set_place(NodePlace { version, ..world.place(node) });
     let started = processes.restart(fault, &[node]).await;
@@ -131,7 +133,8 @@ async fn prove(
 
 /// What a node says of its version, if the target can ask. A node that is ready may still need a moment for that.
 async fn ask_version(world: &World<'_>, node: NodeId) -> Option<Result<String, String>> {
-    let (probes, begun) = (world.target.probes()?, Instant::now());
+    let probes = world.target.probes()?;
+    let begun = Instant::now();
     loop {
         match probes.version(node).await {
             Some(Err(_)) if begun.elapsed() < PATIENCE => sleep(POLL_INTERVAL * 5).await,

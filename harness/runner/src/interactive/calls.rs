@@ -34,12 +34,13 @@ impl Calls<'_> {
     }
     /// Runs an operation on a node, records it in the history, and returns its completion.
     pub async fn call(&self, node: NodeId, op: &Op) -> Result<Event, OrderError> {
-        let (World { target, info, addresses, for_clients, .. }, request) =
-            (self.world, self.workload.request(op, 0));
+        let World { target, info, addresses, for_clients, .. } = self.world;
+        let request = self.workload.request(op, 0);
         // Other objects have a request `read` too.
         let is_missing = |kind: &&str| !info.supports.iter().any(|known| known == kind);
         if let Some(kind) = [request.kind(), "write"].into_iter().find(is_missing) {
-            let (name, supported) = (&info.settings.name, info.supports.join(", "));
+            let name = &info.settings.name;
+            let supported = info.supports.join(", ");
             return Err(Impossible(format!("{name} has no request {kind}; it has: {supported}")));
         }
         let address = addresses.get(&node).filter(|_| for_clients.contains(&node)).ok_or_else(|| {
@@ -49,7 +50,8 @@ impl Calls<'_> {
         let process =
             (0..u64::MAX).find(|process| self.busy.borrow_mut().insert(*process)).unwrap_or_default();
         let record = |Completion { kind, value, error }, node: NodeId| {
-            let (process, node) = (Process::Client(process), Some(node.to_string().into()));
+            let process = Process::Client(process);
+            let node = Some(node.to_string().into());
             let event = Event {
                 index: 0,
                 time: 0,

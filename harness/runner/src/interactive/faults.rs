@@ -18,10 +18,12 @@ pub(crate) struct Faults<'a> {
 impl Faults<'_> {
     /// Begins a fault, and returns its label.
     pub async fn inject(&mut self, fault: Fault) -> Result<String, OrderError> {
-        let (world, kind) = (self.driver.world, fault.kind());
+        let world = self.driver.world;
+        let kind = fault.kind();
         if !world.info.faults.contains(&kind) {
             let possible: Vec<&str> = world.info.faults.iter().map(|kind| kind.name()).collect();
-            let (name, possible) = (&world.info.settings.name, possible.join(", "));
+            let name = &world.info.settings.name;
+            let possible = possible.join(", ");
             return Err(Impossible(format!(
                 "{name} does not support the fault {kind} here; it supports: {possible}"
             )));

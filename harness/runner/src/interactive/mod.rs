@@ -105,7 +105,8 @@ impl Orders {
         mut stopped: watch::Receiver<bool>,
         end: impl Fn(),
     ) -> Result<(), OrderError> {
-        let (driver, faults) = (faults.driver, Mutex::new(faults));
+        let driver = faults.driver;
+        let faults = Mutex::new(faults);
         let carry_out = async |order| match order {
             Order::Inject(fault) => faults.lock().await.inject(fault).await.map(Done::Text),
             Order::Heal(which) => faults.lock().await.heal(which).await.map(Done::Text),

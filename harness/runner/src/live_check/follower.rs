@@ -107,7 +107,9 @@ impl<'a> Follower<'a> {
     /// The events so far that the online checker does not decide; `None` if they do not fit into the memory.
     fn read_prefix(&self) -> io::Result<Option<History>> {
         let deferred: HashSet<&Option<Value>> = self.status.deferred.iter().collect();
-        let (mut tail, mut events, mut bytes) = (Tail::open(self.history)?, Vec::new(), 0);
+        let mut tail = Tail::open(self.history)?;
+        let mut events = Vec::new();
+        let mut bytes = 0;
         while let Some((event, length)) =
             tail.next_event()?.filter(|(event, _)| event.index <= self.last_index)
         {

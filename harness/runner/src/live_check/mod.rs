@@ -55,7 +55,8 @@ pub(crate) fn start(
     if checkers.is_empty() {
         return Ok(None);
     }
-    let ((sender, receiver), history) = (watch::channel(LiveCheck::default()), history.to_owned());
+    let (sender, receiver) = watch::channel(LiveCheck::default());
+    let history = history.to_owned();
     thread::Builder::new().name("live check".to_owned()).spawn(move || {
         let follower = |checker| Follower::new(Box::as_ref(checker), &history, budget, is_thorough);
         if let Err(error) = follow(&mut Vec::from_iter(checkers.iter().map(follower)), &history, &sender) {
@@ -72,7 +73,9 @@ fn follow(
     history: &Path,
     sender: &watch::Sender<LiveCheck>,
 ) -> io::Result<()> {
-    let (mut tail, mut pairing, mut check) = (Tail::open(history)?, Pairing::default(), LiveCheck::default());
+    let mut tail = Tail::open(history)?;
+    let mut pairing = Pairing::default();
+    let mut check = LiveCheck::default();
     while check.violation.is_none() && !sender.is_closed() {
         let has_caught_up = feed(followers, &mut tail, &mut pairing)?;
         let begun = Instant::now();

@@ -53,7 +53,8 @@ impl Clients {
                 (*node, world.target.client(*node, *address, &format!("c{thread}")))
             };
             let clients = world.addresses.iter().map(connect).collect();
-            let (network, stopped) = (Arc::clone(&world.network), world.stopped.clone());
+            let network = Arc::clone(&world.network);
+            let stopped = world.stopped.clone();
             tasks.spawn(serve(thread, clients, receiver, report.clone(), network, stopped, timeout));
             jobs.push(sender);
         }

@@ -92,11 +92,14 @@ impl Change {
     /// A cut was effective if packets came and none passed, and a loss if something was dropped. `shaped` is the number of
     /// packets that the queue has affected in the way of this change so far.
     fn evaluate(&self, after: &[Packets], shaped: u64) -> Outcome {
-        let (mut all_passed, mut all_dropped, mut links) = (0, 0, Vec::<Value>::new());
+        let mut all_passed = 0;
+        let mut all_dropped = 0;
+        let mut links = Vec::<Value>::new();
         for ((path, before), after) in self.paths.iter().zip(&self.before).zip(after) {
-            let (passed, dropped) =
-                (after.passed.saturating_sub(before.passed), after.dropped.saturating_sub(before.dropped));
-            (all_passed, all_dropped) = (all_passed + passed, all_dropped + dropped);
+            let passed = after.passed.saturating_sub(before.passed);
+            let dropped = after.dropped.saturating_sub(before.dropped);
+            all_passed = all_passed + passed;
+            all_dropped = all_dropped + dropped;
             links.push(json!({"link": path.to_string(), "passed": passed, "dropped": dropped}));
         }
         let mut evidence =

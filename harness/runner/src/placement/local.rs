@@ -164,7 +164,8 @@ impl Placement for Local {
     fn exec(&self, node: NodeId, command: LaunchSpec) -> Async<'_, Result<(Exit, String), PlacementError>> {
         Box::pin(async move {
             // A placement of its own ends the command with this future, and starts it in the network of this thread.
-            let (own, mut bytes) = (Self::new()?, Vec::new());
+            let own = Self::new()?;
+            let mut bytes = Vec::new();
             let (_, pipes) = own.start(node, &LaunchSpec { piped: true, ..command }).await?;
             if let Some(mut output) = pipes.map(|(_, output)| output) {
                 let kept = (&mut output).take(MOST_OUTPUT).read_to_end(&mut bytes).await;
@@ -210,7 +211,8 @@ impl Placement for Local {
 
     fn stop_all(&self, grace: Duration) -> Async<'_, Result<Vec<StopEvidence>, PlacementError>> {
         Box::pin(async move {
-            let (_no_start, all) = (self.starting.read().await, self.processes());
+            let _no_start = self.starting.read().await;
+            let all = self.processes();
             let ends = join_all(all.iter().map(|process| process.terminate(grace))).await;
             ends.into_iter().filter(|end| !matches!(end, Err(PlacementError::NotRunning { .. }))).collect()
         })
@@ -231,7 +233,8 @@ impl Placement for Local {
     }
 
     fn order(&self, node: NodeId, order: Order) -> Async<'_, io::Result<Report>> {
-        let (supervised, is_slow) = (lock(&self.supervisors).get(&node).cloned(), order.is_slow());
+        let supervised = lock(&self.supervisors).get(&node).cloned();
+        let is_slow = order.is_slow();
         let obey = move || order.obey(supervised.as_deref());
         Box::pin(async move { if is_slow { tokio::task::spawn_blocking(obey).await? } else { obey() } })
     }
@@ -296,7 +299,8 @@ impl LaunchSpec {
 }
 
 fn connect(command: &mut Command) -> io::Result<Pipes> {
-    let ((input, stdin), (stdout, output)) = (pipe()?, pipe()?);
+    let (input, stdin) = pipe()?;
+    let (stdout, output) = pipe()?;
     command.stdin(stdin.into_blocking_fd()?).stdout(stdout.into_blocking_fd()?);
     Ok((input, output))
 }

@@ -98,8 +98,10 @@ impl LogGaps {
 /// # Errors
 /// Fails if the log cannot be read or the copy cannot be written.
 pub fn copy_log(mut log: &File, copy: &mut impl Write) -> io::Result<LogGaps> {
-    let (mut at, length) = (log.stream_position()?, log.metadata()?.len());
-    let (mut gaps, mut written) = (Vec::new(), 0);
+    let mut at = log.stream_position()?;
+    let length = log.metadata()?.len();
+    let mut gaps = Vec::new();
+    let mut written = 0;
     while at < length {
         let hole = next(log, at, Whence::SeekHole, length)?;
         log.seek(SeekFrom::Start(at))?;
@@ -139,8 +141,10 @@ mod tests {
     fn start_restart_and_end_are_kept_and_offsets_lead_to_the_same_lines() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("log");
-        let (mut log, mut cap) = (File::create(&path).unwrap(), LogCap::new(0));
-        let (flood, mut marks) = ("noise\n".repeat(3 << 20), Vec::new());
+        let mut log = File::create(&path).unwrap();
+        let mut cap = LogCap::new(0);
+        let flood = "noise\n".repeat(3 << 20);
+        let mut marks = Vec::new();
         for (line, after) in [("first\n", &flood[..]), ("restart\n", &flood), ("last\n", "")] {
             cap.keep_restart(log.stream_position().unwrap());
             log.write_all(line.as_bytes()).unwrap();
@@ -148,7 +152,8 @@ mod tests {
             log.write_all(after.as_bytes()).unwrap();
             cap.trim(&path).unwrap();
         }
-        let (log, mut copy) = (File::open(&path).unwrap(), Vec::new());
+        let log = File::open(&path).unwrap();
+        let mut copy = Vec::new();
         assert!(is_capped(&log));
         let gaps = copy_log(&log, &mut copy).unwrap();
         assert!(copy.len() as u64 <= HEAD + TAIL + 5 * BLOCK && !copy.contains(&0), "{}", copy.len());

@@ -38,7 +38,8 @@ impl PidNamespace {
         unshare_with_rights(CloneFlags::CLONE_NEWPID | CloneFlags::CLONE_NEWNS)?;
         // Mounts of the machine still arrive here, but the new /proc does not leave.
         mount(c"none", c"/", libc::MS_REC | libc::MS_SLAVE)?;
-        let ((mut lifeline, inner), guard) = (UnixStream::pair()?, unistd::getpid());
+        let (mut lifeline, inner) = UnixStream::pair()?;
+        let guard = unistd::getpid();
         // SAFETY: this process has a single thread. Both sides go on with async-signal-safe calls only.
         let init = match unsafe { unistd::fork() }? {
             ForkResult::Parent { child } => child,
@@ -55,7 +56,8 @@ impl PidNamespace {
 /// An ordinary user gets the right to create namespaces in a user namespace, and keeps the same ids there. Root would
 /// lose its rights to the files and ids of other users, so it does without.
 fn unshare_with_rights(flags: CloneFlags) -> io::Result<()> {
-    let (user, group) = (unistd::geteuid(), unistd::getegid());
+    let user = unistd::geteuid();
+    let group = unistd::getegid();
     match unshare(flags) {
         Err(Errno::EPERM) if !user.is_root() => {
             unshare(flags | CloneFlags::CLONE_NEWUSER)?;

@@ -96,11 +96,13 @@ impl NodeProcess {
         expected: &'static str,
         reached: impl Fn(&[char]) -> bool,
     ) -> Result<PauseEvidence, PlacementError> {
-        let (node, pid) = (self.node, self.running.pid());
+        let node = self.node;
+        let pid = self.running.pid();
         loop {
             let states = thread_states(pid);
             if reached(&states) {
-                let (state, threads) = (states[0], states.len());
+                let state = states[0];
+                let threads = states.len();
                 return Ok(PauseEvidence { node, pid, state, threads, took_us: elapsed_us(begun) });
             }
             if let Some(exit) = self.running.exit() {
@@ -130,7 +132,8 @@ impl NodeProcess {
     }
 
     async fn wait_for_end(&self, begun: Instant, forced: bool) -> Result<StopEvidence, PlacementError> {
-        let (node, pid) = (self.node, self.running.pid());
+        let node = self.node;
+        let pid = self.running.pid();
         match timeout(EFFECT_DEADLINE, self.running.wait()).await {
             Ok(exit) => Ok(StopEvidence { node, pid, exit, forced, took_us: elapsed_us(begun) }),
             Err(_) => Err(PlacementError::NoEffect {

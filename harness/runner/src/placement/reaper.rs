@@ -55,7 +55,8 @@ pub(crate) struct Running {
 impl Running {
     /// Starts to wait for a process that leads a process group, and for its guard, which is a child.
     pub fn watch(mut guard: Child, started: Started) -> io::Result<Self> {
-        let (stdin, pid) = (guard.stdin.take(), started.node);
+        let stdin = guard.stdin.take();
+        let pid = started.node;
         let guard_pid = Pid::from_raw(i32::try_from(guard.id()).map_err(io::Error::other)?);
         let tree = ProcessTree { guard: guard_pid, init: started.init };
         let shared = Shared::default();

@@ -56,7 +56,8 @@ impl Spawner {
         let gone = || io::Error::other("the thread that starts processes is gone");
         let (answer, answered) = oneshot::channel();
         let requests = self.requests.as_ref().ok_or_else(gone)?;
-        let (log_file, pid_namespace) = (spec.log_file.clone(), spec.pid_namespace);
+        let log_file = spec.log_file.clone();
+        let pid_namespace = spec.pid_namespace;
         requests.send(Request { command, log_file, pid_namespace, entrance, answer }).map_err(|_| gone())?;
         answered.await.map_err(|_| gone())?
     }

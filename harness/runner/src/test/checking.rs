@@ -59,7 +59,8 @@ impl Test<'_> {
     }
 
     async fn follow_live_check(&self) -> Option<Finding> {
-        let (mut receiver, mut told) = (self.live_check.clone()?, 0);
+        let mut receiver = self.live_check.clone()?;
+        let mut told = 0;
         while receiver.changed().await.is_ok() {
             let LiveCheck { violation, notes, .. } = receiver.borrow_and_update().clone();
             notes[told..].iter().for_each(|note| self.observer.note(note));

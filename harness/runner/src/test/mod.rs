@@ -167,7 +167,8 @@ impl Test<'_> {
         self.start_live_check(&path)?;
         let outcome = self.run_phases(world, &recorder).await;
         self.info.live_violation = self.live_check.take().and_then(|check| check.borrow().violation.clone());
-        (self.info.stalls, self.info.survivors) = (stalls.finish(), world.stopped.survivors());
+        self.info.stalls = stalls.finish();
+        self.info.survivors = world.stopped.survivors();
         self.info.damaged = world.damaged_nodes();
         self.info.interference = world.interference().await;
         recorder.sync().map_err(recording(&path))?;
@@ -219,8 +220,8 @@ impl Test<'_> {
     fn end_without_load(&mut self, unresponsive: Vec<NodeLog>) -> Result<(), RunError> {
         self.info.unresponsive = unresponsive;
         self.info.ended_early = Some(NodeLog::UNRESPONSIVE.to_owned());
-        let (history, faults) =
-            (self.directory.history().path().to_owned(), self.directory.faults().path().to_owned());
+        let history = self.directory.history().path().to_owned();
+        let faults = self.directory.faults().path().to_owned();
         let recorder = Arc::new(Recorder::create(&history).map_err(recording(&history))?);
         Journal::create(&faults, recorder).map(drop).map_err(recording(&faults))
     }
@@ -250,7 +251,8 @@ impl Test<'_> {
 
     /// Runs the load with faults, the heal, the final phase and the probe, while the nodes are monitored.
     async fn run_phases(&mut self, world: &World<'_>, recorder: &Arc<Recorder>) -> Result<(), RunError> {
-        let (counts, view) = (RefCell::default(), SharedView::default());
+        let counts = RefCell::default();
+        let view = SharedView::default();
         let threads = self.settings.threads();
         let timeout = self.settings.plan.real_client_timeout();
         let mut load = Load {
@@ -270,7 +272,8 @@ impl Test<'_> {
         };
         let path = self.directory.status().path().to_owned();
         let mut monitor = Monitor::new(world, &view, recorder, &path).map_err(recording(&path))?;
-        let (directory, workload) = (self.directory.clone(), self.workload);
+        let directory = self.directory.clone();
+        let workload = self.workload;
         tokio::select! {
             Err(error) = mark_logs(world, recorder, &directory) => Err(recording(directory.root())(error)),
             Err(error) = monitor.watch() => Err(recording(&path)(error)),
@@ -338,7 +341,8 @@ impl Test<'_> {
     async fn record_states(&mut self, world: &World<'_>) {
         let (states, error) = world.states().await;
         error.as_ref().inspect(|error| self.observer.note(error));
-        (self.info.states, self.info.state_error) = (states, error);
+        self.info.states = states;
+        self.info.state_error = error;
     }
 
     /// Finds out whether the nodes that timed out are slow, or hang. Built-in nodes are left alone, because they could add the
@@ -422,7 +426,8 @@ pub fn check_test(target: &dyn Target, settings: &TestSettings) -> Result<(), Ru
         // Nodes get the paths of their files as text.
         return wrong(format!("expected a directory for results whose path is UTF-8, found {path:?}"));
     }
-    let (nodes, clients) = (settings.schedule.nodes, settings.threads());
+    let nodes = settings.schedule.nodes;
+    let clients = settings.threads();
     if nodes == 0 || !(1..=Concurrency::MOST).contains(&clients) {
         let expected = format!("expected at least one node, and 1 to {} clients", Concurrency::MOST);
         return wrong(format!("{expected}, found {nodes} and {clients}"));

@@ -56,7 +56,8 @@ impl NodeState {
 
     /// The node's row in a table with the [`HEADS`](Self::HEADS).
     pub fn cells(&self) -> [String; 5] {
-        let (node, health) = (self.node.to_string(), format!("{:?}", self.health).to_lowercase());
+        let node = self.node.to_string();
+        let health = format!("{:?}", self.health).to_lowercase();
         let Some(Status { role, term, fields, .. }) = &self.status else {
             return [node, health, String::new(), String::new(), String::new()];
         };

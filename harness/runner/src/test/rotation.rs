@@ -58,8 +58,8 @@ impl Test<'_> {
             return Ok(());
         }
         let mut waiting = BTreeSet::from_iter(world.electing.keys().copied());
-        let (first_id, most) =
-            (self.schedule.faults.len() as u64, (ELECTIONS_PER_NODE * waiting.len()) as u64);
+        let first_id = self.schedule.faults.len() as u64;
+        let most = (ELECTIONS_PER_NODE * waiting.len()) as u64;
         for elections in 0.. {
             let leader = leader(world).await.filter(|_| self.has_recovered());
             // A follower may answer by itself, so only reads that go to the leader show its state.

@@ -34,12 +34,15 @@ impl Test<'_> {
         load: &mut Load<'_>,
         view: &SharedView,
     ) -> Result<ControlFlow<()>, RunError> {
-        let (recorder, counts, plan) = (Arc::clone(load.recorder), load.counts, &self.settings.plan);
-        let (history, faults) =
-            (self.directory.history().path().to_owned(), self.directory.faults().path().to_owned());
+        let recorder = Arc::clone(load.recorder);
+        let counts = load.counts;
+        let plan = &self.settings.plan;
+        let history = self.directory.history().path().to_owned();
+        let faults = self.directory.faults().path().to_owned();
         let journal = Journal::create(&faults, Arc::clone(&recorder)).map_err(recording(&faults))?;
-        let ((stop, stopped), (end, mut ended), ended_ms) =
-            (watch::channel(false), watch::channel(false), Cell::new(None));
+        let (stop, stopped) = watch::channel(false);
+        let (end, mut ended) = watch::channel(false);
+        let ended_ms = Cell::new(None);
         let driver = Driver::new(world, &journal, &self.schedule, recorder.start());
         self.observer.schedule(&self.schedule);
         let loading = async {
@@ -107,7 +110,8 @@ impl Test<'_> {
         }
         let mut command = Command::new([self.settings.command.split(' ').next().unwrap_or_default(), "run"]);
         command.flag("--repeat", self.directory.root().display());
-        (self.info.command, self.info.faults) = (command.to_string(), vec!["schedule".to_owned()]);
+        self.info.command = command.to_string();
+        self.info.faults = vec!["schedule".to_owned()];
         let beyond = schedule.beyond(&self.target.info().fault_model.assumes);
         self.info.beyond_assumptions = beyond.into_iter().map(|kind| kind.name().to_owned()).collect();
         Ok(write_json(&self.directory.schedule(), &schedule)?)
@@ -121,7 +125,8 @@ impl Test<'_> {
         driver: &Driver<'_>,
         view: &SharedView,
     ) {
-        let (mut ticks, mut window) = (interval(PROGRESS_PERIOD), VecDeque::new());
+        let mut ticks = interval(PROGRESS_PERIOD);
+        let mut window = VecDeque::new();
         loop {
             ticks.tick().await;
             let Counts { ok, fail, info, slowest_ns } =
@@ -132,7 +137,8 @@ impl Test<'_> {
             if window.len() > 5 {
                 window.pop_front();
             }
-            let (leader, statuses) = (lock(&view.electing).leader(), lock(&view.all).clone());
+            let leader = lock(&view.electing).leader();
+            let statuses = lock(&view.all).clone();
             let nodes = NodeState::all(statuses, &injections);
             let statuses = Vec::from_iter(nodes.iter().filter_map(|node| node.status.as_ref()));
             self.observer.progress(&Progress {

@@ -31,7 +31,8 @@ impl DiskCounts {
         let mut nodes: BTreeMap<NodeId, (u64, usize)> = BTreeMap::new();
         for ((node, _), fsyncs) in known.iter() {
             let (total, incarnations) = nodes.entry(*node).or_default();
-            (*total, *incarnations) = (total.saturating_add(*fsyncs), *incarnations + 1);
+            *total = total.saturating_add(*fsyncs);
+            *incarnations = *incarnations + 1;
         }
         let total = |(node, (fsyncs, incarnations)): (NodeId, (u64, usize))| DiskTotals {
             node: node.to_string(),
@@ -52,7 +53,9 @@ mod tests {
     fn the_count_of_a_killed_process_is_a_lower_bound() {
         let report =
             |pid, fsyncs| NodeReport { pid: Some(pid), fsyncs: Some(fsyncs), status: Status::default() };
-        let (n1, n2, n3) = (NodeId::new(1), NodeId::new(2), NodeId::new(3));
+        let n1 = NodeId::new(1);
+        let n2 = NodeId::new(2);
+        let n3 = NodeId::new(3);
         let counts = DiskCounts::default();
         for (node, pid, fsyncs) in [(n1, 7, 10), (n2, 8, 4), (n1, 7, 25), (n1, 9, 3), (n3, 10, 1)] {
             counts.note(node, &report(pid, fsyncs));

@@ -81,7 +81,8 @@ async fn repair_refused(world: &World<'_>) -> Result<(), RunError> {
 
 /// Why the cluster has not recovered yet, and the nodes that are not ready.
 async fn problems(world: &World<'_>) -> (Vec<String>, Vec<NodeId>) {
-    let (mut problems, mut absent) = (Vec::new(), Vec::new());
+    let mut problems = Vec::new();
+    let mut absent = Vec::new();
     for node in &world.nodes {
         if let Err(why) = world.is_ready(*node).await {
             problems.push(format!("{node} is not ready: {why}"));

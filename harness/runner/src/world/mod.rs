@@ -328,7 +328,8 @@ impl<'t> World<'t> {
     /// Waits until the latest process of the node responds. Also returns if another fault has killed it again: then
     /// that fault restarts it.
     pub(crate) async fn wait_ready(&self, node: NodeId) -> Result<(), RunError> {
-        let (begun, limit) = (Instant::now(), self.info.timing.start);
+        let begun = Instant::now();
+        let limit = self.info.timing.start;
         loop {
             self.check_target()?;
             let Err(last_seen) = self.is_ready(node).await else {

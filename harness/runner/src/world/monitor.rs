@@ -106,7 +106,8 @@ pub(crate) async fn mark_logs(
     recorder: &Recorder,
     directory: &RunDirectory,
 ) -> io::Result<()> {
-    let (mut file, mut lengths) = (directory.file(LogMark::FILE).open_to_append()?, BTreeMap::new());
+    let mut file = directory.file(LogMark::FILE).open_to_append()?;
+    let mut lengths = BTreeMap::new();
     loop {
         for &node in &world.nodes {
             let bytes = directory.node(node).join("log").bytes().unwrap_or(0);

@@ -21,7 +21,9 @@ impl World<'_> {
     /// A state counts only if the node gives it twice in a row, because it may apply an entry between reading the index and the hash.
     pub(crate) async fn states(&self) -> (Vec<StateHash>, Option<String>) {
         let Some(probes) = self.target.probes() else { return (Vec::new(), None) };
-        let (begun, mut before, mut states) = (Instant::now(), Vec::new(), Vec::new());
+        let begun = Instant::now();
+        let mut before = Vec::new();
+        let mut states = Vec::new();
         loop {
             let answers = join_all(self.nodes.iter().map(|node| probes.state(*node))).await;
             let now = Vec::from_iter(answers.into_iter().flatten());

@@ -30,7 +30,8 @@ impl Wires {
         settings: &TestSettings,
         placement: &mut dyn Placement,
     ) -> Result<Self, RunError> {
-        let (wiring, nodes) = (target.info().wiring, NodeId::all(settings.schedule.nodes));
+        let wiring = target.info().wiring;
+        let nodes = NodeId::all(settings.schedule.nodes);
         let has_router = has_router(target, settings);
         let address = |&node: &NodeId| match wiring.ports {
             ports if !has_router => Ok((node, placement.reserve_address(node, ports, nodes.len())?)),

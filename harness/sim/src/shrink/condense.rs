@@ -86,7 +86,8 @@ mod tests {
     #[test]
     fn a_late_fault_moves_forward_and_the_rate_falls() {
         let kill = TimedFault::new(25_000, 100, Kill { targets: Targets::Role(Role::Leader) });
-        let (rate, time_limit) = (Some(400.0), Duration::from_secs(30));
+        let rate = Some(400.0);
+        let time_limit = Duration::from_secs(30);
         let failing =
             SimSettings { rate, time_limit, ..SimSettings::under(Schedule::new(3, None, vec![kill])) };
         let run = |test: &SimSettings| Tried {

@@ -216,7 +216,8 @@ impl Shrinker<'_> {
 
     fn merge_with_later_fault(&mut self, first: usize) -> bool {
         for second in first + 1..self.best.schedule.faults.len() {
-            let (a, b) = (&self.best.schedule.faults[first], &self.best.schedule.faults[second]);
+            let a = &self.best.schedule.faults[first];
+            let b = &self.best.schedule.faults[second];
             let mut candidates = vec![merged(a, b)];
             if !self.is_readable() {
                 candidates.extend([extended(a, b), extended(b, a)]);

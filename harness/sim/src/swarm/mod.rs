@@ -68,7 +68,8 @@ struct Draws {
 impl Swarm {
     /// The test of a seed. Fixed settings are kept, and change the others only if they rule out the profile of the seed.
     pub fn test(&self, seed: u64) -> SimSettings {
-        let (plan, independent) = (&self.plan, self.independent(seed));
+        let plan = &self.plan;
+        let independent = self.independent(seed);
         let draws = self.correlated(seed, &independent).unwrap_or(independent);
         let nodes =
             plan.nodes.or(self.schedule.as_ref().map(|schedule| schedule.nodes)).unwrap_or(draws.nodes);
@@ -271,7 +272,8 @@ mod tests {
         };
         let fixed = Swarm { plan, ..free() };
         for seed in 0..20 {
-            let (free, fixed) = (free().test(seed), fixed.test(seed));
+            let free = free().test(seed);
+            let fixed = fixed.test(seed);
             assert_eq!((fixed.concurrency, fixed.rate), (9, None));
             assert_eq!((free.schedule, free.environment), (fixed.schedule, fixed.environment));
         }

@@ -102,7 +102,8 @@ impl Swarm {
         if sizes.is_empty() || presets.is_empty() {
             return None;
         }
-        let (nodes, preset) = (*rng.pick(&sizes), *rng.pick(&presets));
+        let nodes = *rng.pick(&sizes);
+        let preset = *rng.pick(&presets);
         self.allows_profiles(self.plan.nodes.unwrap_or(nodes)).then(|| Draws {
             nodes,
             clients_per_node: *rng.pick(profile.clients_per_node),
@@ -155,8 +156,8 @@ fn fast(drawn: Environment) -> Environment {
         true => Latency { least_ns: most.least_ns, spread_ns: most.spread_ns, ..drawn },
         false => drawn,
     };
-    let (link, sync) =
-        (at_most(drawn.link, Latency::micros(100, 1_000)), at_most(drawn.sync, Latency::micros(500, 3_000)));
+    let link = at_most(drawn.link, Latency::micros(100, 1_000));
+    let sync = at_most(drawn.sync, Latency::micros(500, 3_000));
     Environment { link, sync, ..drawn }
 }
 
@@ -223,7 +224,8 @@ mod tests {
 
     #[test]
     fn a_profile_keeps_what_is_given() {
-        let (concurrency, rate) = (Some(Concurrency::Total(7)), Some(Rate(Some(900.0))));
+        let concurrency = Some(Concurrency::Total(7));
+        let rate = Some(Rate(Some(900.0)));
         let plan = TestPlan { nodes: Some(7), keys: Some(9), concurrency, rate, ..TestPlan::default() };
         for test in tests(&electing(plan)) {
             assert_eq!(

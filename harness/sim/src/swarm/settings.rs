@@ -27,7 +27,8 @@ impl Swarm {
         nodes: u16,
         has_extremes: bool,
     ) -> (BTreeMap<String, String>, BTreeSet<String>) {
-        let (mut options, mut drawn) = (self.plan.options.clone(), BTreeSet::new());
+        let mut options = self.plan.options.clone();
+        let mut drawn = BTreeSet::new();
         for option in self.options.iter().filter(|option| !self.plan.options.contains_key(option.name)) {
             let usual =
                 || option.draw.zip(drawing(seed, option.name)).map(|(draw, mut rng)| value(draw, &mut rng));

@@ -172,7 +172,8 @@ impl<N: Node> TestCluster<N> {
         machine.timers.clear();
         machine.inbox.clear();
         machine.held.clear();
-        (machine.is_disk_held, machine.is_paused) = (false, false);
+        machine.is_disk_held = false;
+        machine.is_paused = false;
         self.due.retain(|_, due| !matches!(due, Due::Message { from, to, .. } if [*from, *to].contains(&id)));
     }
 
@@ -386,7 +387,8 @@ impl<N: Node> TestCluster<N> {
     }
 
     fn set_timer(&mut self, node: NodeId, timer: N::Timer, after: Duration) {
-        let (at, set) = (self.now + after, self.count);
+        let at = self.now + after;
+        let set = self.count;
         self.machine(node).timers.insert(timer, (at, set));
         self.schedule(after, Due::Timer { node, timer, set });
     }

@@ -50,7 +50,8 @@ pub fn check<N: Node>(
     };
     let mut others = Vec::new();
     for seed in (settings.seed..).take(SEEDS) {
-        (settings.seed, settings.invariants) = (seed, false);
+        settings.seed = seed;
+        settings.invariants = false;
         let verdict = judge(&settings);
         if because.iter().all(|(checker, words)| reports(&verdict.checkers[checker], words)) {
             settings.target.bugs.clear();

@@ -117,8 +117,8 @@ impl World<'_> {
         only_durable: bool,
         check: impl Fn(&mut Invariant<dyn Process>, &Nodes<'_>) -> Result<(), Violation>,
     ) -> Result<(), Violation> {
-        let (list, nodes) =
-            (&mut self.invariants.list, Nodes { all: &self.nodes, only_durable, now_ns: self.now_ns });
+        let list = &mut self.invariants.list;
+        let nodes = Nodes { all: &self.nodes, only_durable, now_ns: self.now_ns };
         let mut checked = 0;
         let outcome = guarded(|| {
             list.iter_mut().enumerate().try_for_each(|(index, invariant)| {

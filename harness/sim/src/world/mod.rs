@@ -127,7 +127,8 @@ impl<'a> World<'a> {
         workload: &'a dyn Workload,
         watch: Watch,
     ) -> Self {
-        let (seed, environment) = (settings.seed, &settings.environment);
+        let seed = settings.seed;
+        let environment = &settings.environment;
         let rng = |purpose| Rng::new(seed, purpose);
         let mut processes = rng(Purpose::Process);
         let all = NodeId::all(settings.nodes);

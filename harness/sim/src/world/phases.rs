@@ -88,7 +88,8 @@ impl<'a> World<'a> {
     fn run_final_phase(&mut self, is_ready: bool) {
         let liveness_ns = nanos(self.settings.liveness);
         let within_ns = if is_ready { liveness_ns } else { 0 };
-        let (invoked, before) = (self.clients.invoked, self.history.len());
+        let invoked = self.clients.invoked;
+        let before = self.history.len();
         let run = |world: &mut Self| {
             let operations = generators::final_phase(world.workload, invoked, within_ns);
             world.begin_phase(Box::new(operations));

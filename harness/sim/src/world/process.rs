@@ -235,7 +235,9 @@ impl World<'_> {
 
     /// Records that a process ended without a fault that caused it. This is a finding.
     pub(super) fn die(&mut self, id: NodeId, how: Ending) {
-        let (time, node, why) = (self.load_ns(), id.to_string(), how.to_string());
+        let time = self.load_ns();
+        let node = id.to_string();
+        let why = how.to_string();
         self.deaths.push(NodeDeath { time, node, how, log_tail: Vec::new() });
         if !self.kill(id, &why) {
             self.note_down(id, why);

@@ -82,7 +82,8 @@ impl World<'_> {
     fn begin_write(&mut self, id: NodeId) {
         let sync_ns = self.settings.environment.sync;
         let node = &mut self.nodes[id.index()];
-        let (incarnation, needs_sync) = (node.incarnation, node.disk.needs_sync());
+        let incarnation = node.incarnation;
+        let needs_sync = node.disk.needs_sync();
         let slow_ns = node.slow_ns.values().fold(0_u64, |sum, ns| sum.saturating_add(*ns));
         let is_full = !node.full_by.is_empty();
         let Some(running) = node.running().filter(|running| needs_sync && !running.writing) else { return };
@@ -116,7 +117,8 @@ impl World<'_> {
     fn set_wake(&mut self, id: NodeId) {
         let now_ns = self.now_ns;
         let node = &mut self.nodes[id.index()];
-        let (incarnation, clock) = (node.incarnation, node.clock);
+        let incarnation = node.incarnation;
+        let clock = node.clock;
         // No timer fires during a write. They are checked when it is durable.
         let Some(running) = node.running().filter(|running| !running.writing) else { return };
         let Some((next, _)) = running.process.next_timer() else { return };

@@ -94,7 +94,8 @@ fn a_clock_jump_fires_due_timers_once() {
     // Each of the 20 jumps of 1 s adds at most one ping.
     let jump = Clock { targets: n2(), jump_ms: 1_000, drift_ppm: 0, strobe_ms: 0 };
     let jumps = (0..20).map(|at| TimedFault::new(500 + 95 * at, 10, jump.clone())).collect();
-    let (usual, jumped) = (pings(&run(Vec::new())), pings(&run(jumps)));
+    let usual = pings(&run(Vec::new()));
+    let jumped = pings(&run(jumps));
     assert!((usual + 3..=usual + 20).contains(&jumped), "{usual} {jumped}");
 }
 
@@ -144,7 +145,8 @@ fn a_process_restarts_at_once_with_a_slow_disk() {
 #[test]
 fn messages_of_one_type_wait_until_the_end_of_the_fault() {
     let run = run(one(Hold { links: vec![Link { from: N1, to: N2 }], nth_type: 0 }));
-    let (mut late, mut soon) = (BTreeSet::new(), BTreeSet::new());
+    let mut late = BTreeSet::new();
+    let mut soon = BTreeSet::new();
     for (text, times) in arrivals(&run) {
         assert_eq!(times.len(), 1, "{text} arrives once");
         if times[0] >= 2_500 {
@@ -249,10 +251,8 @@ fn effects_of_a_paused_process_are_executed_when_it_continues() {
     let pause = Pause { targets: Targets::Role(Role::Trigger) };
     let run = run(vec![TimedFault::new(200, 300, pause).on("append", 0)]);
     let at = |want: fn(&Happened) -> bool| run.trace.iter().position(|event| want(&event.what)).unwrap();
-    let (paused, resumed) = (
-        at(|what| matches!(what, Happened::Paused { .. })),
-        at(|what| matches!(what, Happened::Resumed { .. })),
-    );
+    let paused = at(|what| matches!(what, Happened::Paused { .. }));
+    let resumed = at(|what| matches!(what, Happened::Resumed { .. }));
     let Happened::Paused { node } = run.trace[paused].what else { panic!("it was not paused") };
     let replied = |from: usize, to: usize| {
         let of = |what: &Happened| matches!(what, Happened::Replied { node: of, .. } if *of == node);
@@ -319,7 +319,8 @@ fn runs_with_every_kind_of_fault_are_deterministic() {
         let profile = Profile { interval_ms: 400, ..Profile::parse(kind).unwrap() };
         let schedule = generate_for(7, &toy::subject(), 3_000, &profile);
         let settings = SimSettings { schedule, ..settings(Vec::new()) };
-        let (first, second) = (play(&settings), play(&settings));
+        let first = play(&settings);
+        let second = play(&settings);
         assert_ne!(first.digest, quiet, "{kind}");
         assert!(is_effective(&first), "{kind}");
         assert!(first == second, "{kind}: two runs of one seed differ");

@@ -37,9 +37,11 @@ impl Division {
 
     fn new(plan: &Plan, is_whole: fn(&Cell) -> bool) -> Self {
         // Whole cells are counted apart, so that they go to different shards whatever lies between them.
-        let (mut whole_cells, mut jobs) = (0, 0);
+        let mut whole_cells = 0;
+        let mut jobs = 0;
         let divided = |cell: &Cell| {
-            let (seeds, is_whole) = (Vec::from_iter(cell.plan.seeds.iter()), is_whole(cell));
+            let seeds = Vec::from_iter(cell.plan.seeds.iter());
+            let is_whole = is_whole(cell);
             let (next, turns) =
                 if is_whole { (&mut whole_cells, 1) } else { (&mut jobs, seeds.len() as u64) };
             *next += turns;
@@ -75,7 +77,8 @@ impl CampaignSettings {
     /// The settings of a plan, with the limits of the checkers that override it. The memory is in bytes.
     pub fn new(plan: &Plan, check_time: Option<Duration>, check_memory: Option<u64>) -> Self {
         let compact = |cell: &Cell| (with_seeds(cell, Seeds::default()), cell.plan.seeds.ranges().to_vec());
-        let (name, cells) = (plan.name.clone(), plan.cells.iter().map(compact).collect());
+        let name = plan.name.clone();
+        let cells = plan.cells.iter().map(compact).collect();
         Self { name, demand_points: plan.demand_points, check_time, check_memory, cells }
     }
 

@@ -139,7 +139,9 @@ impl Journal {
 
 /// The length of all complete lines, in bytes.
 fn whole_lines(file: &File) -> io::Result<u64> {
-    let (mut reader, mut read, mut whole) = (BufReader::new(file), 0, 0);
+    let mut reader = BufReader::new(file);
+    let mut read = 0;
+    let mut whole = 0;
     loop {
         let chunk = reader.fill_buf()?;
         if chunk.is_empty() {

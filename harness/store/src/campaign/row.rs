@@ -73,7 +73,8 @@ impl Row {
     /// The rows of the jobs that are done, by cell and seed.
     pub fn all(plan: &Plan, worked: &Worked, round: u8) -> Vec<Self> {
         let is_listed = plan.lists_runs();
-        let (mut rows, mut findings) = (Vec::with_capacity(worked.done.len()), BTreeSet::new());
+        let mut rows = Vec::with_capacity(worked.done.len());
+        let mut findings = BTreeSet::new();
         for (job, result) in &worked.done {
             let known = findings.len();
             findings.extend(result.not_valid.iter().map(|found| (job.cell, &found.checker, found.verdict)));
@@ -220,7 +221,8 @@ mod tests {
         let results =
             Results { rows, not_reached: NotReached::default(), ended: Ended::All, gaps: Vec::new() };
         let summary = Summary::of_results(&plan, &PlanRecord::new(&plan), results);
-        let (cell, runs) = (&summary.cells[0], summary.runs.len());
+        let cell = &summary.cells[0];
+        let runs = summary.runs.len();
         let findings =
             cell.findings.iter().map(|found| (found.count, &*found.first.why, &*found.first.repeat));
         assert_eq!(Vec::from_iter(findings), [(2, "why 1", "again 1"), (1, "why 3", "again 3")]);

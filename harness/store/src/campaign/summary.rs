@@ -165,7 +165,8 @@ pub struct Run {
 impl Summary {
     /// Summarizes the results of a plan.
     pub fn of(plan: &Plan, record: &PlanRecord, worked: &Worked) -> Self {
-        let (rows, not_reached) = (Row::all(plan, worked, 0), NotReached::of(plan, worked));
+        let rows = Row::all(plan, worked, 0);
+        let not_reached = NotReached::of(plan, worked);
         Self::of_results(
             plan,
             record,
@@ -181,7 +182,9 @@ impl Summary {
         let cells: Vec<CellSummary> = plan.cells.iter().enumerate().map(of_cell).collect();
         let jobs = plan.job_count();
         let sum = |count: fn(&CellSummary) -> u64| cells.iter().map(count).sum();
-        let (valid, unknown, invalid) = (sum(|c| c.valid), sum(|c| c.unknown), sum(|c| c.invalid));
+        let valid = sum(|c| c.valid);
+        let unknown = sum(|c| c.unknown);
+        let invalid = sum(|c| c.invalid);
         let totals = Totals { jobs, done: valid + unknown + invalid, valid, unknown, invalid };
         if !plan.lists_runs() {
             rows.clear();
@@ -277,7 +280,8 @@ impl Finding {
             repeat: row.repeat.clone(),
             directory: row.directory.clone(),
         };
-        let (checker, verdict) = (checked.checker.clone(), checked.verdict);
+        let checker = checked.checker.clone();
+        let verdict = checked.verdict;
         Self { checker, verdict, seeds: Vec::new(), count: 0, first }
     }
 }

@@ -231,7 +231,8 @@ impl Workers<'_> {
     /// Runs a job. A panic ends that job, but not the campaign.
     fn execute(&self, job: Job, cell: &Cell) -> JobOutcome {
         let recording = |directory: &str| {
-            let (cell, directory) = (cell.name.clone(), directory.to_owned());
+            let cell = cell.name.clone();
+            let directory = directory.to_owned();
             self.state().note(&Line::Recording { cell, seed: job.seed, directory });
         };
         let outcome = catch_unwind(AssertUnwindSafe(|| self.work.executor.execute(cell, job, &recording)));
@@ -245,7 +246,8 @@ impl Workers<'_> {
 
     /// Records the result of a job.
     fn record(&self, job: Job, cell: &Cell, outcome: JobOutcome) {
-        let (name, seed) = (cell.name.clone(), job.seed);
+        let name = cell.name.clone();
+        let seed = job.seed;
         match outcome {
             JobOutcome::Done(result) => {
                 let mut state = self.state();

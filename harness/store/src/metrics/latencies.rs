@@ -75,7 +75,8 @@ impl Latencies {
 /// The middle of the bucket that has a quantile; `None` if the quantile is the maximum.
 fn of_histogram(counts: &BTreeMap<u64, u64>, q: f64) -> Option<u64> {
     let all: u64 = counts.values().sum();
-    let (rank, mut below) = ((all as f64 * q).ceil() as u64, 0);
+    let rank = (all as f64 * q).ceil() as u64;
+    let mut below = 0;
     let has_rank = |(_, count): &(&u64, &u64)| {
         below += **count;
         below >= rank
@@ -89,7 +90,8 @@ mod tests {
 
     #[test]
     fn the_quantiles_of_a_histogram_are_close_and_its_maximum_is_exact() {
-        let (mut exact, mut counted) = (Latencies::for_run(MOST_EXACT), Latencies::for_run(MOST_EXACT + 1));
+        let mut exact = Latencies::for_run(MOST_EXACT);
+        let mut counted = Latencies::for_run(MOST_EXACT + 1);
         assert_eq!(counted.quantiles([0.5]), None);
         for ns in (0..20_000_u64).map(|at| at * at * at / 7).chain([(1 << 50) - 1]) {
             exact.add(ns);

@@ -91,9 +91,11 @@ impl Metrics {
 
 /// The metrics of a run.
 pub fn metrics(run: &RunRecord<'_>) -> Metrics {
-    let (faults, mut load) = (run.history.faults(), Load::new(run.info, run.history.operation_count()));
+    let faults = run.history.faults();
+    let mut load = Load::new(run.info, run.history.operation_count());
     // These are of the whole run: the last faults are healed after the load, and the final phase shows the recovery.
-    let (mut answers, mut all_ok) = (Answers::after(&faults), 0_u64);
+    let mut answers = Answers::after(&faults);
+    let mut all_ok = 0_u64;
     run.history.each_of_clients(&mut |one| {
         load.add(one);
         answers.add(one);
@@ -102,9 +104,11 @@ pub fn metrics(run: &RunRecord<'_>) -> Metrics {
     let mut elections = Elections::new(run.info);
     run.status.iter().for_each(|sample| elections.add(sample));
 
-    let (length_ns, latency) = (load.length_ns(), load.latency());
+    let length_ns = load.length_ns();
+    let latency = load.latency();
     let Load { ok, fail, info, answered, gaps, .. } = load;
-    let (load_s, outages) = (length_ns as f64 / 1e9, gaps.finish(&faults));
+    let load_s = length_ns as f64 / 1e9;
+    let outages = gaps.finish(&faults);
     let lengths = || outages.iter().map(Gap::length_ns);
     // The last outage can outlast the load.
     let in_load = |gap: &Gap| gap.end_ns.min(length_ns).saturating_sub(gap.start_ns);

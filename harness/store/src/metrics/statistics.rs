@@ -82,7 +82,8 @@ pub fn quantile(values: &[f64], q: f64) -> Option<f64> {
 fn at(sorted: &[f64], q: f64) -> Option<f64> {
     let last = sorted.len().checked_sub(1)?;
     let position = q.clamp(0.0, 1.0) * last as f64;
-    let (below, above) = (position.floor() as usize, (position.ceil() as usize).min(last));
+    let below = position.floor() as usize;
+    let above = (position.ceil() as usize).min(last);
     Some(sorted[below] + (sorted[above] - sorted[below]) * (position - below as f64))
 }
 
@@ -141,7 +142,8 @@ pub fn paired_difference(pairs: &[(f64, f64)], seed: u64) -> Difference {
     let interval = bootstrap_median(&differences, seed);
     let excludes_0 = interval.is_some_and(|interval| !interval.contains(0.0));
     let why_not = (pairs.len() < LEAST_PAIRS).then(|| {
-        let (found, least) = (pairs.len(), LEAST_PAIRS);
+        let found = pairs.len();
+        let least = LEAST_PAIRS;
         format!("{found} pairs are too few for a significant difference; expected at least {least}")
     });
     Difference {
@@ -213,7 +215,8 @@ mod tests {
 
     #[test]
     fn the_interval_contains_the_median_almost_as_often_as_its_level_says() {
-        let (mut rng, rounds) = (ChaCha8Rng::seed_from_u64(11), 200);
+        let mut rng = ChaCha8Rng::seed_from_u64(11);
+        let rounds = 200;
         let held = (0..rounds).filter(|round| {
             let sample = normal(&mut rng);
             interval_of_median(&sample, *round, 1000).is_some_and(|interval| interval.contains(0.0))

@@ -23,7 +23,8 @@ pub fn read_assertions(
     nodes: u16,
     now_ns: u64,
 ) -> Result<(Assertions, Vec<Finding>), RecordError> {
-    let (mut all, mut findings) = (Assertions::default(), Vec::new());
+    let mut all = Assertions::default();
+    let mut findings = Vec::new();
     for node in NodeId::all(nodes) {
         let path = directory.node(node);
         let asserted = read_directory(&path).map_err(RecordError::at(&path))?;

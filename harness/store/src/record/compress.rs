@@ -36,7 +36,8 @@ impl RunDirectory {
     /// Fails if the run is still under way, if a file cannot be read or written, or if the compressed file differs. The
     /// plain file is kept then.
     pub fn compress(&self) -> Result<Saved, RecordError> {
-        let (directory, mut saved) = (self.locked()?, Saved::default());
+        let directory = self.locked()?;
+        let mut saved = Saved::default();
         for name in ["history.jsonl", "trace.jsonl"] {
             let path = directory.file(name);
             if path.exists() {
@@ -73,7 +74,8 @@ fn same(plain: &ConfinedPath, packed: &ConfinedPath) -> io::Result<bool> {
     let mut one = io::BufReader::new(plain.open()?);
     let mut other = decompress(packed.open()?)?;
     loop {
-        let (left, right) = (one.fill_buf()?, other.fill_buf()?);
+        let left = one.fill_buf()?;
+        let right = other.fill_buf()?;
         let length = left.len().min(right.len());
         if length == 0 {
             return Ok(left.is_empty() && right.is_empty());

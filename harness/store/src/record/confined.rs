@@ -291,7 +291,8 @@ mod tests {
     #[test]
     fn nothing_outside_of_the_root_is_read_or_written() {
         let outside = tempfile::tempdir().unwrap();
-        let (secret, root) = (outside.path().join("secret"), outside.path().join("run"));
+        let secret = outside.path().join("secret");
+        let root = outside.path().join("run");
         fs::write(&secret, "private").unwrap();
         fs::create_dir(&root).unwrap();
         symlink(&secret, root.join("soft")).unwrap();

@@ -163,7 +163,8 @@ impl RunDirectory {
 /// Fails if the directory cannot be created.
 pub fn create_directory(parent: &ConfinedPath, name: &str) -> Result<String, RecordError> {
     parent.create_dir_all().map_err(RecordError::at(parent))?;
-    let (mut free, mut number) = (name.to_owned(), 2);
+    let mut free = name.to_owned();
+    let mut number = 2;
     loop {
         match fs::create_dir(parent.join(&free)) {
             Ok(()) => return Ok(free),

@@ -87,7 +87,9 @@ mod tests {
 
     #[test]
     fn a_description_is_proven_only_for_the_forms_that_have_fitted() {
-        let (mut fits, old, new) = (Fits::default(), Value::from("k1"), Value::from("k2"));
+        let mut fits = Fits::default();
+        let old = Value::from("k1");
+        let new = Value::from("k2");
         fits.note("write", Some(&old), &1.into(), 10);
         assert_eq!(fits.doubt("write", Some(&new), 20), None);
         assert_eq!(fits.doubt(READ, Some(&old), 20), Some(Doubt::NeverFitted));

@@ -28,7 +28,8 @@ pub(crate) fn stream_history(
     file: &ConfinedPath,
     take: &mut dyn FnMut(Vec<Event>),
 ) -> Result<Recorded, ReadError> {
-    let (path, mut late) = (file.path(), None);
+    let path = file.path();
+    let mut late = None;
     let unreadable = |source| ReadError::Io { path: path.to_owned(), source };
     let recorded =
         jsonl::stream(file.open().and_then(decompress).map_err(unreadable)?, path, &mut |mut block| {
@@ -41,7 +42,8 @@ pub(crate) fn stream_history(
             }
         })?;
     let Some((index, time)) = late else { return Ok(recorded) };
-    let (line, expected) = (recorded.lines.of(index).unwrap_or_default(), "a time up to 2^57 ns".to_owned());
+    let line = recorded.lines.of(index).unwrap_or_default();
+    let expected = "a time up to 2^57 ns".to_owned();
     Err(ReadError::Form { path: path.to_owned(), line, expected, found: time.to_string() })
 }
 
@@ -104,7 +106,8 @@ mod tests {
         let read = || -> Vec<Process> {
             read_history(&path).unwrap().events.iter().map(|event| event.process).collect()
         };
-        let (client, node) = (Process::Client, Process::Node);
+        let client = Process::Client;
+        let node = Process::Node;
         assert_eq!(read(), [client(3), client(1_000_000_000), client(2_000_000_005), node(1)]);
         std::fs::write(directory.path().join("run.json"), "{}").unwrap();
         assert_eq!(read(), [client(3), Process::Service(0), node(5), node(1)]);

@@ -43,7 +43,8 @@ pub fn most_file_bytes() -> u64 {
 /// # Errors
 /// Fails if the file cannot be read, or has more than [`most_file_bytes`].
 pub fn read_bytes(path: &ConfinedPath) -> Result<Vec<u8>, RecordError> {
-    let (most, mut text) = (most_file_bytes(), Vec::new());
+    let most = most_file_bytes();
+    let mut text = Vec::new();
     let read = path.open().and_then(|file| file.take(most.saturating_add(1)).read_to_end(&mut text));
     match read.map_err(RecordError::at(path))? {
         length if length as u64 > most => Err(too_large(path)),
@@ -146,7 +147,9 @@ pub fn each_line(
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(()),
         file => file.and_then(ordalia_history::decompress).map_err(io_error)?,
     };
-    let (mut text, mut line, longest) = (Vec::new(), 0, bytes(LONGEST_LINE_MIB));
+    let mut text = Vec::new();
+    let mut line = 0;
+    let longest = bytes(LONGEST_LINE_MIB);
     loop {
         text.clear();
         let length = reader.by_ref().take(longest + 1).read_until(b'\n', &mut text).map_err(io_error)?;

@@ -116,7 +116,8 @@ mod tests {
     proptest! {
         #[test]
         fn each_test_belongs_to_exactly_one_shard(count in 1..40_u32, a: u64, b: u64) {
-            let (all, shards) = (a.min(b)..a.max(b), (1..=count).map(|number| Shard { number, count }));
+            let all = a.min(b)..a.max(b);
+            let shards = (1..=count).map(|number| Shard { number, count });
             prop_assert_eq!(shards.clone().filter(|shard| shard.has(a)).count(), 1);
             let mut next = all.start;
             for part in shards.map(|shard| shard.part(&all)) {

@@ -36,7 +36,9 @@ impl Fixture {
     fn new(build: &str, tests: &str) -> Self {
         let directory = tempfile::tempdir().unwrap();
         let storage: Arc<dyn Storage> = Arc::new(DirectoryStorage::new(directory.path()));
-        let (set, build, version) = (ShardSet::new(&storage, "set"), build.to_owned(), "1".to_owned());
+        let set = ShardSet::new(&storage, "set");
+        let build = build.to_owned();
+        let version = "1".to_owned();
         let settings = Settings { format: FORMAT, version, build, shards: 2, inputs: Vec::new(), tests };
         let content = serde_json::to_vec(&settings).unwrap();
         set.put(SETTINGS, &content).unwrap();
@@ -179,7 +181,8 @@ fn other_builds_and_other_tests_are_refused() {
     let cases =
         [("other", "tests", "different builds, build and other"), ("build", "other", "different tests")];
     for (build, tests, expected) in cases {
-        let (own, other) = (Fixture::new("build", "tests"), Fixture::new(build, tests));
+        let own = Fixture::new("build", "tests");
+        let other = Fixture::new(build, tests);
         let apart = Shards::open(vec![own.set.clone(), other.set.clone()], "here").err().unwrap();
         assert_eq!(apart.to_string().contains("first at /tests"), tests == "other", "{apart}");
         own.put("1/2", "a", &[Seed(0, Valid)]);

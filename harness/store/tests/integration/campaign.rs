@@ -61,7 +61,8 @@ impl JobExecutor for Fake {
         result.not_valid.clear();
         if self.invalid == Some((job.cell, job.seed)) {
             result.verdict = Verdict::Invalid;
-            let (checker, why) = ("linearizable".to_owned(), "stale".to_owned());
+            let checker = "linearizable".to_owned();
+            let why = "stale".to_owned();
             result.not_valid.push(CheckerVerdict::new(&checker, Verdict::Invalid, why));
         }
         JobOutcome::Done(Box::new(result))
@@ -110,7 +111,9 @@ fn lines(journal: &Path, kind: &str) -> BTreeMap<(String, u64), u32> {
 #[test]
 fn each_job_runs_once_and_simulated_jobs_come_first() {
     let directory = tempfile::tempdir().unwrap();
-    let (fake, plan, journal) = (Fake::default(), plan(), directory.path().join("j"));
+    let fake = Fake::default();
+    let plan = plan();
+    let journal = directory.path().join("j");
     let worked = run_campaign(&fake, &plan, &journal, limits(1, StopEarly::Never));
     assert_eq!((worked.ended, worked.done.len()), (Ended::All, 24));
     let executed = fake.executed.lock().unwrap();
@@ -122,7 +125,8 @@ fn each_job_runs_once_and_simulated_jobs_come_first() {
 #[test]
 fn a_campaign_is_resumed_without_repeating_or_losing_a_job() {
     let directory = tempfile::tempdir().unwrap();
-    let (plan, whole) = (plan(), directory.path().join("whole"));
+    let plan = plan();
+    let whole = directory.path().join("whole");
     run_campaign(&Fake::default(), &plan, &whole, limits(3, StopEarly::Never));
     let text = std::fs::read(&whole).unwrap();
     // The process dies at many positions in the journal.
@@ -144,7 +148,8 @@ fn a_campaign_is_resumed_without_repeating_or_losing_a_job() {
 #[test]
 fn an_interrupted_job_is_run_again() {
     let directory = tempfile::tempdir().unwrap();
-    let (plan, journal) = (plan(), directory.path().join("j"));
+    let plan = plan();
+    let journal = directory.path().join("j");
     let fake = Fake { interrupt_at: Some(Job { cell: 2, seed: 4 }), ..Fake::default() };
     let worked = run_campaign(&fake, &plan, &journal, limits(1, StopEarly::Never));
     assert_eq!((&worked.ended, worked.done.len()), (&Ended::Interrupted, 9));
@@ -161,7 +166,8 @@ fn an_interrupted_job_is_run_again() {
 #[test]
 fn a_panic_is_a_finding_and_the_campaign_continues() {
     let directory = tempfile::tempdir().unwrap();
-    let (plan, journal) = (plan(), directory.path().join("j"));
+    let plan = plan();
+    let journal = directory.path().join("j");
     let fake = Fake { panics_at: Some(7), ..Fake::default() };
     let worked = run_campaign(&fake, &plan, &journal, limits(2, StopEarly::Never));
     let summary = Summary::of(&plan, &record(&plan, "x"), &worked);
@@ -174,7 +180,8 @@ fn a_panic_is_a_finding_and_the_campaign_continues() {
 #[test]
 fn a_campaign_stops_early_and_has_the_worst_verdict() {
     let directory = tempfile::tempdir().unwrap();
-    let (plan, journal) = (plan(), directory.path().join("j"));
+    let plan = plan();
+    let journal = directory.path().join("j");
     let fake = Fake { invalid: Some((1, 3)), ..Fake::default() };
     let worked = run_campaign(&fake, &plan, &journal, limits(1, StopEarly::Invalid));
     assert_eq!(worked.done.len(), 7);
@@ -192,7 +199,8 @@ fn a_campaign_stops_early_and_has_the_worst_verdict() {
 #[test]
 fn a_cell_ends_at_its_first_invalid_run_and_the_others_go_on() {
     let directory = tempfile::tempdir().unwrap();
-    let (plan, journal) = (plan(), directory.path().join("j"));
+    let plan = plan();
+    let journal = directory.path().join("j");
     let fake = Fake { invalid: Some((1, 3)), ..Fake::default() };
     // The second time it is resumed, and nothing is left.
     for _ in 0..2 {

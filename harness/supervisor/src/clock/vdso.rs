@@ -40,7 +40,8 @@ impl Patch {
     /// A function may be only five bytes long. So it becomes a jump to new code, which replaces the headers of the sections.
     /// Only debuggers read those.
     fn of(image: &[u8]) -> Option<Self> {
-        let (mut code, start) = (Vec::new(), number(image, 0x28, 8)?);
+        let mut code = Vec::new();
+        let start = number(image, 0x28, 8)?;
         let mut jumps = Vec::new();
         for (name, call) in FUNCTIONS {
             let function = symbol(image, name)?;
@@ -73,7 +74,8 @@ fn address(process: Caller) -> io::Result<Option<u64>> {
 fn own_image() -> io::Result<Vec<u8>> {
     let own = Caller(std::process::id() as i32);
     let start = address(own)?.ok_or_else(|| io::Error::other("this kernel has none"))?;
-    let (memory, mut image) = (File::open(own.entry("mem"))?, vec![0; 64]);
+    let memory = File::open(own.entry("mem"))?;
+    let mut image = vec![0; 64];
     memory.read_exact_at(&mut image, start)?;
     let end = number(&image, 0x28, 8)
         .zip(number(&image, 0x3C, 2))

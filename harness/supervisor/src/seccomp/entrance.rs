@@ -84,12 +84,14 @@ impl Entrance {
 
     /// The `sendmsg` of nix allocates.
     fn send(&self, listener: &OwnedFd) -> io::Result<()> {
-        let (mut byte, mut control) = (0_u8, [0_u64; 4]);
+        let mut byte = 0_u8;
+        let mut control = [0_u64; 4];
         let mut data = libc::iovec { iov_base: (&raw mut byte).cast(), iov_len: 1 };
         // SAFETY: zero is valid for all fields. `control` is aligned for a header, and has room for it and one descriptor.
         let sent = unsafe {
             let mut message: libc::msghdr = std::mem::zeroed();
-            (message.msg_iov, message.msg_iovlen) = (&raw mut data, 1);
+            message.msg_iov = &raw mut data;
+            message.msg_iovlen = 1;
             message.msg_control = control.as_mut_ptr().cast();
             message.msg_controllen = libc::CMSG_SPACE(size_of::<RawFd>() as u32) as _;
             let header = libc::CMSG_FIRSTHDR(&raw const message);

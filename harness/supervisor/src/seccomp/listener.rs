@@ -42,7 +42,8 @@ pub(crate) struct Listener {
 impl Listener {
     /// Takes the next message from the [`Entrance`](super::Entrance). `None` if it was only meant to wake the thread.
     pub(crate) fn accept(socket: &UnixDatagram) -> io::Result<Option<Self>> {
-        let (mut byte, mut control) = ([0], nix::cmsg_space!(RawFd));
+        let mut byte = [0];
+        let mut control = nix::cmsg_space!(RawFd);
         let mut data = [IoSliceMut::new(&mut byte)];
         let message =
             recvmsg::<()>(socket.as_raw_fd(), &mut data, Some(&mut control), MsgFlags::MSG_CMSG_CLOEXEC)?;

@@ -151,7 +151,8 @@ impl Names {
 
     /// What is at each place of the durable tree. It also grows from the directories that are kept wherever they are.
     fn tree(&self, top: Inode, kept: &HashSet<Inode>) -> BTreeMap<Place<'_>, &Held> {
-        let (mut tree, mut seen) = (BTreeMap::new(), HashSet::new());
+        let mut tree = BTreeMap::new();
+        let mut seen = HashSet::new();
         let mut directories = Vec::from_iter(kept.iter().copied().chain([top]));
         while let Some(directory) = directories.pop() {
             let listing = self.listings.get(&directory).filter(|_| seen.insert(directory));
@@ -175,10 +176,12 @@ impl Names {
         let room = data.path().join(WAITING_ROOM);
         let plan = Plan::settled(self, top, entries);
         fs::create_dir(&room)?;
-        let (mut returning, mut vacated) = (Vec::new(), Vec::new());
+        let mut returning = Vec::new();
+        let mut vacated = Vec::new();
         // The contents of a directory go first, so that their paths are still right.
         for (number, entry) in entries.iter().enumerate().rev() {
-            let (path, waiting) = (data.path().join(&entry.path), room.join(number.to_string()));
+            let path = data.path().join(&entry.path);
+            let waiting = room.join(number.to_string());
             match plan.fate(entry) {
                 Fate::Stays => continue,
                 Fate::Returns(home) => {

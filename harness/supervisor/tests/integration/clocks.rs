@@ -15,7 +15,8 @@ fn follows_its_clock(machine: &Machine, mut node: Dialogue) {
         machine
             .supervisor
             .begin(0, Disturbance::Clock(Skew { offset_ms: days * DAY_S * 1000, ..Skew::default() }));
-        let (readings, now_s) = (node.ask(""), SystemTime::UNIX_EPOCH.elapsed().unwrap().as_secs_f64());
+        let readings = node.ask("");
+        let now_s = SystemTime::UNIX_EPOCH.elapsed().unwrap().as_secs_f64();
         let ahead = |reading: &str| ((reading.parse::<f64>().unwrap() - now_s) / DAY_S as f64).round() as i64;
         assert!(readings.split(' ').all(|reading| ahead(reading) == days), "{days}: {readings}");
         let effect = machine.supervisor.end(0).unwrap();

@@ -37,7 +37,8 @@ fn calls_for_the_data_fail_while_the_fault_lasts() {
 #[needs("python3")]
 #[test]
 fn syncs_are_slow_while_the_fault_lasts() {
-    let (machine, delay) = (Machine::new(), Duration::from_millis(100));
+    let machine = Machine::new();
+    let delay = Duration::from_millis(100);
     let mut node = machine.talk_to_python(CALLS);
     node.ask("");
     machine.supervisor.begin(0, Disturbance::SlowSyncs(delay));

@@ -194,17 +194,15 @@ func main() { f, _ := os.Create("f"); f.WriteString("kept"); f.Sync(); f.WriteSt
 #[needs("java javac")]
 #[test]
 fn a_program_in_java_is_watched() {
-    let (machine, source) = (
-        Machine::new(),
-        r#"import java.io.*; import java.nio.channels.FileChannel;
+    let machine = Machine::new();
+    let source = r#"import java.io.*; import java.nio.channels.FileChannel;
 class Main { public static void main(String[] args) throws Exception {
   var forced = new RandomAccessFile("forced", "rw");
   forced.writeBytes("kept"); forced.getChannel().force(false); forced.writeBytes(" and lost");
   new RandomAccessFile("rwd", "rwd").writeBytes("kept");
   var mapped = new RandomAccessFile("mapped", "rw").getChannel().map(FileChannel.MapMode.READ_WRITE, 0, 20);
   mapped.put("kept".getBytes()); mapped.force(); mapped.put(" and lost".getBytes());
-} }"#,
-    );
+} }"#;
     fs::write(machine.top.path().join("Main.java"), source).unwrap();
     machine.run(&["java", "-XX:TieredStopAtLevel=1", "../Main.java"]);
     machine.lose_everything();

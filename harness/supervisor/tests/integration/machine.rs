@@ -26,7 +26,8 @@ pub struct Machine {
 
 impl Machine {
     pub fn new() -> Self {
-        let (top, clock) = (tempfile::tempdir().unwrap(), cfg!(target_arch = "x86_64"));
+        let top = tempfile::tempdir().unwrap();
+        let clock = cfg!(target_arch = "x86_64");
         let watched = Watched { files: true, directories: true, clock };
         Self { supervisor: Supervisor::start(&top.path().join("data"), watched).unwrap(), top }
     }

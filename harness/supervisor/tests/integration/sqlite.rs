@@ -20,9 +20,10 @@ while True:
 
 /// The number of power losses after which an acknowledged commit was missing.
 fn losses(journal: &str, synchronous: &str, rounds: u64) -> usize {
-    let (machine, script) =
-        (Machine::new(), COMMITS.replace("JOURNAL", journal).replace("SYNCHRONOUS", synchronous));
-    let (mut acknowledged, mut missing) = (0, 0);
+    let machine = Machine::new();
+    let script = COMMITS.replace("JOURNAL", journal).replace("SYNCHRONOUS", synchronous);
+    let mut acknowledged = 0;
+    let mut missing = 0;
     for (seed, loss) in
         (0..=rounds).zip([Loss::Everything, Loss::Suffix, Loss::Torn, Loss::Blocks].into_iter().cycle())
     {

@@ -24,9 +24,11 @@ use serde_json::json;
 /// As in Elle's generator: 1 to 4 operations on 10 keys with 32 writes each. There are 10 processes.
 fn events(verb: &str, count: usize) -> impl Iterator<Item = Event> {
     let mut rng = rand_chacha::ChaCha8Rng::seed_from_u64(1);
-    let (mut keys, mut open): (Vec<(u64, u64)>, _) = ((0..10).map(|key| (key, 0)).collect(), vec![None; 10]);
+    let mut keys: Vec<(u64, u64)> = (0..10).map(|key| (key, 0)).collect();
+    let mut open = vec![None; 10];
     (0..2 * count as u64).map(move |index| {
-        let (process, length) = (rng.random_range(0..10), rng.random_range(1..=4));
+        let process = rng.random_range(0..10);
+        let length = rng.random_range(1..=4);
         let op = |_| {
             let (key, written) = &mut keys[rng.random_range(0..10)];
             (*key, *written) = if *written == 32 { (*key + 10, 0) } else { (*key, *written) };
@@ -54,12 +56,14 @@ fn events(verb: &str, count: usize) -> impl Iterator<Item = Event> {
 
 /// Transactions of 8 operations, half of them writes, in 100 sessions and on 10,000 keys.
 fn write_plume(operations: usize, file: &Path) -> Result<(), Box<dyn Error>> {
-    let (mut rng, mut sink) = (rand_chacha::ChaCha8Rng::seed_from_u64(1), Sink::create(file)?);
+    let mut rng = rand_chacha::ChaCha8Rng::seed_from_u64(1);
+    let mut sink = Sink::create(file)?;
     let mut values = vec![0; 10_000];
     for txn in 0..operations / 8 {
         let session = rng.random_range(0..100);
         for _ in 0..8 {
-            let (key, is_write) = (rng.random_range(0..values.len()), rng.random_bool(0.5));
+            let key = rng.random_range(0..values.len());
+            let is_write = rng.random_bool(0.5);
             values[key] += u64::from(is_write);
             writeln!(sink, "{}({key},{},{session},{txn})", if is_write { 'w' } else { 'r' }, values[key])?;
         }
@@ -68,7 +72,8 @@ fn write_plume(operations: usize, file: &Path) -> Result<(), Box<dyn Error>> {
 }
 
 fn check(level: Level, file: &Path) -> Result<(), Box<dyn Error>> {
-    let (mut builder, begun) = (Builder::default(), Instant::now());
+    let mut builder = Builder::default();
+    let begun = Instant::now();
     let recorded = Import::default().stream(file, &mut |streamed| {
         match streamed {
             Streamed::Event(event) => builder.push(event),
@@ -77,7 +82,8 @@ fn check(level: Level, file: &Path) -> Result<(), Box<dyn Error>> {
         }
         .map_err(|error| error.to_string())
     })?;
-    let (history, read) = (builder.finish(), begun.elapsed());
+    let history = builder.finish();
+    let read = begun.elapsed();
     let level = if recorded.format.has_only_sessions() { level.with_sessions() } else { level };
     let verdict = Analysis::of(&history, level, &Budget::default()).judgement().valid;
     println!("{verdict}: read in {read:.2?}, checked in {:.2?}", begun.elapsed() - read);
@@ -92,16 +98,19 @@ fn main() -> Result<(), Box<dyn Error>> {
         ("check", [file]) => return check(count.parse()?, file.as_ref()),
         _ => {}
     }
-    let (mut events, mut builder) = (events(verb, count.parse()?), Builder::default());
+    let mut events = events(verb, count.parse()?);
+    let mut builder = Builder::default();
     if let [file] = file {
         let mut sink = Sink::create(file.as_ref())?;
         events.try_for_each(|event| jsonl::write_event(&mut sink, &event))?;
         return Ok(sink.finish()?);
     }
     events.try_for_each(|event| builder.push(event))?;
-    let (history, begun) = (builder.finish(), Instant::now());
+    let history = builder.finish();
+    let begun = Instant::now();
     let verdict = Analysis::of(&history, Level::STRICT, &Budget::default()).judgement().valid;
-    let (took, status) = (begun.elapsed(), std::fs::read_to_string("/proc/self/status")?);
+    let took = begun.elapsed();
+    let status = std::fs::read_to_string("/proc/self/status")?;
     let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap_or_default().trim();
     println!("| {} | {count} | {verdict} | {took:.2?} | {peak} |", history.model());
     Ok(())

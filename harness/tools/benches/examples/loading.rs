@@ -28,7 +28,8 @@ fn make(events: u64, path: &Path) -> Result<(), Box<dyn Error>> {
     let mut sink = Sink::create(path)?;
     for index in 0..events {
         // Ten clients invoke an operation, then all ten complete.
-        let (round, client) = (index / 20, index % 10);
+        let round = index / 20;
+        let client = index % 10;
         let kind = if index % 20 < 10 { EventType::Invoke } else { EventType::Ok };
         let mixed = (round * 10 + client).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 32;
         let (f, value) = match mixed % 3 {

@@ -27,7 +27,8 @@ pub struct Built {
 /// # Errors
 /// Fails if the workspace cannot be copied, or does not compile without mutants either.
 pub fn build(directory: &Path, sources: &[&Source], mut unviable: BTreeSet<u32>) -> anyhow::Result<Built> {
-    let (copy, target) = (directory.join("workspace"), directory.join("target"));
+    let copy = directory.join("workspace");
+    let target = directory.join("target");
     tag(directory).with_context(|| format!("cannot write to {}", directory.display()))?;
     reuse_release_build(&target).context("cannot copy the release build")?;
     loop {

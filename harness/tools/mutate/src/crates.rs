@@ -111,7 +111,8 @@ mod tests {
             fs::write(path, text).unwrap();
         }
         let plan = "[[part]]\nfiles = [\"src/log\", \"src/tree\", \"src/lib.rs\"]\nsweeps = [\"store\"]\n";
-        let (plan, mut next) = (toml::from_str(plan).unwrap(), 1);
+        let plan = toml::from_str(plan).unwrap();
+        let mut next = 1;
         let sources = sources(directory.path(), &plan, &mut next).unwrap();
         let numbers = |source: &Source| {
             let name = Path::new(&source.path).strip_prefix(directory.path().join("src")).unwrap();

@@ -67,7 +67,8 @@ impl<'a> Summary<'a> {
         let mut summary = Self { files: BTreeMap::from([(ALL, Totals::default())]), ..Self::default() };
         for krate in crates {
             for (_, mutant) in krate.mutants() {
-                let (outcome, reason) = (results.get(mutant), krate.plan.reason(mutant));
+                let outcome = results.get(mutant);
+                let reason = krate.plan.reason(mutant);
                 for file in [ALL, mutant.file.as_str()] {
                     summary.files.entry(file).or_default().count(outcome, reason.is_some());
                 }
@@ -116,7 +117,8 @@ impl<'a> Summary<'a> {
             page += "|---|---|---|---|---:|---|\n";
             for (Mutant { file, line, function, expression, replacement, .. }, seeds, reason) in mutants {
                 let because = reason.map_or("", |reason| &reason.because);
-                let (expression, replacement) = (code(expression), code(replacement));
+                let expression = code(expression);
+                let replacement = code(replacement);
                 let _ = writeln!(
                     page,
                     "| {file}:{line} | {function} | {expression} | {replacement} | {seeds} | {because} |"
@@ -167,7 +169,8 @@ mod tests {
         let plan = toml::from_str(plan).unwrap();
         let crates = [Crate { directory: PathBuf::from("log"), plan, sources: vec![source] }];
         let by = |by: &str| {
-            let (sweep, why) = ("store".to_owned(), String::new());
+            let sweep = "store".to_owned();
+            let why = String::new();
             Outcome::Killed(Finding { sweep, seed: None, by: by.to_owned(), why })
         };
         // a || b → true, a || b → a && b, a → false, b → false, g() → ()

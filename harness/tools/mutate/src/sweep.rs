@@ -83,7 +83,8 @@ impl Hunter<'_> {
     fn run(&self, mutant: u32, sweep: &str, seeds: &Range<u64>) -> anyhow::Result<Option<Finding>> {
         let _ = fs::remove_dir_all(&self.directory);
         fs::create_dir_all(&self.directory).with_context(|| format!("{}", self.directory.display()))?;
-        let (output, errors) = (self.directory.join("output"), self.directory.join("errors"));
+        let output = self.directory.join("output");
+        let errors = self.directory.join("errors");
         let mut program = Command::new("sh")
             .args(["-c", SCRIPT])
             .arg(self.program)

@@ -81,7 +81,8 @@ mod tests {
 
     #[test]
     fn a_copy_follows_its_workspace() {
-        let (from, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let from = tempfile::tempdir().unwrap();
+        let to = tempfile::tempdir().unwrap();
         let write = |file: &str, text: &str| {
             let path = from.path().join(file);
             fs::create_dir_all(path.parent().unwrap()).unwrap();

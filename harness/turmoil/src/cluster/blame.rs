@@ -33,7 +33,8 @@ pub(super) struct Blame {
 impl Blame {
     /// Looks at a completion before it is recorded. An answer that the workload cannot read becomes a malformed one.
     pub(super) fn inspect(&mut self, open: Open, completion: &mut Completion, now_ns: u64) {
-        let (f, key) = (open.op.f, open.op.key.as_ref());
+        let f = open.op.f;
+        let key = open.op.key.as_ref();
         self.failed.remove(f);
         self.timed_out.remove(&(open.node, f));
         let text = completion.error.as_ref().and_then(|error| error.text.clone()).unwrap_or_default();
@@ -76,10 +77,8 @@ impl Cluster<'_> {
             self.wait_until(timeout.saturating_add(usual), |cluster| {
                 cluster.blame.is_retry_answered.is_some()
             })?;
-            let (waited_ms, answered) = (
-                (self.log.now_ns() - begun_ns) / 1_000_000,
-                self.blame.is_retry_answered.take() == Some(true),
-            );
+            let waited_ms = (self.log.now_ns() - begun_ns) / 1_000_000;
+            let answered = self.blame.is_retry_answered.take() == Some(true);
             Ok(Retry { node: node.to_string(), f: f.to_owned(), waited_ms, answered, early: false })
         };
         timed_out.into_iter().map(retry).collect()

@@ -42,7 +42,8 @@ pub(super) struct Calls {
 }
 
 pub(super) fn channel() -> (Caller, Calls) {
-    let ((sender, receiver), replies) = (unbounded_channel(), Replies::default());
+    let (sender, receiver) = unbounded_channel();
+    let replies = Replies::default();
     (Caller { calls: sender, replies: Rc::clone(&replies) }, Calls { calls: receiver, replies })
 }
 
@@ -63,7 +64,8 @@ impl Calls {
     pub(super) async fn perform<S: Service>(mut self) {
         let idle = Rc::new(RefCell::new(BTreeMap::<(Thread, NodeId), S::Client>::new()));
         while let Some(call) = self.calls.recv().await {
-            let (idle, replies) = (Rc::clone(&idle), Rc::clone(&self.replies));
+            let idle = Rc::clone(&idle);
+            let replies = Rc::clone(&self.replies);
             sandbox::spawn(async move {
                 let key = (call.thread, call.node);
                 let mut client = idle.borrow_mut().remove(&key);

@@ -64,7 +64,8 @@ impl Cluster<'_> {
         let Invocation { thread, process, op, event, node } = invocation;
         // Only the probe and aimed reads choose their nodes, and they do not count.
         self.log.run.effort.operations += u64::from(node.is_none());
-        let (now_ns, number) = (self.log.load_ns(), self.log.run.events.len() as u64);
+        let now_ns = self.log.load_ns();
+        let number = self.log.run.events.len() as u64;
         let node = node
             .unwrap_or_else(|| self.clients.routing.node_for(thread, now_ns, self.workload.keeps_node(&op)));
         self.clients.interpreter.aimed_reads().into_iter().for_each(|aim| aim.note_request(thread, node));
@@ -101,9 +102,10 @@ impl Cluster<'_> {
         if !reply.is_answered() {
             self.clients.routing.failed(thread, now_ns);
         }
-        let (mut completion, Open { number, node, .. }) =
-            (self.workload.complete(&open.op, &open.request, reply), &open);
-        let (number, node) = (*number, *node);
+        let mut completion = self.workload.complete(&open.op, &open.request, reply);
+        let Open { number, node, .. } = &open;
+        let number = *number;
+        let node = *node;
         let is_aimed = self.settings.aimed_reads && completion.kind == EventType::Ok;
         if let Some(read) = is_aimed.then(|| self.workload.read_back(&open.op)).flatten() {
             let leader = self.leader();

@@ -67,7 +67,8 @@ impl<'a> Cluster<'a> {
         let mut sim = simulation(settings);
         let nodes = NodeId::all(settings.nodes);
         let hosts = nodes.iter().map(|id| Host::add::<S>(&mut sim, *id, settings)).collect();
-        let (statuses, (caller, calls)) = (Statuses::new(&nodes), calls::channel());
+        let statuses = Statuses::new(&nodes);
+        let (caller, calls) = calls::channel();
         let polled = statuses.clone();
         sim.client(CLIENTS, async move {
             polled.poll::<S>();
@@ -127,7 +128,8 @@ fn simulation(settings: &SimSettings) -> turmoil::Sim<'static> {
         // A connection that was never established keeps its port for the whole run.
         .ephemeral_ports(20_000..=u16::MAX);
     let sync = settings.environment.sync;
-    let (least, spread) = (Duration::from_nanos(sync.least_ns), Duration::from_nanos(sync.spread_ns));
+    let least = Duration::from_nanos(sync.least_ns);
+    let spread = Duration::from_nanos(sync.spread_ns);
     builder.fs().io_latency().min_latency(least).max_latency(least + spread);
     builder.build()
 }
@@ -152,7 +154,8 @@ impl Log {
     }
 
     fn record(&mut self, event: Event) {
-        let (index, time) = (self.run.events.len() as u64, self.load_ns());
+        let index = self.run.events.len() as u64;
+        let time = self.load_ns();
         self.run.events.push(Event { index, time, ..event });
     }
 

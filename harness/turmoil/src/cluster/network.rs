@@ -67,7 +67,8 @@ impl Network {
                 held.push(VecDeque::new());
             }
         }
-        let (environment, rng) = (settings.environment, Rng::of_setting(settings.seed, "network"));
+        let environment = settings.environment;
+        let rng = Rng::of_setting(settings.seed, "network");
         Self { held, paths: Paths { nodes, links: BTreeMap::new(), environment, rng, last_number: 0 } }
     }
 
@@ -115,7 +116,8 @@ impl Paths {
     /// Numbers and records a new packet, and draws its latency.
     fn send(&mut self, sent: &SentRef<'_>, log: &mut Log) -> Packet {
         self.last_number += 1;
-        let (number, (source, destination)) = (self.last_number, sent.pair());
+        let number = self.last_number;
+        let (source, destination) = sent.pair();
         log.run.effort.events += 1;
         log.digest((source, destination, payload(sent.protocol()).map(crc32fast::hash)));
         let ends = self.nodes.get(&source.ip()).zip(self.nodes.get(&destination.ip()));

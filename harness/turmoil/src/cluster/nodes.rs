@@ -42,8 +42,8 @@ impl Host {
         id: NodeId,
         settings: &SimSettings,
     ) -> Self {
-        let (options, bugs) =
-            (settings.target.options.clone(), settings.target.bugs.iter().cloned().collect());
+        let options = settings.target.options.clone();
+        let bugs = settings.target.bugs.iter().cloned().collect();
         let config = NodeConfig { id, nodes: NodeId::all(settings.nodes), options, bugs };
         let host = Self { id, killed_by: BTreeSet::new(), shared: Rc::default() };
         let shared = Rc::clone(&host.shared);

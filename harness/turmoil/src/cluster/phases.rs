@@ -30,8 +30,9 @@ impl<'a> Cluster<'a> {
         self.phase(Phase::FINAL, |cluster| cluster.final_phase(has_recovered))?;
         self.blame.check_client(!self.log.run.info.deaths.is_empty() || !has_recovered)?;
         // The history and the measurements end before the probe.
-        let (events, samples, links) =
-            (self.log.run.events.len(), self.log.run.status.len(), self.network.totals());
+        let events = self.log.run.events.len();
+        let samples = self.log.run.status.len();
+        let links = self.network.totals();
         if let Some(load) = load.filter(|_| has_recovered) {
             self.log.run.info.probe = self.probe(load)?;
         }
@@ -58,7 +59,8 @@ impl<'a> Cluster<'a> {
                 "the cluster was not ready after {READY_LIMIT:?} of virtual time, without any fault: {problems}"
             ));
         }
-        (self.log.run.load_start_ns, self.log.has_load_begun) = (self.log.now_ns(), true);
+        self.log.run.load_start_ns = self.log.now_ns();
+        self.log.has_load_begun = true;
         Ok(())
     }
 
@@ -87,8 +89,9 @@ impl<'a> Cluster<'a> {
 
     /// Runs the final operations. A cluster that has recovered must answer them within the liveness limit.
     fn final_phase(&mut self, has_recovered: bool) -> Result {
-        let (liveness, invoked, before) =
-            (self.settings.liveness, self.log.run.effort.operations, self.log.run.events.len());
+        let liveness = self.settings.liveness;
+        let invoked = self.log.run.effort.operations;
+        let before = self.log.run.events.len();
         let run = |cluster: &mut Self| {
             let operations = generators::final_phase(
                 cluster.workload,

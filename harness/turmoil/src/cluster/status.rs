@@ -55,7 +55,8 @@ impl Statuses {
 
     async fn poll_node<S: Service>(self, node: NodeId) {
         loop {
-            let (stops, mut client) = (self.stops(node), None);
+            let stops = self.stops(node);
+            let mut client = None;
             while stops == self.stops(node) {
                 let answer = timeout(TIMEOUT, ask::<S>(node, &mut client)).await;
                 let status = answer.unwrap_or_else(|_| Err(format!("no answer within {TIMEOUT:?}").into()));

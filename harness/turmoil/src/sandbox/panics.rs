@@ -56,7 +56,8 @@ pub(super) fn record() {
     if IS_HOOKED.swap(true, Relaxed) {
         return;
     }
-    let (print, hooked) = (take_hook(), Hooked);
+    let print = take_hook();
+    let hooked = Hooked;
     set_hook(Box::new(move |panic| {
         let _kept = &hooked;
         note(panic.payload(), panic.location().map(ToString::to_string));

@@ -37,7 +37,8 @@ struct Timing;
 impl Quirk for Timing {
     async fn in_node() {
         for span in [1, 1, 2, 3, 1].map(Duration::from_millis) {
-            let (monotonic, wall) = (Instant::now(), SystemTime::now());
+            let monotonic = Instant::now();
+            let wall = SystemTime::now();
             tokio::time::sleep(span).await;
             assert_eq!([monotonic.elapsed(), wall.elapsed().unwrap()], [span; 2]);
         }

@@ -119,7 +119,8 @@ struct Counting;
 impl Quirk for Counting {
     async fn in_node() {
         let socket = UdpSocket::bind("0.0.0.0:7001").await.unwrap();
-        let (mut received, mut buffer) = (BTreeMap::<_, u32>::new(), [0; 4]);
+        let mut received = BTreeMap::<_, u32>::new();
+        let mut buffer = [0; 4];
         for number in 0_u32.. {
             socket.send_to(&number.to_be_bytes(), "n1:7001").await.unwrap();
             tokio::time::sleep(Duration::from_millis(100)).await;

@@ -91,7 +91,8 @@ impl DataNode {
             Message::Located(attempt, Some(file), nodes) => {
                 let Some(operation) = self.operations.get_mut(&attempt) else { return };
                 let blocks = file.blocks;
-                (operation.file, operation.open) = (Some(file), (0..).zip(nodes).collect());
+                operation.file = Some(file);
+                operation.open = (0..).zip(nodes).collect();
                 operation.content.retain(|_, _| operation.is_write);
                 (0..blocks).for_each(|index| self.transfer(attempt, index, env, out));
             }
@@ -111,8 +112,8 @@ impl DataNode {
             return;
         };
         let Some(nodes) = open.get_mut(&index).filter(|nodes| !nodes.is_empty()) else { return };
-        let (block, node) =
-            (Block(file.name.clone(), index, file.stamp), nodes.swap_remove(attempt as usize % nodes.len()));
+        let block = Block(file.name.clone(), index, file.stamp);
+        let node = nodes.swap_remove(attempt as usize % nodes.len());
         let message = match content.get(&index) {
             Some(data) => Message::Put(block, data.clone(), nodes.clone(), Some((self.id, attempt))),
             None => Message::Get(attempt, block),

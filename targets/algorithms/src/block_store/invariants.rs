@@ -38,7 +38,8 @@ fn copies(cluster: &dyn Cluster<BlockStore>, block: &Block) -> usize {
 
 pub(crate) fn enough_copies() -> Invariant<BlockStore> {
     // The start and the end of the last outage of each data node.
-    let (mut outages, mut checked) = (BTreeMap::<NodeId, (Duration, Duration)>::new(), None);
+    let mut outages = BTreeMap::<NodeId, (Duration, Duration)>::new();
+    let mut checked = None;
     Invariant::new(ENOUGH_COPIES, move |cluster: &dyn Cluster<BlockStore>, changed| {
         let now = cluster.now();
         if cluster.is_up(changed) {

@@ -41,7 +41,8 @@ impl NameNode {
         now: Time,
         out: &mut Out,
     ) -> Result<Self, StartError> {
-        let (mut files, mut last_stamp) = (BTreeMap::new(), 0);
+        let mut files = BTreeMap::new();
+        let mut last_stamp = 0;
         for edit in disk.records {
             match edit {
                 Edit::Reserved(stamp) => last_stamp = stamp,

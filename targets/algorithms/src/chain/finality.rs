@@ -46,11 +46,13 @@ impl Finality {
 
     /// Restores the node's last vote, so that the source and the target of its next vote cannot be lower.
     pub fn recover(&mut self, vote: Link) {
-        (self.justified, self.last_vote) = (vote.0, vote);
+        self.justified = vote.0;
+        self.last_vote = vote;
     }
 
     pub fn vote(&mut self, ledger: &Ledger) -> Option<Link> {
-        let (target, last) = (ledger.chain[(ledger.tip().0 / EPOCH * EPOCH) as usize], self.last_vote.1);
+        let target = ledger.chain[(ledger.tip().0 / EPOCH * EPOCH) as usize];
+        let last = self.last_vote.1;
         let is_new = target.0 > last.0 || target != last && self.bugs.has(Bug::DoubleVote);
         self.last_vote = (is_new && target.0 > self.justified.0).then_some((self.justified, target))?;
         Some(self.last_vote)
@@ -68,7 +70,8 @@ impl Finality {
     /// Takes checkpoints that votes have decided, here or at a peer, once it has their blocks.
     pub fn adopt(&mut self, (finalized, justified): Link, ledger: &Ledger) {
         if ledger.knows(justified) && ledger.knows(finalized) {
-            (self.finalized, self.justified) = (self.finalized.max(finalized), self.justified.max(justified));
+            self.finalized = self.finalized.max(finalized);
+            self.justified = self.justified.max(justified);
             self.votes.retain(|(_, target), _| *target > self.finalized);
         }
     }

@@ -159,7 +159,9 @@ impl Node for Chain {
         env: &mut Env,
         out: &mut Out,
     ) -> Result<Self, StartError> {
-        let (options, bugs, is_first) = (&config.options, Bugs::among(&config.bugs), config.id.index() == 0);
+        let options = &config.options;
+        let bugs = Bugs::among(&config.bugs);
+        let is_first = config.id.index() == 0;
         let mut node = Self {
             id: config.id,
             peers: config.peers().collect(),

@@ -56,8 +56,9 @@ mod tests {
 
     #[test]
     fn a_node_that_joins_takes_keys_only_from_its_successor() {
-        let (before, after, new) =
-            (Circle::of(&NodeId::all(9)), Circle::of(&NodeId::all(10)), NodeId::new(10));
+        let before = Circle::of(&NodeId::all(9));
+        let after = Circle::of(&NodeId::all(10));
+        let new = NodeId::new(10);
         let predecessor = before.from(position(new)).next_back().unwrap();
         for at in (0..1_000)
             .map(|number| hash(&Key(number.to_string())))

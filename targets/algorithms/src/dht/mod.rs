@@ -128,8 +128,9 @@ impl Node for Dht {
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
         Self::check_size(config.nodes.len() as u16, &config.options).map_err(StartError::Config)?;
-        let (id, circle, replicas) =
-            (config.id, Circle::of(&config.nodes), replicas(&config.options)?.into());
+        let id = config.id;
+        let circle = Circle::of(&config.nodes);
+        let replicas = replicas(&config.options)?.into();
         out.set_timer(Timer::Tick, Duration::ZERO);
         Ok(Self {
             id,

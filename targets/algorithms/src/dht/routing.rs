@@ -118,7 +118,8 @@ impl Dht {
     ) {
         let (LookupRequest::Insert { key, .. } | LookupRequest::Lookup { key }) = &request;
         self.router.last += 1;
-        let (number, position) = (self.router.last, self.position_of(key));
+        let number = self.router.last;
+        let position = self.position_of(key);
         self.router.open.insert(number, (ticket, request.clone(), attempt));
         out.set_timer(Timer::Retry(number), RETRY);
         self.find(Lookup { origin: self.id, position, hops: 0, task: Task::Client(number, request) }, out);

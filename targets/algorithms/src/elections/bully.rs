@@ -204,7 +204,8 @@ impl Node for Bully {
             State::Normal(coordinator) if coordinator == self.id => "leader",
             State::Normal(_) => "follower",
         };
-        let (term, leader) = (Some(self.round), self.coordinator());
+        let term = Some(self.round);
+        let leader = self.coordinator();
         Status { role: role.to_owned(), term, leader, ..Status::default() }
     }
 

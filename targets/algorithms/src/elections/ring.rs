@@ -304,7 +304,9 @@ impl Ring {
     /// Goes on to a later round, and forgets the leader.
     fn enter(&mut self, round: u64) {
         if round > self.round {
-            (self.round, self.leader, self.lap) = (round, None, 0);
+            self.round = round;
+            self.leader = None;
+            self.lap = 0;
             self.sent.clear();
         }
     }
@@ -355,7 +357,8 @@ impl Ring {
     }
 
     fn pass_token(&mut self, leader: NodeId, lap: u64, out: &mut Effects<Self>) {
-        (self.leader, self.lap) = (Some(leader), lap);
+        self.leader = Some(leader);
+        self.lap = lap;
         self.pass(Message::Token { round: self.round, leader, lap }, out);
     }
 
@@ -414,7 +417,8 @@ fn token_returns() -> Invariant<Ring> {
     // What each node has sent last, and when.
     let mut last = BTreeMap::new();
     Invariant::new(TOKEN_RETURNS, move |cluster: &dyn Cluster<Ring>, changed| {
-        let (before, now) = (last.remove(&changed), cluster.now());
+        let before = last.remove(&changed);
+        let now = cluster.now();
         let Some(node) = cluster.node(changed).filter(|_| cluster.is_up(changed)) else { return Ok(()) };
         let progress = (node.round, node.leader, node.lap, node.sent.len());
         last.insert(changed, before.filter(|(known, _)| *known == progress).unwrap_or((progress, now)));

@@ -156,8 +156,9 @@ impl Node for FailureDetector {
                 threshold(8).into(),
             ),
         };
-        let (id, peers, is_perfect) =
-            (config.id, config.peers().collect(), CLASS.text(&config.options) == "perfect");
+        let id = config.id;
+        let peers = config.peers().collect();
+        let is_perfect = CLASS.text(&config.options) == "perfect";
         Ok(Self {
             id,
             peers,

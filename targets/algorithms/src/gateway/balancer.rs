@@ -137,8 +137,8 @@ pub(crate) fn keys_stay() -> Invariant<Gateway> {
         let Some(balancer) = balancer.filter(|it| pools.get(&changed) != Some(&it.pool)) else {
             return Ok(());
         };
-        let (before, now) =
-            (pools.insert(changed, balancer.pool.clone()).unwrap_or_default(), &balancer.pool);
+        let before = pools.insert(changed, balancer.pool.clone()).unwrap_or_default();
+        let now = &balancer.pool;
         (0..32).map(|number| format!("k{number}")).try_for_each(|key| match balancer.owner(&key, &before).zip(balancer.owner(&key, now)) {
             Some((old, new)) if old != new && now.contains(&old) && before.contains(&new) => {
                 Err(format!("when its followers changed from {before:?} to {now:?}, {changed} moved the key {key} from {old} to {new}"))

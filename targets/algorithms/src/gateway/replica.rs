@@ -69,8 +69,8 @@ impl Replica {
         env: &mut Env,
         out: &mut Out,
     ) -> Result<Self, StartError> {
-        let (peers, mut effects) =
-            (config.peers().filter(|peer| !gateways.contains(peer)).collect(), Effects::new());
+        let peers = config.peers().filter(|peer| !gateways.contains(peer)).collect();
+        let mut effects = Effects::new();
         let raft = Raft::start(
             config.id,
             peers,

@@ -37,8 +37,9 @@ impl Router {
         let starts = disk.map_or(Ok([0; 8]), TryInto::try_into).map(u64::from_be_bytes);
         let starts = starts.map_err(|_| StartError::Corrupt("expected the number of starts".to_owned()))?;
         out.snapshot(starts.saturating_add(1).to_be_bytes().into(), Vec::new());
-        let (clients, balancer, bugs) =
-            (Clients::new(config.id, starts), Balancer::new(config, replicas), Bugs::among(&config.bugs));
+        let clients = Clients::new(config.id, starts);
+        let balancer = Balancer::new(config, replicas);
+        let bugs = Bugs::among(&config.bugs);
         Ok(Self { term: 0, leader: None, heard: BTreeMap::new(), position: None, clients, balancer, bugs })
     }
 
@@ -55,7 +56,8 @@ impl Router {
                 self.heard.insert(from, env.now());
                 self.position = self.position.map(|own| own.max(position));
                 if (term, leader) > (self.term, self.leader) || self.bugs.has(Bug::StaleLeader) {
-                    (self.term, self.leader) = (term, leader);
+                    self.term = term;
+                    self.leader = leader;
                 }
             }
             Input::Timer(_) => self.tick(env, out),

@@ -43,7 +43,8 @@ impl Seen {
 }
 
 pub(crate) fn promises() -> Invariant<Paxos> {
-    let (mut promised, mut seen) = (BTreeMap::new(), Seen::default());
+    let mut promised = BTreeMap::new();
+    let mut seen = Seen::default();
     Invariant::together(&[PROMISE_KEPT, PREPARED], move |cluster: &dyn Cluster<Paxos>, changed| {
         let Some(node) = cluster.node(changed) else { return Ok(()) };
         let now = node.acceptor.promised;
@@ -88,7 +89,8 @@ impl std::fmt::Display for Tally {
 }
 
 pub(crate) fn values() -> Invariant<Paxos> {
-    let (mut slots, mut seen) = (BTreeMap::<Slot, Vec<Tally>>::new(), Seen::default());
+    let mut slots = BTreeMap::<Slot, Vec<Tally>>::new();
+    let mut seen = Seen::default();
     Invariant::new(ONE_VALUE, move |cluster: &dyn Cluster<Paxos>, changed| {
         let Some(node) = cluster.node(changed) else { return Ok(()) };
         for (slot, ballot, value) in seen.new_votes(node) {

@@ -182,7 +182,8 @@ impl Node for Paxos {
         out: &mut Out,
     ) -> Result<Self, StartError> {
         let machine = Machine::restore(disk.snapshot.as_deref())?;
-        let (mut acceptor, mut incarnation) = (Acceptor::new(machine.applied), 0);
+        let mut acceptor = Acceptor::new(machine.applied);
+        let mut incarnation = 0;
         for record in disk.records {
             match record {
                 Record::Started(last) => incarnation = last + 1,
@@ -306,7 +307,8 @@ impl Paxos {
     fn observe(&mut self, ballot: Ballot, leads: bool, env: &mut Env, out: &mut Out) {
         if ballot > self.highest {
             self.has_leader &= ballot.1 == self.highest.1;
-            (self.highest, self.proposer) = (ballot, None);
+            self.highest = ballot;
+            self.proposer = None;
         }
         if ballot == self.highest {
             self.has_leader |= leads;

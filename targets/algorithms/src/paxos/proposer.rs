@@ -56,8 +56,8 @@ impl Paxos {
         env: &mut Env,
         out: &mut Out,
     ) {
-        let (counts, majority) =
-            (ballot == self.highest || self.bugs.has(Bug::MixedBallots), self.majority());
+        let counts = ballot == self.highest || self.bugs.has(Bug::MixedBallots);
+        let majority = self.majority();
         let Some(proposer) = self.proposer.as_mut().filter(|own| counts && own.next.is_none()) else {
             return;
         };
@@ -141,8 +141,8 @@ impl Paxos {
 
     /// The value of the first open slot, if it is chosen.
     fn take_chosen(&mut self) -> Option<Value> {
-        let (majority, candidates) =
-            (self.majority(), if self.bugs.has(Bug::GapExecuted) { WINDOW } else { 1 });
+        let majority = self.majority();
+        let candidates = if self.bugs.has(Bug::GapExecuted) { WINDOW } else { 1 };
         let open = &mut self.proposer.as_mut()?.open;
         let (&slot, _) = open.iter().take(candidates).find(|(_, open)| open.votes.len() >= majority)?;
         open.remove(&slot).map(|open| open.value)

@@ -208,7 +208,8 @@ impl Node for Pbft {
     }
 
     fn status(&self) -> Status {
-        let (view, primary) = (self.views.begun(), self.primary(self.views.begun()));
+        let view = self.views.begun();
+        let primary = self.primary(self.views.begun());
         let role = match self.views.is_active() {
             false => "candidate",
             true if primary == self.id => "leader",

@@ -66,7 +66,8 @@ impl Pbft {
     }
 
     pub(crate) fn on_pre_prepare(&mut self, signed: Signed, request: Option<Request>, out: &mut Out) {
-        let (view, sequence) = (self.views.current, signed.vote.sequence);
+        let view = self.views.current;
+        let sequence = signed.vote.sequence;
         let is_free = sequence > self.views.floor
             && self.is_within_marks(sequence)
             && !self.log.get(&sequence).is_some_and(|slot| slot.is_taken_in(view));
@@ -125,7 +126,8 @@ impl Pbft {
     }
 
     fn advance(&mut self, sequence: u64, out: &mut Out) {
-        let (quorum, ignores_digest) = (self.quorum(), self.bugs.has(Bug::DigestIgnored));
+        let quorum = self.quorum();
+        let ignores_digest = self.bugs.has(Bug::DigestIgnored);
         let Some(slot) = self.log.get_mut(&sequence).filter(|slot| slot.is_taken_in(self.views.current))
         else {
             return;

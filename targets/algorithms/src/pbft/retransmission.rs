@@ -22,7 +22,8 @@ pub struct Progress {
 
 impl Pbft {
     pub(crate) fn report(&self, out: &mut Out) {
-        let (view, begun) = (self.views.current, self.views.begun());
+        let view = self.views.current;
+        let begun = self.views.begun();
         out.send_all(
             &self.peers,
             &Message::Status(Progress {

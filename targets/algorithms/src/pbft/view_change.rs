@@ -70,11 +70,13 @@ impl Views {
     }
 
     pub fn on_progress(&mut self) {
-        (self.timeout, self.is_watching) = (self.first_timeout, None);
+        self.timeout = self.first_timeout;
+        self.is_watching = None;
     }
 
     pub fn note(&mut self, new: NewView) {
-        (self.current, self.floor) = (self.current.max(new.signed.vote.view), new.signed.vote.sequence);
+        self.current = self.current.max(new.signed.vote.view);
+        self.floor = new.signed.vote.sequence;
         self.newest = Some(Box::new(new));
     }
 }
@@ -122,7 +124,8 @@ impl Pbft {
 
     pub(crate) fn leave_for(&mut self, view: u64, out: &mut Out) {
         out.trace("become-candidate", format!("view {view}"));
-        (self.views.current, self.views.is_watching) = (view, None);
+        self.views.current = view;
+        self.views.is_watching = None;
         if !self.bugs.has(Bug::TimeoutConstant) {
             self.views.timeout = LONGEST_TIMEOUT.min(self.views.timeout * 2);
         }
@@ -160,7 +163,8 @@ impl Pbft {
 
     fn collect(&mut self, change: ViewChange, out: &mut Out) {
         self.views.changes.insert(change.signed.by, change);
-        let (view, all) = (self.views.current, self.views.changes.values());
+        let view = self.views.current;
+        let all = self.views.changes.values();
         // Of f+1 replicas that are ahead, one is correct.
         let ahead: Vec<u64> =
             all.clone().map(|change| change.signed.vote.view).filter(|other| *other > view).collect();

@@ -35,12 +35,15 @@ impl Replica {
         disk: Recovered<Record>,
         out: &mut Out,
     ) -> Result<Self, StartError> {
-        let (id, bugs) = (config.id, Bugs::among(&config.bugs));
+        let id = config.id;
+        let bugs = Bugs::among(&config.bugs);
         let mut machine = Machine::restore(disk.snapshot.as_deref())?;
         if bugs.has(Bug::CheckpointWithoutPosition) {
             machine.applied = 0;
         }
-        let (mut view, mut state_view, mut incarnation) = (View::first(config), 1, 0);
+        let mut view = View::first(config);
+        let mut state_view = 1;
+        let mut incarnation = 0;
         for record in disk.records {
             match record {
                 Record::Started(last) => incarnation = last + 1,
@@ -57,7 +60,8 @@ impl Replica {
             "hybrid" => Some(CRITICAL),
             _ => Some(""),
         };
-        let (was_primary, clients) = (view.primary == id, Clients::new(id, incarnation));
+        let was_primary = view.primary == id;
+        let clients = Clients::new(id, incarnation);
         let primary = was_primary.then(|| Primary::new(&view, &machine, out));
         Ok(Self { id, service, view, machine, state_view, primary, was_primary, clients, synchronous, bugs })
     }
@@ -127,7 +131,8 @@ impl Replica {
         }
         let is_primary = view.primary == self.id;
         if is_primary {
-            (self.state_view, self.was_primary) = (view.number, true);
+            self.state_view = view.number;
+            self.was_primary = true;
         }
         out.persist(Record::Entered(view.clone(), self.state_view));
         self.primary = is_primary.then(|| Primary::new(&view, &self.machine, out));

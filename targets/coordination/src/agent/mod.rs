@@ -177,7 +177,8 @@ impl Agent {
             request => request,
         };
         self.last_id += 1;
-        let (id, now) = (self.last_id, env.now());
+        let id = self.last_id;
+        let now = env.now();
         let to = self.preferred;
         let incarnation = self.incarnation.filter(|_| !request.is_read_only());
         let pending = Pending { ticket, request, since: now, sent: now, to, incarnation };
@@ -233,7 +234,8 @@ impl Agent {
                     self.incarnation = None;
                 }
                 if pending.request.is_read_only() {
-                    (pending.to, pending.sent) = (self.preferred, now);
+                    pending.to = self.preferred;
+                    pending.sent = now;
                     retries.push(*id);
                 }
             }
@@ -267,7 +269,8 @@ impl Agent {
 
     fn send(&self, id: u64, pending: &Pending, out: &mut Effects<Coordination>) {
         if let Some(member) = self.members.get(pending.to) {
-            let (request, incarnation) = (pending.request.clone(), pending.incarnation);
+            let request = pending.request.clone();
+            let incarnation = pending.incarnation;
             out.send(*member, Message::Relay { id, request, incarnation });
         }
     }

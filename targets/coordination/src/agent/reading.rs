@@ -71,7 +71,8 @@ impl Reading {
                 Some(name) => {
                     let path = format!("{}/{name}", self.path);
                     let get = CoordinationRequest::Get { path, watch: None, session: None };
-                    (self.call, self.is_listing) = (session.ask(get), false);
+                    self.call = session.ask(get);
+                    self.is_listing = false;
                     return None;
                 }
             },

@@ -51,7 +51,8 @@ pub(super) struct Resource {
 impl Resource {
     /// Starts to acquire a resource.
     pub fn acquire(kind: Kind, key: &Key, owner: &str, session: &mut Session) -> Self {
-        let (directory, name) = (kind.directory(key), Value::from(owner));
+        let directory = kind.directory(key);
+        let name = Value::from(owner);
         let recipe = match kind {
             Kind::Lock => Recipe::Lock(Lock::acquire(directory, name, session)),
             Kind::Leadership => Recipe::Election(Election::campaign(directory, name, session)),

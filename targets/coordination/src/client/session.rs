@@ -393,7 +393,8 @@ impl Session {
             if let Some(member_index) = self.pending_requests.get(&id).map(|pending| pending.member_index) {
                 self.leave_member(member_index);
             }
-            let (member_index, member) = (self.member_index, self.member());
+            let member_index = self.member_index;
+            let member = self.member();
             if let (Some(pending), Some(member)) = (self.pending_requests.get_mut(&id), member) {
                 pending.member_index = member_index;
                 pending.due = now + self.timeout / 6;
@@ -429,7 +430,8 @@ impl Session {
 
     fn send(&mut self, call: Option<CallId>, request: CoordinationRequest) {
         let is_write = request::is_write(&request);
-        let (member_index, due) = (self.member_index, self.clock.now() + self.timeout / 6);
+        let member_index = self.member_index;
+        let due = self.clock.now() + self.timeout / 6;
         let id = self.send_request(request.clone());
         self.pending_requests.insert(id, PendingRequest { call, request, member_index, due, is_write });
     }

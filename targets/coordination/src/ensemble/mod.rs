@@ -412,7 +412,8 @@ impl Ensemble {
             && ended.is_expired
         {
             let number = ended.last_event.saturating_add(1);
-            let (zxid, path) = (ended.zxid, "/".to_owned());
+            let zxid = ended.zxid;
+            let path = "/".to_owned();
             let events = vec![Event { number, zxid, path, what: Change::Expired, version: None }];
             out.send(target.node, Message::Events { session: ended.session, events });
         }

@@ -98,7 +98,8 @@ impl SessionTracker {
 
     /// Checks that the tracker fits its tree, for the invariants.
     pub fn audit(&self, tree: &Tree, is_leader: bool) -> Result<(), String> {
-        let (proposed, closing) = (self.proposed.keys(), tree.closing());
+        let proposed = self.proposed.keys();
+        let closing = tree.closing();
         if !proposed.clone().eq(closing) || !is_leader && !closing.is_empty() {
             return Err(format!(
                 "expires the sessions {proposed:?}, and confirms no heartbeats of {closing:?}"

@@ -130,15 +130,19 @@ struct History {
 
 impl Default for History {
     fn default() -> Self {
-        let (members, ended) = (Vec::new(), BTreeSet::new());
+        let members = Vec::new();
+        let ended = BTreeSet::new();
         Self { upto: 0, members, ended, next_audit: FIRST_AUDIT, probe: None }
     }
 }
 
 impl History {
     fn check(&mut self, id: NodeId, member: &Ensemble, client_of: &ClientOf<'_>) -> Result<(), Violation> {
-        let (raft, tree, position) = (member.raft(), member.tree(), id.index());
-        let (applied, zxid) = (raft.applied_index(), tree.zxid());
+        let raft = member.raft();
+        let tree = member.tree();
+        let position = id.index();
+        let applied = raft.applied_index();
+        let zxid = tree.zxid();
         if position >= self.members.len() {
             self.members.resize(position + 1, (0, 0));
         }
@@ -219,7 +223,8 @@ impl History {
             && let Some(now) = tree.stat(&path).filter(|now| now.created == before.created)
             && versions(&now).iter().zip(versions(&before)).any(|(now, before)| *now < before)
         {
-            let (now, before) = (versions(&now), versions(&before));
+            let now = versions(&now);
+            let before = versions(&before);
             return VERSIONS.violated(format!("{path} has the versions {now:?}, and had {before:?}"));
         }
         self.probe = next.and_then(|path| Some((path.to_owned(), tree.stat(path)?)));

@@ -100,7 +100,8 @@ impl Replica {
             let expected = outcome(expected.as_ref().map_err(|code| *code));
             return Err(format!("the command {} returned {found}, not {expected}", shown(action)));
         }
-        let (found, expected) = (notices(self.twin.take_changes()), &self.state.notices);
+        let found = notices(self.twin.take_changes());
+        let expected = &self.state.notices;
         same("the list of changed nodes", &found.changed_paths, &expected.changed_paths)
             .and_then(|()| {
                 same("the set of sessions with new events", &found.with_events, &expected.with_events)

@@ -103,7 +103,8 @@ impl Specification {
             },
             Action::Watch { session, path, view, mode } => {
                 self.session(*session)?;
-                let (seen, watch) = (self.read(*view, path)?, (path.clone(), *view, *mode));
+                let seen = self.read(*view, path)?;
+                let watch = (path.clone(), *view, *mode);
                 let watches = &mut self.session(*session)?.watches;
                 watches.retain(|other| *other != watch);
                 watches.push(watch);
@@ -147,7 +148,9 @@ impl Specification {
     }
 
     fn atomically(&mut self, write: impl FnOnce(&mut Draft<'_>) -> Outcome) -> Outcome {
-        let (zxid, written, changes) = (self.zxid + 1, BTreeMap::new(), Vec::new());
+        let zxid = self.zxid + 1;
+        let written = BTreeMap::new();
+        let changes = Vec::new();
         let mut draft = Draft { before: &self.nodes, zxid, written, changes };
         let answer = write(&mut draft)?;
         let Draft { written, changes, .. } = draft;

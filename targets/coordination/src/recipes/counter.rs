@@ -85,7 +85,8 @@ impl Counter {
             Ok(CoordinationAnswer::Got { value, stat }) => self.set(value, stat.version, session),
             Ok(answer) => Some(CounterOutcome::Failed(unexpected(answer))),
             Err(refusal) if refusal.code == ErrorCode::KeyDoesNotExist => {
-                let (path, value) = (self.path.as_str(), Value::from(self.delta));
+                let path = self.path.as_str();
+                let value = Value::from(self.delta);
                 self.step = Step::Creating(Creation::new(path, value, CreateMode::Persistent, session));
                 None
             }

@@ -62,7 +62,8 @@ impl DoubleBarrier {
         size: usize,
         session: &mut Session,
     ) -> Self {
-        let (directory, name) = (directory.into(), name.into());
+        let directory = directory.into();
+        let name = name.into();
         let creation =
             Creation::new(format!("{directory}/{name}"), Value::Null, CreateMode::Ephemeral, session);
         Self { directory, name, size, step: Step::Creating(creation) }
@@ -122,7 +123,8 @@ impl DoubleBarrier {
             Err(refusal) => return Some(DoubleBarrierOutcome::Failed(refusal)),
         };
         if call.is_none() && names.iter().filter(|name| *name != READY).count() >= self.size {
-            let (value, mode) = (Value::Null, CreateMode::Persistent);
+            let value = Value::Null;
+            let mode = CreateMode::Persistent;
             *call = Some(session.ask(CoordinationRequest::Create {
                 path,
                 value,

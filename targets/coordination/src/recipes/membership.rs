@@ -125,7 +125,8 @@ impl Membership {
             Ok(CoordinationAnswer::Existence { .. }) if self.is_leaving => Some(MembershipOutcome::Left),
             Ok(CoordinationAnswer::Existence { stat: Some(_) }) => None,
             Ok(CoordinationAnswer::Existence { stat: None }) => {
-                let (path, value) = (self.path.as_str(), self.value.clone());
+                let path = self.path.as_str();
+                let value = self.value.clone();
                 self.step = Step::Creating(Creation::new(path, value, CreateMode::Ephemeral, session));
                 None
             }

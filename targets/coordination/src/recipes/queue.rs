@@ -163,7 +163,8 @@ impl Dequeue {
     }
 
     fn remove(&mut self, value: &Value, version: u64, session: &mut Session) {
-        let (path, version) = (self.first(), Some(version));
+        let path = self.first();
+        let version = Some(version);
         let call = session.ask(CoordinationRequest::Remove { path, version, session: None, seq: None });
         self.step = Step::Removing(call, value.clone());
     }

@@ -81,7 +81,8 @@ impl WatchedNode {
     }
 
     fn ask(&mut self, view: View, session: &mut Session) {
-        let (path, watch) = (self.path.clone(), Some(self.mode));
+        let path = self.path.clone();
+        let watch = Some(self.mode);
         self.is_stale = false;
         self.call = Some(session.ask(match view {
             View::Data => CoordinationRequest::Get { path, watch, session: None },

@@ -195,7 +195,8 @@ impl Tree {
             }
         }
         self.zxid = self.zxid.saturating_add(1);
-        let (zxid, is_expired) = (self.zxid, leader_since.is_some());
+        let zxid = self.zxid;
+        let is_expired = leader_since.is_some();
         self.changes.ended.push(Ended { session, zxid, last_event: ended.last_event, is_expired });
         self.settle(edits);
         Ok(CoordinationAnswer::SessionClosed)

@@ -141,7 +141,8 @@ impl Nodes {
             let text = format!("{above} is ephemeral and can have no children");
             return refuse(ErrorCode::MalformedRequest, text);
         }
-        let (siblings, next_sequence) = (parent.stat.children_version, parent.next_sequence);
+        let siblings = parent.stat.children_version;
+        let next_sequence = parent.next_sequence;
         edits.undo.push(Undo::Create { path: path.clone(), siblings, next_sequence });
         if let Some(number) = number {
             parent.next_sequence = number.saturating_add(1);

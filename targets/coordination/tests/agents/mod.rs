@@ -76,7 +76,8 @@ impl Trial {
         if self.clients[index].open.is_some() {
             return;
         }
-        let (key, owner) = (key(), format!("c{index}"));
+        let key = key();
+        let owner = format!("c{index}");
         let client = &self.clients[index];
         let request = match self.rng.random_range(0..12) {
             0 | 1 => match client.token {
@@ -244,7 +245,8 @@ fn trial(seed: u64) -> Outcomes {
     assert_eq!(opened, ended, "seed {seed}: {:?}", outcomes.sessions);
 
     let total = trial.call(0, &Ask::Total { key: key() });
-    let (known, unknown) = (trial.outcomes.added.len(), trial.outcomes.maybe_added);
+    let known = trial.outcomes.added.len();
+    let unknown = trial.outcomes.maybe_added;
     let Ok(RecipeAnswer::TotalIs { value }) = total else { panic!("seed {seed}: {total:?}") };
     let value = usize::try_from(value).unwrap();
     assert!((known..=known + unknown).contains(&value), "seed {seed}: {value} of {known} and {unknown}");
@@ -270,7 +272,8 @@ fn trial(seed: u64) -> Outcomes {
 #[test]
 fn guarantees_hold_under_faults() {
     let mut oks: BTreeMap<String, usize> = BTreeMap::new();
-    let (mut refusals, mut expired) = (0, 0);
+    let mut refusals = 0;
+    let mut expired = 0;
     for seed in 0..8 {
         let outcomes = trial(seed);
         outcomes.oks.into_iter().for_each(|(kind, count)| *oks.entry(kind).or_default() += count);
@@ -287,7 +290,8 @@ fn owners_get_the_lock_one_after_the_other() {
     let mut last = 0;
     (0..50).for_each(|_| trial.step());
     for round in 0..6 {
-        let (key, owner) = (key(), format!("c{}", round % 4));
+        let key = key();
+        let owner = format!("c{}", round % 4);
         let Ok(RecipeAnswer::Acquired { token }) =
             trial.call(round % 4, &Ask::Acquire { key: key.clone(), owner: owner.clone() })
         else {
@@ -326,7 +330,8 @@ fn owners_see_the_leader_the_members_and_the_changes() {
     let log = Ask::WatchLog { key: key(), owner: owner.clone() };
     assert_eq!(trial.call(0, &log), Ok(RecipeAnswer::Seen { versions: vec![] }));
     for value in 0..3 {
-        let (path, value) = ("/w/k".to_owned(), Value::from(value));
+        let path = "/w/k".to_owned();
+        let value = Value::from(value);
         let set = ordalia_vocabulary::coordination::CoordinationRequest::SimpleSet { path, value };
         trial.network.ask(NodeId::new(5), Ticket(0), Request::Coordination(set));
         trial.network.run(Duration::from_millis(50));

@@ -88,7 +88,8 @@ fn parse(value: &Value) -> Result<u64, String> {
 impl Follower {
     fn write(&mut self, session: &mut Session) {
         let Some(value) = self.left.first().cloned() else { return };
-        let (path, version) = ("/config".to_owned(), None);
+        let path = "/config".to_owned();
+        let version = None;
         let set = match value {
             Value::Null => CoordinationRequest::Create {
                 path,

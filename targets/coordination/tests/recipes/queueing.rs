@@ -26,7 +26,8 @@ struct Worker {
 
 impl Worker {
     fn next(&mut self, session: &mut Session) {
-        (self.enqueue, self.dequeue) = (None, None);
+        self.enqueue = None;
+        self.dequeue = None;
         if let Some(element) = self.elements.last() {
             self.enqueue = Some(Enqueue::new("/queues/x", Value::from(*element), session));
         } else if self.to_take > 0 {

@@ -82,7 +82,8 @@ struct Guest {
 
 impl Actor for Guest {
     fn begin(&mut self, session: &mut Session) {
-        (self.is_inside, self.stay) = (false, 0);
+        self.is_inside = false;
+        self.stay = 0;
         self.barrier =
             (!self.has_left).then(|| DoubleBarrier::enter("/party", self.name.as_str(), self.size, session));
     }
@@ -130,7 +131,8 @@ fn clients_enter_a_double_barrier_together_and_leave_together() {
     with_seeds(
         || (0..4).map(guest).collect(),
         |world| {
-            let (mut most, mut gone) = (0, 0);
+            let mut most = 0;
+            let mut gone = 0;
             world.run(|world| {
                 most = most.max(names(world).len());
                 for client in &world.clients {

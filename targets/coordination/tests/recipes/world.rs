@@ -153,7 +153,8 @@ impl<A: Actor> World<A> {
     fn add(&mut self, index: usize, actor: A) {
         let id = NodeId::new(u16::try_from(index).unwrap() + 4);
         let session = self.open(id);
-        let (isolated_until, paused_until) = (Time::ZERO, Time::ZERO);
+        let isolated_until = Time::ZERO;
+        let paused_until = Time::ZERO;
         let asked = NodeId::new(1);
         let ahead = Duration::from_secs(self.rng.random_range(1..100));
         let mut client = Client {
@@ -293,7 +294,8 @@ impl<A: Actor> World<A> {
                 let session = self.open(id);
                 let client = &mut self.clients[index];
                 client.session = session;
-                (client.sessions, client.last_event) = (client.sessions + 1, 0);
+                client.sessions = client.sessions + 1;
+                client.last_event = 0;
                 client.session.on_tick(now);
                 client.actor.begin(&mut client.session);
                 return self.process(index);
@@ -302,7 +304,8 @@ impl<A: Actor> World<A> {
         self.check_live_session(index);
         let client = &mut self.clients[index];
         client.tick += 1;
-        let (tick, after) = (client.tick, client.session.until_tick());
+        let tick = client.tick;
+        let after = client.session.until_tick();
         for (member, message) in client.session.take_messages() {
             self.clients[index].asked = member;
             if let (Some(notes), Message::Ask { request, .. }) = (&mut self.notes, &message) {

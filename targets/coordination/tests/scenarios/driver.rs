@@ -121,7 +121,8 @@ impl TestDriver {
 
     fn ask(&mut self, id: NodeId, what: &[&str]) {
         self.last += 1;
-        let (ticket, path) = (Ticket(self.last), what.get(1).map(|path| (*path).to_owned()));
+        let ticket = Ticket(self.last);
+        let path = what.get(1).map(|path| (*path).to_owned());
         let request = match (what, path) {
             (["GET", _], Some(path)) => Ask::SimpleGet { path },
             (["LIST", _], Some(path)) => Ask::SimpleList { path },
@@ -137,7 +138,8 @@ impl TestDriver {
 
     fn request(&mut self, name: NodeId, what: &[&str], at: NodeId) {
         let state = self.clients.entry(name).or_default();
-        let (session, seen) = (Some(state.session), state.seen);
+        let session = Some(state.session);
+        let seen = state.seen;
         let path = what.get(1).map_or(String::new(), |path| (*path).to_owned());
         let request = match what {
             ["opens", span] => {
@@ -164,7 +166,8 @@ impl TestDriver {
             ["removes", _] => Ask::Remove { path, version: None, session, seq: None },
             ["writes", seq, path] => {
                 let seq = Some(seq.trim_start_matches('#').parse().unwrap());
-                let (path, mode) = ((*path).to_owned(), CreateMode::Sequential);
+                let path = (*path).to_owned();
+                let mode = CreateMode::Sequential;
                 Ask::Create { path, value: Value::Null, mode, session, seq }
             }
             ["watches", _, mode] => {
@@ -290,7 +293,8 @@ fn ops(text: &str) -> Vec<WriteOp> {
             WriteOp::Create { path: path.into(), value: Value::Null, mode: CreateMode::Persistent }
         }
         ["set", path, version] => {
-            let (value, version) = (Value::from("by multi"), Some(version.parse().unwrap()));
+            let value = Value::from("by multi");
+            let version = Some(version.parse().unwrap());
             WriteOp::Set { path: path.into(), value, version }
         }
         ["remove", path] => WriteOp::Remove { path: path.into(), version: None },

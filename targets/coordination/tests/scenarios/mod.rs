@@ -59,7 +59,8 @@ fn play_with(name: &str, bug: &str) -> String {
 
 /// Asserts that a planted bug replaces the text `correct` in a transcript by the text `wrong`.
 fn assert_changes(name: &str, bug: &str, correct: &str, wrong: &str) {
-    let (without, with) = (play(&script(name)), play_with(name, bug));
+    let without = play(&script(name));
+    let with = play_with(name, bug);
     assert!(without.contains(correct) && !without.contains(wrong), "{without}");
     assert!(with.contains(wrong) && !with.contains(correct), "{bug}: {with}");
 }
@@ -75,7 +76,8 @@ fn planted_bugs_change_the_scenarios() {
     );
     assert_changes(survives, "early-expiry", "3682 n2 answers LIST /: [mine]", "3682 n2 answers LIST /: []");
     assert_changes("sync_then_local_read", "stale-sync", "sync: zxid 2", "sync: zxid 1");
-    let (twice, once) = ("q-0000000001, q-0000000002]", "[q-0000000000, q-0000000001]");
+    let twice = "q-0000000001, q-0000000002]";
+    let once = "[q-0000000000, q-0000000001]";
     assert_changes("exactly_once", "double-create", once, twice);
     assert_changes(
         "multi_refused",

@@ -57,7 +57,8 @@ impl Trial {
         options.extend(bugs.iter().map(|bug| ("bug", *bug)));
         let network = Network::new(MEMBERS, &options);
         let rng = ChaCha8Rng::seed_from_u64(seed);
-        let (sessions, requests) = (BTreeMap::new(), BTreeMap::new());
+        let sessions = BTreeMap::new();
+        let requests = BTreeMap::new();
         Self { network, rng, sessions, current: None, requests, last: 0, silent_until: Time::ZERO }
     }
 
@@ -67,7 +68,8 @@ impl Trial {
 
     fn send(&mut self, request: Ask) {
         self.last += 1;
-        let (id, to) = (self.last, self.any());
+        let id = self.last;
+        let to = self.any();
         self.requests.insert(id, (self.network.now(), request.session().unwrap_or(0)));
         self.network.send(CLIENT, to, Message::Ask { id, request });
     }
@@ -92,7 +94,9 @@ impl Trial {
     }
 
     fn write(&mut self) {
-        let (at, path, value) = (self.any(), PATH.to_owned(), Value::from(self.last));
+        let at = self.any();
+        let path = PATH.to_owned();
+        let value = Value::from(self.last);
         self.last += 1;
         let write = Request::Coordination(Ask::SimpleSet { path, value });
         self.network.ask(at, Ticket(self.last), write);
@@ -230,7 +234,8 @@ fn trial(seed: u64, options: &[(&str, &str)], bugs: &[&str]) -> (Option<String>,
 #[test]
 fn guarantees_hold_under_faults() {
     for options in [&[][..], &[("reads", "lease")], &[("reads", "local")]] {
-        let (mut all_events, mut all_ended) = (0, 0);
+        let mut all_events = 0;
+        let mut all_ended = 0;
         for seed in 0..4 {
             let (violation, events, ended) = trial(seed, options, &[]);
             assert_eq!(violation, None, "seed {seed}, {options:?}");

@@ -16,7 +16,8 @@ fn a_follower_that_its_leader_has_forgotten_serves_again_only_with_the_workaroun
         let run = simulate::<OmniPaxos>(&settings, workload.as_ref(), Watch::default());
         run.judge(&settings, workload.as_ref(), &Budget::default()).unwrap()
     };
-    let (without, with) = (judge("off"), judge("on"));
+    let without = judge("off");
+    let with = judge("on");
     assert_eq!(without.checkers["liveness"].kinds(), ["node-not-recovered"], "{without:#?}");
     assert_eq!(with.valid, Verdict::Valid, "{with:#?}");
 }

@@ -106,7 +106,8 @@ struct Victim {
 
 impl Victim {
     fn new() -> Self {
-        let (mut env, mut out) = (Env::new(1), Effects::new());
+        let mut env = Env::new(1);
+        let mut out = Effects::new();
         let config = NodeConfig {
             id: NodeId::new(1),
             nodes: NodeId::all(3),

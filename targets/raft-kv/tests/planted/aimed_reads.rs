@@ -30,7 +30,8 @@ fn invalid(bugs: &[&str], aimed_reads: bool) -> usize {
 
 #[test]
 fn a_deposed_leader_is_asked_for_what_its_successor_has_written() {
-    let (without, with) = (invalid(&["stale-read"], false), invalid(&["stale-read"], true));
+    let without = invalid(&["stale-read"], false);
+    let with = invalid(&["stale-read"], true);
     assert!(without <= 2 && with >= 7, "{without} and {with}");
     assert_eq!(invalid(&[], true), 0);
 }

@@ -27,7 +27,8 @@ fn leaders_and_events(nodes: u16, leaders_in_turn: bool) -> (usize, usize) {
 #[test]
 fn each_node_leads_and_the_final_reads_are_repeated() {
     for nodes in [3, 4, 5] {
-        let ((one, few), (all, many)) = (leaders_and_events(nodes, false), leaders_and_events(nodes, true));
+        let (one, few) = leaders_and_events(nodes, false);
+        let (all, many) = leaders_and_events(nodes, true);
         assert_eq!((one, all), (1, nodes.into()));
         // Each round has an invocation and a completion for two reads of at least 12 keys.
         assert!(many >= few + usize::from(nodes) * 48, "{few} and {many}");

@@ -40,14 +40,15 @@ impl Dialect for Kv {
                 return true;
             }
             ["members", id, number, ref members @ ..] => {
-                let (number, members) =
-                    (number.parse().unwrap(), members.iter().copied().map(node).collect());
+                let number = number.parse().unwrap();
+                let members = members.iter().copied().map(node).collect();
                 driver.ask(node(id), Request::Reconfigure(Reconfigure { number, members }));
                 return true;
             }
             ["write", id, name, to] => (id, KvRequest::Write { key: key(name), value: value(to) }),
             ["cas", id, name, from, to] => {
-                let (from, to) = (value(from), value(to));
+                let from = value(from);
+                let to = value(to);
                 (id, KvRequest::Cas { key: key(name), from, to, create_if_not_exists: false })
             }
             ["read", id, name] => (id, KvRequest::Read { key: key(name) }),

@@ -42,7 +42,8 @@ pub fn message(message: &Message<Kv>) -> String {
         }
         Message::AppendEntries(append) => {
             let entries: Vec<_> = append.entries.iter().map(|one| entry(one)).collect();
-            let (index, term) = (append.prev_index, append.prev_term);
+            let index = append.prev_index;
+            let term = append.prev_term;
             let list = entries.join(", ");
             format!(
                 "append-entries t{} after {index} (t{term}): [{list}], commit {}",

@@ -42,7 +42,8 @@ pub(super) fn invariant<N: 'static, S: StateMachine>(
         let waits = members().any(|member| is_slow(member) && member.log.last_index() < goal.1);
         let reached = |member: &Raft<S>| if waits { member.log.last_index() } else { member.applied_index };
         members().find(|member| reached(member) < goal.1 && !is_slow(member)).map_or(Ok(()), |behind| {
-            let (node, applied) = (behind.id, behind.applied_index);
+            let node = behind.id;
+            let applied = behind.applied_index;
             Err(format!("{node} has applied {applied} of the {} entries of {}", goal.1, leader.id))
         })
     })

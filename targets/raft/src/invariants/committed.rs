@@ -57,7 +57,8 @@ mod tests {
 
     #[test]
     fn entries_that_were_never_seen_are_unknown() {
-        let (n1, n2) = (NodeId::new(1), NodeId::new(2));
+        let n1 = NodeId::new(1);
+        let n2 = NodeId::new(2);
         let mut committed = Committed::default();
         for (index, term, by) in [(1, 1, n1), (2, 1, n1), (5, 3, n2)] {
             committed.add(index, term, by, 3);

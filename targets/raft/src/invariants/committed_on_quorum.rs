@@ -29,13 +29,16 @@ pub(super) fn check<S: StateMachine>(
     committed: &Committed,
     entries: &Entries,
 ) -> Result<(), Violation> {
-    let (node, now, before) = (step.id, &step.now, &step.before);
+    let node = step.id;
+    let now = &step.now;
+    let before = &step.before;
     if now.commit > committed.last()
         && let Some(term) = step.raft.log.term(now.commit)
         && !step.is_on_quorum(now.commit, term, committed)
     {
         let on = names(step.holders(now.commit, term));
-        let (index, members) = (now.commit, step.raft.voter_count());
+        let index = now.commit;
+        let members = step.raft.voter_count();
         return COMMITTED.violated(format!(
             "{node} committed the entry of term {term} at index {index}, which of {members} nodes only {on} have on disk"
         ));
@@ -43,7 +46,8 @@ pub(super) fn check<S: StateMachine>(
     if now.acknowledged == before.acknowledged || now.acknowledged == 0 {
         return Ok(());
     }
-    let (session, seq) = (SessionId { node: node.number(), incarnation: now.incarnation }, now.acknowledged);
+    let session = SessionId { node: node.number(), incarnation: now.incarnation };
+    let seq = now.acknowledged;
     if is_safe(step, committed, entries, Identity(Some((session, seq)))) {
         return Ok(());
     }

@@ -90,7 +90,10 @@ fn check_earlier<S: StateMachine>(
     if step.is_on_majority_of(earlier, earlier.index, term) {
         return Ok(());
     }
-    let (node, new, old, index) = (step.id, names(&latest.voters), names(&earlier.voters), earlier.index);
+    let node = step.id;
+    let new = names(&latest.voters);
+    let old = names(&earlier.voters);
+    let index = earlier.index;
     ONE_CHANGE.violated(format!(
         "{node} changed the members from {old} to {new}, but no majority of the former has their entry {index} on disk"
     ))
@@ -112,6 +115,8 @@ fn check_latest<S: StateMachine>(
         Some(Configuration { index, voters, .. }) => format!("{} (index {index})", names(voters)),
         None => "all nodes".to_owned(),
     };
-    let (node, used, latest) = (step.id, describe(used), describe(latest));
+    let node = step.id;
+    let used = describe(used);
+    let latest = describe(latest);
     LATEST.violated(format!("{node} takes {used} for the members, but by its log they are {latest}"))
 }

@@ -22,7 +22,8 @@ pub(super) fn check<S: StateMachine>(step: &Step<'_, S>, leaders: &mut Leaders) 
     if !step.is_elected() {
         return Ok(());
     }
-    let (node, term) = (step.id, step.now.term);
+    let node = step.id;
+    let term = step.now.term;
     let leader = *leaders.entry(term).or_insert(node);
     if leader == node {
         return Ok(());

@@ -25,7 +25,9 @@ pub(super) fn check<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Violation
         if let Some(proposal) = step.raft.log.get(index).and_then(|entry| entry.proposal.as_ref())
             && !step.raft.sessions.knows(proposal.session, proposal.seq)
         {
-            let (node, seq, client) = (step.id, proposal.seq, proposal.session.node);
+            let node = step.id;
+            let seq = proposal.seq;
+            let client = proposal.session.node;
             return INFO.violated(format!(
                 "{node} applied command {seq} of n{client} at index {index}, and does not know its response"
             ));

@@ -26,19 +26,26 @@ pub(super) fn check<S: StateMachine>(step: &Step<'_, S>, committed: &Committed) 
     if !step.log_changed() {
         return Ok(());
     }
-    let (node, before, now, log) = (step.id, &step.before, &step.now, &step.raft.log);
+    let node = step.id;
+    let before = &step.before;
+    let now = &step.now;
+    let log = &step.raft.log;
     let found =
         |index| log.term(index).map_or("nothing".to_owned(), |term| format!("an entry of term {term}"));
-    let (kept, term) = (before.commit, committed.term(before.commit));
+    let kept = before.commit;
+    let term = committed.term(before.commit);
     if kept > now.base && term.is_some() && log.term(kept) != term {
-        let (has, term) = (found(kept), term.unwrap_or_default());
+        let has = found(kept);
+        let term = term.unwrap_or_default();
         return COMMITTED.violated(format!(
             "{node} has {has} at index {kept}, where it had committed an entry of term {term}"
         ));
     }
     let led = before.is_leader && now.is_leader && before.term == now.term && !step.restarted();
     if led && before.last > now.base && log.term(before.last) != Some(before.last_term) {
-        let (index, term, has) = (before.last, before.last_term, found(before.last));
+        let index = before.last;
+        let term = before.last_term;
+        let has = found(before.last);
         return LEADER.violated(format!(
             "{node} still leads, but has {has} at index {index}, where it had an entry of term {term}"
         ));

@@ -50,7 +50,8 @@ fn compare<S: StateMachine>(
         return Ok(());
     }
     let has = found.map_or("nothing".to_owned(), |found| format!("an entry of term {found}"));
-    let (own_term, by) = (raft.term, shown.by);
+    let own_term = raft.term;
+    let by = shown.by;
     INFO.violated(format!(
         "{leader}, the leader of term {own_term}, has {has} at index {index}, where {by} committed an entry of term {term}"
     ))

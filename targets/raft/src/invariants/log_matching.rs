@@ -99,12 +99,14 @@ pub(super) fn check<S: StateMachine>(step: &Step<'_, S>, entries: &mut Entries) 
 fn compare(index: u64, new: &Known, first: &Known) -> Result<(), Violation> {
     let Known { term, after_term, command, node } = new;
     if *command != first.command {
-        let (other, found) = (first.node, first.command);
+        let other = first.node;
+        let found = first.command;
         let facts = format!("at index {index} of term {term}, {node} has {command}, but {other} had {found}");
         return INFO.violated(facts);
     }
     if *after_term != first.after_term {
-        let (other, found) = (first.node, first.after_term);
+        let other = first.node;
+        let found = first.after_term;
         let same = if other == *node { "it had before".to_owned() } else { other.to_string() };
         return INFO.violated(format!(
             "at index {index} of term {term}, {node} has the same entry as {same}, but the entry before it is of term {after_term} and not of term {found}"

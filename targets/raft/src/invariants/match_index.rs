@@ -22,7 +22,9 @@ pub(super) fn check<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Violation
         // In a later term another leader may have replaced entries, and this one has not heard of it.
         let follower = step.nodes.get(peer.index()).filter(|follower| follower.term <= step.now.term);
         if let Some(follower) = follower.filter(|follower| follower.last < progress.match_index) {
-            let (node, believed, last) = (step.id, progress.match_index, follower.last);
+            let node = step.id;
+            let believed = progress.match_index;
+            let last = follower.last;
             return INFO.violated(format!(
                 "{node} believes that the log of {peer} matches up to {believed}, but it ends at {last}"
             ));

@@ -105,7 +105,8 @@ impl History {
         }
         self.members = self.members.max(raft.peers.len() + 1);
         self.configurations.add_new(raft, &before, &now);
-        let (nodes, configurations) = (&self.nodes, &self.configurations);
+        let nodes = &self.nodes;
+        let configurations = &self.configurations;
         let step = Step { id, raft, before, now, nodes, members: self.members, configurations };
         monotonic::check(&step)?;
         immutable::check(&step, &self.committed)?;

@@ -42,7 +42,9 @@ pub(super) const ORDER: InvariantInfo = InvariantInfo {
 };
 
 pub(super) fn check<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Violation> {
-    let (node, before, now) = (step.id, &step.before, &step.now);
+    let node = step.id;
+    let before = &step.before;
+    let now = &step.now;
     if now.term < before.term {
         return TERM.violated(format!("{node} is in term {}, and was in term {}", now.term, before.term));
     }

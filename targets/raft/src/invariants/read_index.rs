@@ -36,7 +36,8 @@ pub(super) fn check<S: StateMachine>(
     reads: &mut Reads,
     committed: u64,
 ) -> Result<(), Violation> {
-    let (now, before) = (&step.now, &step.before);
+    let now = &step.now;
+    let before = &step.before;
     let arrived_before = if step.restarted() { 0 } else { before.reads_arrived };
     if step.restarted() {
         reads.followed = None;

@@ -38,7 +38,8 @@ pub(super) fn check<'a, S: StateMachine>(
     replicas: &mut Replicas,
     see: &dyn Fn(NodeId) -> Option<&'a Raft<S>>,
 ) -> Result<(), Violation> {
-    let (position, applied) = (step.id.index(), step.now.applied);
+    let position = step.id.index();
+    let applied = step.now.applied;
     if position >= replicas.restored.len() {
         replicas.restored.resize(position + 1, false);
     }
@@ -74,7 +75,8 @@ fn compare_fingerprints<S: StateMachine>(
     step: &Step<'_, S>,
     fingerprints: &mut Vec<(u64, u16)>,
 ) -> Result<(), Violation> {
-    let (applied, new) = (step.now.applied, step.raft.machine.fingerprint());
+    let applied = step.now.applied;
+    let new = step.raft.machine.fingerprint();
     let position = applied as usize;
     if new == 0 {
         return Ok(());
@@ -84,7 +86,8 @@ fn compare_fingerprints<S: StateMachine>(
     }
     let (found, by) = &mut fingerprints[position];
     if *found == 0 {
-        (*found, *by) = (new, step.id.number());
+        *found = new;
+        *by = step.id.number();
     }
     if *found == new {
         return Ok(());

@@ -28,7 +28,8 @@ pub(super) fn check<S: StateMachine>(step: &Step<'_, S>, committed: &mut Committ
         }
         let Some((found, shown)) = committed.term(index).zip(committed.shown(index)) else { continue };
         if found != term {
-            let (node, by) = (step.id, shown.by);
+            let node = step.id;
+            let by = shown.by;
             return INFO.violated(format!(
                 "{node} applied an entry of term {term} at index {index}, but {by} applied one of term {found}"
             ));

@@ -16,7 +16,9 @@ pub(super) const INFO: InvariantInfo = InvariantInfo {
 };
 
 pub(super) fn check<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Violation> {
-    let (raft, before, after) = (step.raft, &step.before, &step.after);
+    let raft = step.raft;
+    let before = &step.before;
+    let after = &step.after;
     ensure!(INFO, step.sent().all(|(to, _)| to != raft.id), "sent a message to itself");
     if after.role == RoleKind::Leader {
         check_leader(step)?;
@@ -45,7 +47,8 @@ pub(super) fn check<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Violation
 }
 
 fn check_leader<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Violation> {
-    let (before, after) = (&step.before, &step.after);
+    let before = &step.before;
+    let after = &step.after;
     if let Cause::ForwardedCommand { seq } = step.cause
         && !after.is_transferring
         && after.last != before.last + 1

@@ -185,7 +185,8 @@ impl Election {
             return Ok(());
         }
         ensure!(TIMEOUT, self.is_timer_set, "has no election timer");
-        let (deadline, shortest) = (step.after.election_deadline, step.raft.settings.election_timeout);
+        let deadline = step.after.election_deadline;
+        let shortest = step.raft.settings.election_timeout;
         let left = deadline.since(step.now);
         if restarts {
             ensure!(
@@ -215,7 +216,8 @@ fn check_standing<S: StateMachine>(
     step: &Step<'_, S>,
     transition: Option<Standing>,
 ) -> Result<(), Violation> {
-    let (before, after) = (&step.before, &step.after);
+    let before = &step.before;
+    let after = &step.after;
     let expected = transition.unwrap_or((before.role, before.term, before.leader));
     let found = (after.role, after.term, after.leader);
     let text = |(role, term, leader): Standing| format!("{role} in term {term} (leader: {})", name(leader));

@@ -60,7 +60,8 @@ fn check_heartbeat<S: StateMachine>(step: &Step<'_, S>, heartbeat: &Heartbeat) -
 
 /// `known` is the last index that the leader's message shows to be committed in this log.
 fn check_indices<S: StateMachine>(step: &Step<'_, S>, last: u64, known: u64) -> Result<(), Violation> {
-    let (after, commit) = (&step.after, step.before.commit.max(known));
+    let after = &step.after;
+    let commit = step.before.commit.max(known);
     ensure!(INFO, after.last == last, "has entries up to {}, not {last}", after.last);
     ensure!(INFO, after.commit == commit, "has committed up to {}, not {commit}", after.commit);
     ensure!(INFO, step.raft.applied_index >= commit, "has not applied entry {commit}");

@@ -94,7 +94,8 @@ impl Leadership {
     }
 
     fn check_commit<S: StateMachine>(&self, step: &Step<'_, S>) -> Result<(), Violation> {
-        let (commit, last) = (step.after.commit, step.after.last);
+        let commit = step.after.commit;
+        let last = step.after.last;
         let is_acknowledged = |index| index <= last && self.majority(step, |peer| peer.matched >= index);
         if commit > step.before.commit {
             ensure!(COMMIT, commit >= self.first, "committed entry {commit}, which is of an older term");

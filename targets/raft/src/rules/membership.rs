@@ -56,7 +56,8 @@ impl Members {
         if let Some(configuration) = step.raft.log.configuration().filter(|_| is_new) {
             self.check_change(step, configuration, first)?;
             self.check_catch_up(configuration, peers)?;
-            (self.voters, self.number) = (configuration.voters.clone(), configuration.number);
+            self.voters = configuration.voters.clone();
+            self.number = configuration.number;
         }
         if is_new || matches!(step.cause, Cause::Change) || step.before.role != step.after.role {
             self.check_standings(step, leader)?;
@@ -70,7 +71,8 @@ impl Members {
         new: &Configuration,
         first: u64,
     ) -> Result<(), Violation> {
-        let (before, members) = (&step.before, names(&new.voters));
+        let before = &step.before;
+        let members = names(&new.voters);
         for (holds, objection) in [
             (before.commit >= before.configuration, "before the last configuration was committed"),
             (before.commit >= first, "before it had committed an entry of its term"),
@@ -155,8 +157,11 @@ mod tests {
 
     impl Tested {
         fn elected() -> Self {
-            let (mut env, mut out, nodes) = (Env::new(1), Effects::new(), NodeId::all(3));
-            let (disk, mut cx) = (Recovered::default(), Cx::new(&mut env, &mut out));
+            let mut env = Env::new(1);
+            let mut out = Effects::new();
+            let nodes = NodeId::all(3);
+            let disk = Recovered::default();
+            let mut cx = Cx::new(&mut env, &mut out);
             let raft =
                 Raft::start(nodes[0], nodes[1..].to_vec(), Settings::default(), disk, &mut cx).unwrap();
             let monitor = Monitor::new(&raft, env.now());
@@ -197,8 +202,8 @@ mod tests {
         }
 
         fn append(&mut self, number: u64, voters: &[u16]) -> Result<(), Violation> {
-            let (index, voters) =
-                (self.raft.log.last_index() + 1, voters.iter().copied().map(NodeId::new).collect());
+            let index = self.raft.log.last_index() + 1;
+            let voters = voters.iter().copied().map(NodeId::new).collect();
             self.step(Work::Action(Action::Append(Configuration { index, number, voters })))
         }
     }

@@ -69,7 +69,8 @@ impl Monitor {
     /// The monitor of a node that has just started.
     pub fn new<S: StateMachine>(raft: &Raft<S>, now: Time) -> Self {
         let state = State::of(raft);
-        let (election, disk) = (election::Election::new(now), durability::Disk::of(&state));
+        let election = election::Election::new(now);
+        let disk = durability::Disk::of(&state);
         Self { state, election, disk, incoming: snapshots::Incoming::default(), leadership: None }
     }
 
@@ -83,16 +84,21 @@ impl Monitor {
         work: Work<S>,
         cx: &mut Cx<'_, S>,
     ) -> Result<(), Violation> {
-        let ((from, cause), earlier) = (Cause::of(&work, raft), cx.out.as_slice().len());
+        let (from, cause) = Cause::of(&work, raft);
+        let earlier = cx.out.as_slice().len();
         raft.handle(work, cx);
-        let (after, effects) = (State::of(raft), &cx.out.as_slice()[earlier..]);
+        let after = State::of(raft);
+        let effects = &cx.out.as_slice()[earlier..];
         let before = std::mem::replace(&mut self.state, after);
         if matches!(effects, [Effect::Trace { event: "reject-message", .. }]) {
             return Ok(());
         }
         let step = Step { raft, now: cx.now(), from, cause, before, after, effects };
         self.check(&step).or_else(|Violation { invariant, facts }| {
-            let (node, role, term, cause) = (raft.id, before.role, before.term, step.cause.describe(from));
+            let node = raft.id;
+            let role = before.role;
+            let term = before.term;
+            let cause = step.cause.describe(from);
             invariant.violated(format!("{node}, {role} in term {term}, handled {cause} and {facts}"))
         })
     }

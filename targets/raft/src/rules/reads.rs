@@ -90,7 +90,8 @@ impl Reads {
         leader: &Leader<S>,
         basis: &Basis,
     ) -> Result<(), Violation> {
-        let (waiting, is_taken) = (self.0.len(), step.after.reads > step.before.reads);
+        let waiting = self.0.len();
+        let is_taken = step.after.reads > step.before.reads;
         let has_room = waiting < step.raft.settings.max_reads;
         ensure!(
             INFO,

@@ -124,7 +124,9 @@ fn check_batch<S: StateMachine>(
     append: &AppendEntries<S::Command>,
 ) -> Result<(), Violation> {
     peer.chunk = None;
-    let (id, entries, most) = (peer.id, append.entries.len(), step.raft.settings.max_entries);
+    let id = peer.id;
+    let entries = append.entries.len();
+    let most = step.raft.settings.max_entries;
     ensure!(INFO, entries <= most, "sent {entries} entries to {id} in one message");
     let end = append.prev_index + entries as u64;
     let fits = |upto: u64| {
@@ -145,7 +147,8 @@ fn check_chunk<S: StateMachine>(
     progress: &Progress,
     chunk: &InstallSnapshot,
 ) -> Result<(), Violation> {
-    let (id, bytes) = (peer.id, chunk.data.len());
+    let id = peer.id;
+    let bytes = chunk.data.len();
     let is_first = peer.chunk.replace((chunk.index, chunk.offset)).is_none();
     let is_needed = !is_first || progress.next_index <= step.after.base;
     ensure!(INFO, is_needed, "sent a snapshot to {id}, although it has the entries");

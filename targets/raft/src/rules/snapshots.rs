@@ -42,7 +42,9 @@ fn check_chunk<S: StateMachine>(
     chunk: &Chunk,
     incoming: &mut Incoming,
 ) -> Result<(), Violation> {
-    let (before, after, index) = (&step.before, &step.after, chunk.index);
+    let before = &step.before;
+    let after = &step.after;
+    let index = chunk.index;
     let is_new = index > before.commit;
     if incoming.id != (chunk.term, index) {
         *incoming = Incoming { id: (chunk.term, index), bytes: 0 };
@@ -72,12 +74,14 @@ fn check_chunk<S: StateMachine>(
 }
 
 fn check_compaction<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Violation> {
-    let (before, after, settings) = (&step.before, &step.after, &step.raft.settings);
+    let before = &step.before;
+    let after = &step.after;
+    let settings = &step.raft.settings;
     let behind = after.commit.saturating_sub(after.snapshot);
     ensure!(COMPACTION, behind < settings.snapshot_every, "took no snapshot for {behind} entries");
     if after.snapshot != before.snapshot {
-        let (index, base) =
-            (after.snapshot, after.snapshot.saturating_sub(settings.retained).max(before.base));
+        let index = after.snapshot;
+        let base = after.snapshot.saturating_sub(settings.retained).max(before.base);
         let is_due =
             index.saturating_sub(before.snapshot) >= settings.snapshot_every && index <= after.commit;
         ensure!(

@@ -111,7 +111,8 @@ impl Node for Wrapping {
     ) -> Result<Self, StartError> {
         Self::INFO.check(config)?;
         let mut core = Effects::new();
-        let (peers, mut cx) = (config.peers().collect(), Cx::new(env, &mut core));
+        let peers = config.peers().collect();
+        let mut cx = Cx::new(env, &mut core);
         let raft = Raft::start(config.id, peers, options::parse(config)?, disk, &mut cx)?;
         out.embed(&mut core, Message::Raft, identity, Timer::Raft, reply);
         Ok(Self { raft, served: Vec::new(), greetings: BTreeSet::new() })

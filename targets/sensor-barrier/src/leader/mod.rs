@@ -217,7 +217,8 @@ impl Leader {
                 }
             }
             Step::Releasing(call, mean, expected) => {
-                let (mean, expected) = (mean.clone(), expected.clone());
+                let mean = mean.clone();
+                let expected = expected.clone();
                 if let Some(result) = result(call) {
                     self.on_released(&mean, expected, &result, posts, cx);
                 }

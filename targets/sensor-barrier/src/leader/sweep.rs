@@ -35,7 +35,8 @@ impl Sweep {
         if self.listing.is_some() || self.looking.is_some() || self.removing.is_some() {
             return;
         }
-        (self.limit, self.fence) = (released.saturating_sub(KEPT), fence);
+        self.limit = released.saturating_sub(KEPT);
+        self.fence = fence;
         self.listing = Some(children(paths::ROUNDS.to_owned(), cx));
     }
 

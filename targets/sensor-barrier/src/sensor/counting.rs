@@ -95,7 +95,8 @@ impl Counting {
             let text = format!("the counter is not an integer that can be incremented: {value}");
             return self.end(NodeEventKind::Fail, ("malformed", &text), Counted::Settled, cx);
         };
-        let (path, value) = (paths::COUNTER.to_owned(), json!(total));
+        let path = paths::COUNTER.to_owned();
+        let value = json!(total);
         let request = if cx.has(Bug::LostIncrement) {
             CoordinationRequest::Set { path, value, version: None, session: None, seq: None }
         } else {

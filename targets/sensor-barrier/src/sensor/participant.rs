@@ -197,7 +197,8 @@ impl Participant {
         self.level += cx.env.rng().random_range(-8..=8) - (self.level - 200) / 16;
         let tenths = self.level;
         let path = paths::measurement(round, cx.name);
-        let (value, mode) = (reading(tenths), CreateMode::Ephemeral);
+        let value = reading(tenths);
+        let mode = CreateMode::Ephemeral;
         let call =
             cx.session.ask(CoordinationRequest::Create { path, value, mode, session: None, seq: None });
         self.step = Step::Writing { round, tenths, call };
@@ -304,7 +305,8 @@ impl Participant {
     pub fn renew(&mut self, cx: &mut Cx<'_>) {
         self.interrupt(cx);
         self.current = watch_current(cx.session);
-        (self.round, self.missed) = (None, None);
+        self.round = None;
+        self.missed = None;
     }
 }
 

@@ -118,7 +118,8 @@ fn is_means(path: &str) -> bool {
 /// The id and the record of a post; `None` if the body is malformed.
 fn record(body: &Value) -> Option<(String, Value)> {
     let id = body.get("id")?.as_str().filter(|id| !id.is_empty() && id.len() <= MAX_ID)?;
-    let (round, epoch) = (body.get("round")?.as_u64()?, body.get("epoch")?.as_u64()?);
+    let round = body.get("round")?.as_u64()?;
+    let epoch = body.get("epoch")?.as_u64()?;
     let mean = body.get("mean")?.as_f64().filter(|mean| mean.is_finite())?;
     let sensor = body.get("sensor")?.as_str().filter(|name| crate::paths::is_sensor(name))?;
     let record = json!({"round": round, "mean": mean, "epoch": epoch, "sensor": sensor, "id": id});

@@ -14,7 +14,8 @@ fn rounds_of(sensors: u16, for_ms: u64, period_ms: u64, least: usize) {
     let events = Play { options, for_ms, ..Play::new(3 + sensors) }.run();
     let mut passes: BTreeMap<u64, BTreeSet<String>> = BTreeMap::new();
     for event in events.iter().filter(|event| event.f == "wait" && event.kind == EventType::Ok) {
-        let (round, sensor) = (event.value["round"].as_u64(), event.value["sensor"].as_str());
+        let round = event.value["round"].as_u64();
+        let sensor = event.value["sensor"].as_str();
         passes.entry(round.unwrap()).or_default().insert(sensor.unwrap().to_owned());
     }
     let sizes: Vec<(u64, usize)> = passes.iter().map(|(round, of)| (*round, of.len())).collect();

@@ -23,7 +23,8 @@ use crate::play::Play;
 fn play(script: &str, bugs: &[&str]) -> String {
     let mut play = Play::new(6);
     play.bugs = bugs.iter().map(|bug| (*bug).to_owned()).collect();
-    let (mut from, mut until) = (0, u64::MAX);
+    let mut from = 0;
+    let mut until = u64::MAX;
     let mut transcript = String::new();
     for line in script.lines().take_while(|line| line.is_empty() || line.starts_with(['>', '#'])) {
         writeln!(transcript, "{line}").unwrap();
@@ -81,7 +82,8 @@ fn describe(event: &Event) -> Option<String> {
         ("lead", EventType::Ok) => format!("{who} becomes leader"),
         ("session", EventType::Ok) => format!("{who}: session {}", value["state"].as_str()?),
         ("post", EventType::Invoke) => {
-            let (mean, attempt) = (&value["mean"], &value["attempt"]);
+            let mean = &value["mean"];
+            let attempt = &value["attempt"];
             format!("{who} posts {mean}, the mean of round {round}, attempt {attempt}: {}", value["values"])
         }
         ("post", EventType::Ok) => format!("{who}: post accepted"),
@@ -129,7 +131,8 @@ ordalia_sim::golden_scenarios! { "tests/scenarios", |script| play(script, &[]);
 /// Asserts that a transcript contains a text only with a planted bug, or only without it.
 fn assert_changes(name: &str, bug: &str, text: &str, is_with_bug: bool) {
     let script = golden::script("tests/scenarios", name);
-    let (without, with) = (play(&script, &[]), play(&script, &[bug]));
+    let without = play(&script, &[]);
+    let with = play(&script, &[bug]);
     assert_eq!(without.contains(text), !is_with_bug, "{without}");
     assert_eq!(with.contains(text), is_with_bug, "{bug}: {with}");
 }

@@ -94,7 +94,8 @@ impl Marker {
         writing: &WriteRequest,
         zk: &mut ZkSession,
     ) -> Result<Attempt, ZkError> {
-        let (path, data) = (self.path.clone(), seq.to_string().into_bytes());
+        let path = self.path.clone();
+        let data = seq.to_string().into_bytes();
         let op = match writing.op(vec![Write::Set { path, data, version: Some(self.version) }]) {
             Ok(op) => op,
             Err(refusal) => return Ok(Attempt::Done(Err(refusal))),

@@ -156,11 +156,17 @@ pub(super) struct NodeStat {
 
 impl NodeStat {
     fn read(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
-        let (czxid, mzxid) = (reader.long()?, reader.long()?);
-        let (_created_ms, _modified_ms) = (reader.long()?, reader.long()?);
-        let (version, cversion, _acl_version) = (reader.int()?, reader.int()?, reader.int()?);
+        let czxid = reader.long()?;
+        let mzxid = reader.long()?;
+        let _created_ms = reader.long()?;
+        let _modified_ms = reader.long()?;
+        let version = reader.int()?;
+        let cversion = reader.int()?;
+        let _acl_version = reader.int()?;
         let owner = reader.long()?;
-        let (_length, _children, _pzxid) = (reader.int()?, reader.int()?, reader.long()?);
+        let _length = reader.int()?;
+        let _children = reader.int()?;
+        let _pzxid = reader.long()?;
         Ok(Self { czxid, mzxid, version, cversion, owner })
     }
 }
@@ -226,11 +232,15 @@ pub(super) enum Message {
 impl Message {
     pub fn read(frame: &[u8]) -> Result<Self, Malformed> {
         let mut reader = Reader(frame);
-        let (xid, _zxid, _code) = (reader.int()?, reader.long()?, reader.int()?);
+        let xid = reader.int()?;
+        let _zxid = reader.long()?;
+        let _code = reader.int()?;
         if xid != WATCH_EVENT {
             return Ok(Self::Reply { xid });
         }
-        let (kind, _state, path) = (reader.int()?, reader.int()?, reader.text()?);
+        let kind = reader.int()?;
+        let _state = reader.int()?;
+        let path = reader.text()?;
         let what = match kind {
             1 => WatchEventKind::Created,
             2 => WatchEventKind::Deleted,
@@ -245,7 +255,9 @@ impl Message {
 /// Parses the reply to a request with this number.
 pub(super) fn reply(op: &Op, xid: i32, frame: &[u8]) -> Result<Reply, Malformed> {
     let mut reader = Reader(frame);
-    let (found, zxid, code) = (reader.int()?, reader.long()?, reader.int()?);
+    let found = reader.int()?;
+    let zxid = reader.long()?;
+    let code = reader.int()?;
     if !op.is_answered_by(found, xid) {
         return Err(Malformed);
     }
@@ -257,9 +269,12 @@ pub(super) fn reply(op: &Op, xid: i32, frame: &[u8]) -> Result<Reply, Malformed>
 /// the refused write, and -2 after it.
 fn parts(reader: &mut Reader<'_>, expected: usize) -> Result<Outcome, Malformed> {
     const AFTER_ERROR: i32 = -2;
-    let (mut parts, mut refused) = (Vec::new(), None);
+    let mut parts = Vec::new();
+    let mut refused = None;
     loop {
-        let (kind, is_last, _code) = (reader.int()?, reader.flag()?, reader.int()?);
+        let kind = reader.int()?;
+        let is_last = reader.flag()?;
+        let _code = reader.int()?;
         if is_last {
             break;
         }

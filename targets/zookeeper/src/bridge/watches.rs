@@ -95,7 +95,8 @@ impl Watches {
     /// All watches, to set them on a new connection. Many watches are split into several messages.
     pub fn lists(&self, since: i64) -> Vec<WatchLists> {
         let mut all = Vec::new();
-        let (mut lists, mut bytes) = (WatchLists { since, ..WatchLists::default() }, 0);
+        let mut lists = WatchLists { since, ..WatchLists::default() };
+        let mut bytes = 0;
         for (path, watch) in &self.0 {
             let add = |list: &mut Vec<String>, is_wanted: bool| {
                 if is_wanted {

@@ -83,7 +83,8 @@ pub(super) struct ZkSession {
 impl ZkSession {
     /// Opens a session.
     pub async fn open(server: SocketAddrV4, timeout: Duration) -> Result<Self, ZkError> {
-        let (password, watch_events) = (vec![0; 16], VecDeque::new());
+        let password = vec![0; 16];
+        let watch_events = VecDeque::new();
         let mut zk = Self { id: 0, password, timeout, last_zxid: 0, connection: None, watch_events };
         zk.connect(server).await?;
         Ok(zk)
@@ -136,8 +137,8 @@ impl ZkSession {
         let mut reader = Reader(welcome);
         let _protocol = reader.int().map_err(malformed_welcome)?;
         let granted_ms = reader.int().map_err(malformed_welcome)?;
-        let (id, password) =
-            (reader.long().map_err(malformed_welcome)?, reader.bytes().map_err(malformed_welcome)?);
+        let id = reader.long().map_err(malformed_welcome)?;
+        let password = reader.bytes().map_err(malformed_welcome)?;
         if granted_ms <= 0 || id == 0 {
             // The server does not know the session.
             return Err(match self.id {
@@ -145,7 +146,8 @@ impl ZkSession {
                 _ => ZkError::Ended,
             });
         }
-        (self.id, self.password) = (id, password.to_vec());
+        self.id = id;
+        self.password = password.to_vec();
         Ok(())
     }
 

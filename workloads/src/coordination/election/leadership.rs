@@ -58,7 +58,8 @@ impl Checker for Leadership {
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
         let mut findings = Findings::of(&["stale", "vacated", "too-early", "another"]);
-        let (mut readings, mut proved) = (0usize, 0usize);
+        let mut readings = 0usize;
+        let mut proved = 0usize;
         for of in by_key(&seen.operations) {
             let record = Record::of(&of);
             proved += record.terms.iter().filter(|term| term.resigned.is_some()).count();
@@ -150,7 +151,8 @@ impl<'a> Record<'a> {
         if end(reading) < resigned.invoke_index && named != Some(term.epoch) {
             findings.broken("another", || {
                 let found = named.map_or_else(|| "no leader".to_owned(), |named| format!("epoch {named}"));
-                let (from, to) = (describe(term.elected), describe(resigned));
+                let from = describe(term.elected);
+                let to = describe(resigned);
                 say(message!("returned {found} during epoch {}, from {} to {}", term.epoch, from, to))
             });
         }

@@ -102,7 +102,8 @@ impl Workload for Election {
     }
 
     fn request(&self, op: &Op, process: u64) -> Body {
-        let (key, owner) = (request_key(op), owner(process));
+        let key = request_key(op);
+        let owner = owner(process);
         Body::of(&match op.f {
             "campaign" => RecipeRequest::Campaign { key, owner },
             "resign" => RecipeRequest::Resign { key, owner },

@@ -121,7 +121,8 @@ fn events(one: &Operation, findings: &mut Findings) -> Vec<Event> {
         return Vec::new();
     }
     serde_json::from_value(one.output.clone()).unwrap_or_else(|_| {
-        let (event, f) = (one.invoke_index, &one.f);
+        let event = one.invoke_index;
+        let f = &one.f;
         findings.unknown("unsupported", || {
             message!("{}: events expected {f} to complete with a list of events", wording::event(event))
         });
@@ -135,7 +136,8 @@ fn compare(by: &Operation, event: &Event, writes: &Writes<'_>, findings: &mut Fi
     // Without a version it only says that something may have changed.
     if event.version.is_some() && (event.what, event.version) != (write.what, Some(write.version)) {
         findings.broken("made-up", || {
-            let (what, wrote) = (shown(event), describe(write.operation));
+            let what = shown(event);
+            let wrote = describe(write.operation);
             message!("{} returned {what}, but that was {}, with version {}", wrong(by), wrote, write.version)
         });
     }
@@ -190,7 +192,8 @@ impl<'a> Session<'a> {
             });
         }
         self.last = (event.number, event.zxid);
-        let (path, mut none) = (event.path.as_str(), OneShots::default());
+        let path = event.path.as_str();
+        let mut none = OneShots::default();
         let one_shots = self.one_shots.get_mut(path).unwrap_or(&mut none);
         one_shots.tell(event);
         match self.watches.get_mut(path) {
@@ -217,7 +220,8 @@ impl<'a> Session<'a> {
             judged += due().count();
             if let Some(write) = due().find(|write| write.zxid > watch.zxid) {
                 findings.broken("lost", || {
-                    let (polled, wrote) = (wrong(poll), describe(write.operation));
+                    let polled = wrong(poll);
+                    let wrote = describe(write.operation);
                     message!(
                         "{} and the polls before it lack version {} of {path}: {}",
                         polled,
@@ -240,7 +244,9 @@ impl<'a> Session<'a> {
                 let mut of_path = writes.get(path).into_iter().flatten();
                 let Some(write) = of_path.find(|write| armed.is_due(write.operation, poll)) else { return true };
                 findings.broken("lost", || {
-                    let (polled, set, wrote) = (wrong(poll), describe(armed.set), describe(write.operation));
+                    let polled = wrong(poll);
+                    let set = describe(armed.set);
+                    let wrote = describe(write.operation);
                     message!("{} and the polls before it lack the event of {} on {path}, although {} came after it", polled, set, wrote)
                 });
                 judged += 1;
@@ -264,13 +270,16 @@ impl Watch<'_> {
                 message!("{} returned {}, but before it {before}", wrong(poll), shown(event))
             });
         }
-        (self.version, self.zxid) = (event.version, event.zxid);
+        self.version = event.version;
+        self.zxid = event.zxid;
         let removal = self.unset.filter(|unset| unset.outcome == Outcome::Ok);
         if let Some((unset, write)) = removal.zip(find(event, writes))
             && unset.complete_index < Some(write.operation.invoke_index)
         {
             findings.broken("unwatched", || {
-                let (polled, unset, wrote) = (wrong(poll), describe(unset), describe(write.operation));
+                let polled = wrong(poll);
+                let unset = describe(unset);
+                let wrote = describe(write.operation);
                 message!("{} returned {}: {}, which began after {}", polled, shown(event), wrote, unset)
             });
         }

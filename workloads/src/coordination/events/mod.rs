@@ -169,7 +169,8 @@ impl Workload for Events {
             "poll" if process % 2 == 1 => Ask::Heartbeat { session: number(0), seen: number(1) },
             "poll" => Ask::Events { session: number(0), after: number(1), wait_ms: WAIT_MS },
             "create" => {
-                let (value, mode) = (op.value.clone(), CreateMode::Persistent);
+                let value = op.value.clone();
+                let mode = CreateMode::Persistent;
                 Ask::Create { path, value, mode, session: None, seq: None }
             }
             "write" => Ask::Set { path, value: op.value.clone(), version: None, session: None, seq: None },

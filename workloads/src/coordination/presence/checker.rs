@@ -148,7 +148,8 @@ impl Checker for Presence {
         let mut findings = Findings::of(&["missing", "lingering", "made-up"]);
         let faults = fault_windows(seen.events);
         let sessions = Sessions::of(&seen.operations, self.enter, &faults);
-        let (mut lists, mut judged) = (0, 0);
+        let mut lists = 0;
+        let mut judged = 0;
         for of in by_key(&seen.operations) {
             let mut moves: BTreeMap<&str, Moves<'_>> = BTreeMap::new();
             for one in &of.operations {
@@ -187,7 +188,8 @@ impl Presence {
             match owners(list).zip(list.completed_ns) {
                 Some((seen, done)) => observations.push(Observation { list, seen, done }),
                 None => findings.unknown("unsupported", || {
-                    let (event, f) = (list.invoke_index, self.list);
+                    let event = list.invoke_index;
+                    let f = self.list;
                     message!("{}: expected {f} to complete with a list of owners", wording::event(event))
                 }),
             }
@@ -217,8 +219,12 @@ impl Presence {
                 judged += 1;
                 if !observation.seen.contains(stay.who) {
                     findings.broken("missing", || {
-                        let (of, what, then) = (of_key(key), wrong(observation.list), ended(stay.entered));
-                        let (who, when, until) = (stay.who, seconds(observation.done), seconds(stay.until));
+                        let of = of_key(key);
+                        let what = wrong(observation.list);
+                        let then = ended(stay.entered);
+                        let who = stay.who;
+                        let when = seconds(observation.done);
+                        let until = seconds(stay.until);
                         let enter = self.enter;
                         message!("{}{} did not show {who} at {when}, which was present from {enter} {} until at least {until}", of, what, then)
                     });
@@ -240,7 +246,8 @@ impl Presence {
     ) -> usize {
         let ends: BTreeMap<&str, Vec<(u64, Gone<'_>)>> =
             moves.iter().map(|(who, own)| (*who, self.ends(who, own, sessions))).collect();
-        let (mut went, mut came) = (Vec::new(), Vec::new());
+        let mut went = Vec::new();
+        let mut came = Vec::new();
         for own in ends.values() {
             for (at, (_, gone)) in own.iter().enumerate() {
                 let back = own.get(at + 1).map(|(entered, _)| *entered);
@@ -265,7 +272,8 @@ impl Presence {
                 let own = ends.get(who).map_or(&[][..], Vec::as_slice);
                 let begun = own.partition_point(|(entered, _)| *entered <= observation.done);
                 let Some((_, gone)) = begun.checked_sub(1).and_then(|last| own.get(last)) else {
-                    let (list, enter) = (wrong(observation.list), self.enter);
+                    let list = wrong(observation.list);
+                    let enter = self.enter;
                     findings.broken("made-up", || {
                         message!("{}{} showed {who}, which never invoked {enter}", of_key(key), list)
                     });
@@ -273,8 +281,11 @@ impl Presence {
                 };
                 if let Some((by, why)) = gone.filter(|(by, _)| calm && *by < begin) {
                     findings.broken("lingering", || {
-                        let (of, list, when) = (of_key(key), wrong(observation.list), seconds(begin));
-                        let (why, by) = (why.to_message(), seconds(by));
+                        let of = of_key(key);
+                        let list = wrong(observation.list);
+                        let when = seconds(begin);
+                        let why = why.to_message();
+                        let by = seconds(by);
                         message!(
                             "{}{} still showed {who} at {when}, although {}; expected it to be gone by {by}",
                             of,

@@ -107,9 +107,12 @@ fn check_read(
         return;
     }
     findings.broken("stale", || {
-        let (of, what, node) = (of_key(key), wrong(read), read.node.as_deref().unwrap_or("a node"));
+        let of = of_key(key);
+        let what = wrong(read);
+        let node = read.node.as_deref().unwrap_or("a node");
         let found = seen.map_or("nothing".to_owned(), |seen| format!("version {seen}"));
-        let (synced, wrote) = (begun(sync), ended(write));
+        let synced = begun(sync);
+        let wrote = ended(write);
         message!("{}{} found {found} at {node}, which had answered a sync begun {}; version {version} had been acknowledged {}", of, what, synced, wrote)
     });
 }

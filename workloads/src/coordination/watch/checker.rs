@@ -67,7 +67,8 @@ impl Checker for Watch {
                 sessions.entry(who).or_default().push((one.node.as_deref(), one.invoked_ns));
             }
         }
-        let (mut logs, mut judged) = (0, 0);
+        let mut logs = 0;
+        let mut judged = 0;
         for of in by_key(&seen.operations) {
             let all = logs_of(&of, &mut findings);
             logs += all.len();
@@ -210,7 +211,9 @@ impl Watch {
             required().filter(|(_, version)| !reported.contains(version)).collect();
         if let Some((write, number)) = lost.first() {
             findings.broken("lost", || {
-                let (key, since, written) = (of_key(of.key), seconds(set), ended(write));
+                let key = of_key(of.key);
+                let since = seconds(set);
+                let written = ended(write);
 let others = listed(lost[1..].iter().map(|(_, version)| version.to_string()));
 message!("{}a change was never reported: {} lacks version {number}, written {}, although the watch was set by {since}{}", key, wrong(log.operation), written, if lost.len() > 1 { message!("; also missing: {}", others) } else { Message::default() })
 });

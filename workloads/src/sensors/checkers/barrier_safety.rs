@@ -93,7 +93,9 @@ fn check_passes(node_events: &NodeEvents<'_>, findings: &mut Findings) {
             continue;
         }
         findings.broken_at("early-pass", &[step.location()], || {
-            let (round, who, when) = (step.round, step.sensor, ended(step.operation));
+            let round = step.round;
+            let who = step.sensor;
+            let when = ended(step.operation);
             let late = last.get(&round).filter(|other| other.operation.completed_ns.unwrap_or(0) > passed);
             let before = late.map_or(Message::default(), |other| {
                 message!("; {} wrote its measurement only {}", other.sensor, ended(other.operation))
@@ -122,7 +124,9 @@ fn check_starts(node_events: &NodeEvents<'_>, findings: &mut Findings) {
             continue;
         }
         findings.broken_at("early-start", &[step.location()], || {
-            let (round, who, when) = (step.round, step.sensor, begun(step.operation));
+            let round = step.round;
+            let who = step.sensor;
+            let when = begun(step.operation);
             let never = || "it was never released".into();
             let by =
                 release.map_or_else(never, |one| message!("{} released it only {}", name(one), begun(one)));
@@ -152,8 +156,11 @@ fn check_own_passes(node_events: &NodeEvents<'_>, findings: &mut Findings) {
             let kept = node_events.unbroken(step.sensor, last.operation.invoked_ns, operation.invoked_ns);
             if step.round > last.round && kept {
                 findings.broken_at("unpassed", &[last.location()], || {
-                    let (who, round, later) = (step.sensor, last.round, step.round);
-                    let (now, then) = (begun(operation), ended(last.operation));
+                    let who = step.sensor;
+                    let round = last.round;
+                    let later = step.round;
+                    let now = begun(operation);
+                    let then = ended(last.operation);
                     message!("round {round}: {who}, which had measured {}, began round {later} {} without having passed", then, now).with([wrong(operation)])
                 });
             }
@@ -174,10 +181,8 @@ fn check_values(node_events: &NodeEvents<'_>, findings: &mut Findings) {
             for who in omitted {
                 let is_listed = expected(release).any(|name| name == who);
                 if attendance.had_to_be_awaited(*round, release, who, is_listed) {
-                    let (own, location) = (
-                        attendance.written(*round, who),
-                        Location { round: Some(*round), sensor: Some(who) },
-                    );
+                    let own = attendance.written(*round, who);
+                    let location = Location { round: Some(*round), sensor: Some(who) };
                     findings.broken_at("left-out", &[location], || {
                         left_out(node_events, *round, release, who, own)
                     });
@@ -201,6 +206,7 @@ fn left_out(
     let first = node_events.steps.iter().find(|step| step.round == round && step.is("wait", Outcome::Ok));
     let passed = first
         .map_or(Message::default(), |step| message!("; {} passed {}", step.sensor, ended(step.operation)));
-    let (leader, when) = (sensor(release).unwrap_or("the leader"), begun(release));
+    let leader = sensor(release).unwrap_or("the leader");
+    let when = begun(release);
     message!("round {round}: {leader} released it {} without the measurement of {who} ({}), whose session was open the whole time{}", when, wrote, passed).with([wrong(release), node(who)])
 }

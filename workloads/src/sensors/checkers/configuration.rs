@@ -191,7 +191,9 @@ impl Configuration {
             if !own.iter().chain(refused).any(reached) {
                 let location = node_events.location_at(who, due);
                 findings.broken_at("late", &[location], || {
-                    let (value, when, within) = (expected(&configure.input), ended(configure), seconds(bound));
+                    let value = expected(&configure.input);
+                    let when = ended(configure);
+                    let within = seconds(bound);
                     let still = own.iter().rev().find(|one| one.invoked_ns <= due).and_then(|one| field(one, "value"));
                     let still = still.map_or("no value".into(), found);
                     message!("{name}: {} was configured {} as version {version}, but {who} still had {} in force at {}{}; expected it within {within} without a fault", value, when, still, at(due), in_round(location)).with([node(who)])
@@ -211,7 +213,9 @@ fn check_in_force(node_events: &NodeEvents<'_>, known: &Configurations<'_>, find
             let location = node_events.location_at(who, one.invoked_ns);
             if known.is_malformed(name, value) {
                 findings.broken_at("malformed", &[location], || {
-                    let (value, when, round) = (found(value), begun(one), in_round(location));
+                    let value = found(value);
+                    let when = begun(one);
+                    let round = in_round(location);
                     message!("{name}: {who} had the malformed value {} in force from {}{round}", value, when)
                         .with([wrong(one)])
                 });
@@ -222,7 +226,9 @@ fn check_in_force(node_events: &NodeEvents<'_>, known: &Configurations<'_>, find
                 known.ok.get(&(*name, version)).filter(|one| !known.is_malformed(name, &one.input));
             if let Some(configure) = configure.filter(|configure| configure.input != *value) {
                 findings.broken_at("other-value", &[location], || {
-                    let (other, right, when) = (found(value), expected(&configure.input), ended(configure));
+                    let other = found(value);
+                    let right = expected(&configure.input);
+                    let when = ended(configure);
                     message!("{name}: {who} had {} in force as version {version} {}{}, but that version was configured {} as {}", other, begun(one), in_round(location), when, right).with([wrong(one)])
                 });
             }
@@ -231,7 +237,9 @@ fn check_in_force(node_events: &NodeEvents<'_>, known: &Configurations<'_>, find
                 higher.filter(|(_, earlier)| node_events.unbroken(who, earlier.invoked_ns, one.invoked_ns));
             if let Some((last, earlier)) = higher {
                 findings.broken_at("went-back", &[location], || {
-                    let (now, then, round) = (begun(one), begun(earlier), in_round(location));
+                    let now = begun(one);
+                    let then = begun(earlier);
+                    let round = in_round(location);
                     message!(
                         "{name}: {who} went back to version {version} {}{round}, after version {last} {}",
                         now,

@@ -116,7 +116,9 @@ fn check_post(post: &Operation, findings: &mut Findings) {
     };
     if !near(reported, right) {
         findings.broken_at("wrong-mean", &[location(post)], || {
-            let (who, when, all) = (name(post), begun(post).with([wrong(post)]), shown(post));
+            let who = name(post);
+            let when = begun(post).with([wrong(post)]);
+            let all = shown(post);
             message!(
                 "round {round}: {} posted the mean {reported} {}, but the mean of its values is {right}: {}",
                 who,
@@ -157,7 +159,10 @@ fn check_values(
         }
         let locations = [Location { round: Some(round), sensor: Some(who) }, location(of)];
         findings.broken_at("wrong-value", &locations, || {
-            let (leader, f, when, value) = (name(of), &of.f, begun(of).with([wrong(of)]), found(value));
+            let leader = name(of);
+            let f = &of.f;
+            let when = begun(of).with([wrong(of)]);
+            let value = found(value);
             let what = match own.last() {
                 Some(one) => message!(
                     "which measured {} {}",
@@ -202,7 +207,10 @@ fn check_records<'a>(
         };
         if let Some(first) = records.get(&round) {
             findings.broken_at("recorded-twice", &[location(record), location(first)], || {
-                let (who, earlier, now, then) = (name(record), name(first), begun(record).with([wrong(record)]), begun(first));
+                let who = name(record);
+                let earlier = name(first);
+                let now = begun(record).with([wrong(record)]);
+                let then = begun(first);
                 message!("round {round}: the mean that {} posted was recorded {}, but one by {} had already been recorded {}", who, now, earlier, then)
             });
         }
@@ -220,7 +228,10 @@ fn check_records<'a>(
             continue;
         };
         findings.broken_at("wrong-mean", &[location(record), location(source)], || {
-            let (f, leader, when, all) = (&source.f, name(source), begun(source), shown(source));
+            let f = &source.f;
+            let leader = name(source);
+            let when = begun(source);
+            let all = shown(source);
             let right = mean(source).unwrap_or(f64::NAN);
             message!("round {round}: {reported} was recorded {} as the mean, but the mean of the {f} by {} {} is {right}: {}", begun(record).with([wrong(record)]), leader, when, all)
         });

@@ -49,7 +49,8 @@ impl Checker for OneLeader {
             if sensor(first) != Some(who) {
                 let locations = [first, operation].map(|one| locate(&node_events, one));
                 findings.broken_at("shared-epoch", &locations, || {
-                    let (one, other) = (describe(&node_events, first), describe(&node_events, operation));
+                    let one = describe(&node_events, first);
+                    let other = describe(&node_events, operation);
                     message!(
                         "epoch {epoch}: {} ({}) and {who} ({}) both acted as its leader",
                         name(first),
@@ -159,7 +160,9 @@ impl<'a> ReleaseLog<'a> {
 
 fn stale(what: &str, operation: &Operation, epoch: u64, later: &Operation) -> Message {
     let round = number(operation, "round").map_or(String::new(), |round| format!("round {round}: "));
-    let (who, when, next) = (name(operation), begun(operation).with([wrong(operation)]), name(later));
+    let who = name(operation);
+    let when = begun(operation).with([wrong(operation)]);
+    let next = name(later);
     let over = number(later, "epoch").unwrap_or(0);
     let next_round = number(later, "round").map_or(String::new(), |round| format!("round {round} "));
     message!(

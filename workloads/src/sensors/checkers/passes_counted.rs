@@ -103,7 +103,8 @@ fn is_known(increment: &Operation) -> bool {
 fn passes<'a>(node_events: &NodeEvents<'a>, findings: &mut Findings) -> Passes<'a> {
     let mut passes = Passes::new();
     for step in node_events.steps.iter().filter(|step| step.operation.f == "increment") {
-        let (one, pass) = (step.operation, passes.entry((step.sensor, step.round)).or_default());
+        let one = step.operation;
+        let pass = passes.entry((step.sensor, step.round)).or_default();
         if one.outcome != Outcome::Fail {
             pass.begun_ns = pass.begun_ns.or(Some(one.invoked_ns));
         }
@@ -118,7 +119,10 @@ fn passes<'a>(node_events: &NodeEvents<'a>, findings: &mut Findings) -> Passes<'
             continue;
         };
         findings.broken_at("counted-twice", &[step.location()], || {
-            let (who, round, then, now) = (step.sensor, step.round, ended(first), ended(one));
+            let who = step.sensor;
+            let round = step.round;
+            let then = ended(first);
+            let now = ended(one);
             message!("round {round}: the pass of {who} was counted {}, and again {}", then, now)
                 .with([wrong(one)])
         });
@@ -170,11 +174,14 @@ impl PassesCounted {
         findings: &mut Findings,
     ) {
         let known = self.initial.map(i128::from).or_else(|| from_the_start(node_events).then_some(0));
-        let (mut low, mut high) = (known.unwrap_or(0), known.unwrap_or(i128::MAX));
-        let (mut low_by, mut high_by): (Option<&Observation<'_>>, Option<&Observation<'_>>) = (None, None);
+        let mut low = known.unwrap_or(0);
+        let mut high = known.unwrap_or(i128::MAX);
+        let mut low_by: Option<&Observation<'_>> = None;
+        let mut high_by: Option<&Observation<'_>> = None;
         let mut broken = 0;
         for observation in observations {
-            let (from, to) = (observation.seen - observation.most, observation.seen - observation.least);
+            let from = observation.seen - observation.most;
+            let to = observation.seen - observation.least;
             if from > high || to < low {
                 broken += 1;
                 let by = if from > high { high_by } else { low_by };
@@ -192,10 +199,12 @@ impl PassesCounted {
                 continue;
             }
             if from > low {
-                (low, low_by) = (from, Some(observation));
+                low = from;
+                low_by = Some(observation);
             }
             if to < high {
-                (high, high_by) = (to, Some(observation));
+                high = to;
+                high_by = Some(observation);
             }
         }
         if known.is_none() && broken == 0 {
@@ -235,7 +244,8 @@ fn miscounted(
     low: (i128, Option<&Observation<'_>>),
     high: (i128, Option<&Observation<'_>>),
 ) -> Message {
-    let (least, most) = (observation.least + low.0, observation.most.saturating_add(high.0));
+    let least = observation.least + low.0;
+    let most = observation.most.saturating_add(high.0);
     let by = if observation.seen < least { low.1 } else { high.1 };
     let since = by.map_or(Message::default(), |by| {
         message!(", since {} was {} {}", what(by.operation), by.seen, ended(by.operation))
@@ -243,7 +253,8 @@ fn miscounted(
     let why = if observation.seen < least { "passes are lost" } else { "more than all passes" };
     let expected =
         if most >= i128::from(u64::MAX) { format!("{least} or more") } else { format!("{least} to {most}") };
-    let (seen, found) = (what(observation.operation), observation.seen);
+    let seen = what(observation.operation);
+    let found = observation.seen;
     message!("{} was {found} {}, expected {expected}{}: {why}", seen, ended(observation.operation), since)
         .with([wrong(observation.operation)])
 }
@@ -271,7 +282,8 @@ fn check_distinct(increments: &[&Operation], findings: &mut Findings) {
         };
         if let Some(earlier) = first.insert(total, one) {
             findings.broken_at("same-total", &[location(one), location(earlier)], || {
-                let (this, other) = (what(one), what(earlier));
+                let this = what(one);
+                let other = what(earlier);
                 message!("{} was {total} {}, the same as {} {}", this, ended(one), other, ended(earlier))
                     .with([wrong(one)])
             });
@@ -308,8 +320,11 @@ fn check_counted(node_events: &NodeEvents<'_>, findings: &mut Findings) {
                     continue;
                 }
                 findings.broken_at("uncounted", &[pass.location()], || {
-                    let (who, round, next) = (pass.sensor, pass.round, step.round);
-                    let (then, now) = (ended(pass.operation), begun(one));
+                    let who = pass.sensor;
+                    let round = pass.round;
+                    let next = step.round;
+                    let then = ended(pass.operation);
+                    let now = begun(one);
                     let tried = failed.map_or(Message::default(), |failed| {
                         let why = failed.error.as_ref().map_or("nothing", |error| &error.kind);
                         message!("; its increment had failed {} with {why}", ended(failed))

@@ -70,7 +70,8 @@ impl Checker for Progress {
         let begin = seen.operations.first().map_or(0, |first| first.invoked_ns);
         let healed = faults.iter().filter_map(|fault| fault.end_ns).max().unwrap_or(begin).max(begin);
         if reached.len() < self.min_rounds {
-            let (count, least) = (reached.len(), self.min_rounds);
+            let count = reached.len();
+            let least = self.min_rounds;
             findings.unknown("too-few", || format!("expected at least {least} rounds, found {count}"));
         }
         if let Some(fault) = unhealed {
@@ -115,7 +116,9 @@ impl Progress {
     ) {
         let bound = nanos(self.bound);
         let before = reached.iter().rev().find(|(time, _)| *time <= healed).map(|(_, round)| *round);
-        let (mut since, mut last, mut worst) = (healed, before, 0);
+        let mut since = healed;
+        let mut last = before;
+        let mut worst = 0;
         let ends =
             reached.iter().filter(|(time, _)| *time > healed).map(|(time, round)| (*time, Some(*round)));
         for (time, round) in ends.chain([(end, None)]) {
@@ -130,7 +133,8 @@ impl Progress {
                     message!("{}{}", text, describe_steps(&steps)).with(sensors)
                 });
             }
-            (since, last) = (time.max(since), round.or(last));
+            since = time.max(since);
+            last = round.or(last);
         }
         self.check_end(reached, (healed, end), findings);
         let moved = reached.iter().any(|(time, _)| *time > healed);

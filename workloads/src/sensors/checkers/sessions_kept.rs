@@ -93,9 +93,12 @@ fn owner(one: &Operation) -> &str {
 }
 
 fn early(one: &Operation, location: Location<'_>, silent: u64, timeout: u64) -> Message {
-    let (who, when, round) = (owner(one), begun(one), in_round(location));
+    let who = owner(one);
+    let when = begun(one);
+    let round = in_round(location);
     let session = number(one, "session").map_or(String::new(), |session| format!(" {session}"));
-    let (silent, timeout) = (seconds(silent), seconds(timeout));
+    let silent = seconds(silent);
+    let timeout = seconds(timeout);
     message!(
         "{who} learned {}{round} that its session{session} had expired, {silent} after its last confirmed heartbeat; expected {timeout}",
         when
@@ -114,6 +117,7 @@ fn lost(one: &Operation, location: Location<'_>, from: u64, faults: &[FaultWindo
         let label = if fault.label.is_empty() { &fault.kind } else { &fault.label };
         format!("the last fault ({label}) was healed at {}", seconds(end))
     });
-    let (when, round) = (begun(one), in_round(location));
+    let when = begun(one);
+    let round = in_round(location);
     message!("{who} learned {}{round} that its session{session} had expired, although {since}", when)
 }

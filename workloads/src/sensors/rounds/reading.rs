@@ -75,7 +75,8 @@ impl Reader {
     /// the crash.
     fn sensor(&mut self, operation: &Operation) -> Option<usize> {
         let at = *self.positions.get(text(operation, "sensor")?)?;
-        let (end, ending) = (self.end(operation), self.ending(operation));
+        let end = self.end(operation);
+        let ending = self.ending(operation);
         let log = self.logs.get_mut(at)?;
         log.events.push(operation.invoked_ns);
         if ending == Ending::Crashed {
@@ -102,7 +103,8 @@ impl Reader {
     fn activity(&mut self, operation: &Operation, activity: Activity) -> Option<()> {
         let at = self.sensor(operation)?;
         let round = whole(operation, "round")?;
-        let (end_ns, ending) = (self.end(operation), self.ending(operation));
+        let end_ns = self.end(operation);
+        let ending = self.ending(operation);
         let value = match (activity, ending) {
             // A successful measurement must have a value.
             (Activity::Measuring, Ending::Done) => Some(real(operation, "value")?),
@@ -151,7 +153,8 @@ impl Reader {
 
     fn release(&mut self, operation: &Operation) -> Option<()> {
         let sensor = self.sensor(operation)?;
-        let (round, epoch) = (whole(operation, "round")?, whole(operation, "epoch")?);
+        let round = whole(operation, "round")?;
+        let epoch = whole(operation, "epoch")?;
         let values = member(operation, "values")?.as_object()?;
         let value = |(name, value): (&String, &Value)| Some((name.clone(), plausible(value)?));
         let values = values.iter().map(value).collect::<Option<BTreeMap<String, f64>>>()?;
@@ -173,10 +176,12 @@ impl Reader {
 
     fn post(&mut self, operation: &Operation) -> Option<()> {
         let sensor = self.sensor(operation)?;
-        let (round, epoch) = (whole(operation, "round")?, whole(operation, "epoch")?);
+        let round = whole(operation, "round")?;
+        let epoch = whole(operation, "epoch")?;
         let mean = real(operation, "mean")?;
         self.logs.get_mut(sensor)?.leader_events.push((operation.invoked_ns, epoch));
-        let (end_ns, ending) = (self.end(operation), self.ending(operation));
+        let end_ns = self.end(operation);
+        let ending = self.ending(operation);
         if ending != Ending::Done {
             let error = operation.error.as_ref().map(ToString::to_string).unwrap_or_default();
             let start_ns = operation.invoked_ns;

@@ -67,7 +67,9 @@ fn whole(rounds: &Rounds, focus: Option<u64>, end_ns: u64) -> View {
         let numbers: Vec<u64> = rounds.spans.keys().copied().collect();
         let (from, to) = about(rounds, &numbers, focus);
         (view.start_ns, view.end_ns) = extent(rounds, &numbers[from..=to]);
-        let (first, last, all) = (numbers[from], numbers[to], numbers.len());
+        let first = numbers[from];
+        let last = numbers[to];
+        let all = numbers.len();
         view.left_out.push(format!("Of {all} rounds only {first} to {last} are drawn."));
     }
     view.note_lanes(rounds);
@@ -79,15 +81,19 @@ fn about(rounds: &Rounds, numbers: &[u64], focus: u64) -> (usize, usize) {
     let shapes =
         |at: usize| numbers.get(at).and_then(|round| rounds.spans.get(round)).map_or(0, |s| s.shapes);
     let middle = numbers.binary_search(&focus).unwrap_or(0);
-    let (mut from, mut to, mut sum) = (middle, middle, shapes(middle));
+    let mut from = middle;
+    let mut to = middle;
+    let mut sum = shapes(middle);
     loop {
         let before = from.checked_sub(1).filter(|at| sum + shapes(*at) <= MOST_SHAPES);
         if let Some(at) = before {
-            (from, sum) = (at, sum + shapes(at));
+            from = at;
+            sum = sum + shapes(at);
         }
         let after = Some(to + 1).filter(|at| *at < numbers.len() && sum + shapes(*at) <= MOST_SHAPES);
         if let Some(at) = after {
-            (to, sum) = (at, sum + shapes(at));
+            to = at;
+            sum = sum + shapes(at);
         }
         if before.is_none() && after.is_none() {
             return (from, to);
@@ -100,7 +106,8 @@ fn close(rounds: &Rounds, focus: u64, why: &str) -> View {
     let numbers: Vec<u64> = rounds.spans.keys().copied().collect();
     let middle = numbers.binary_search(&focus).unwrap_or(0);
     let last = numbers.len().saturating_sub(1);
-    let (from, to) = (middle.saturating_sub(CLOSE_ROUNDS), (middle + CLOSE_ROUNDS).min(last));
+    let from = middle.saturating_sub(CLOSE_ROUNDS);
+    let to = (middle + CLOSE_ROUNDS).min(last);
     let (start_ns, end_ns) = extent(rounds, numbers.get(from..=to).unwrap_or_default());
     let lanes = lanes(rounds, Some(focus), CLOSE_LANES);
     let about = Some(format!("Round {focus} ({why}) and the rounds around it."));
@@ -157,7 +164,8 @@ fn lanes(rounds: &Rounds, focus: Option<u64>, most: usize) -> Vec<usize> {
 impl View {
     /// Adds a sentence on the sensors that are not shown.
     fn note_lanes(&mut self, rounds: &Rounds) {
-        let (shown, all) = (self.lanes.len(), rounds.sensors.len());
+        let shown = self.lanes.len();
+        let all = rounds.sensors.len();
         if shown < all {
             self.left_out.push(format!(
                 "Of {all} sensors {shown} are drawn: those with a violation, the leaders, and the last ones to measure."

@@ -24,14 +24,16 @@ fn drawn(events: &[Event], verdict: Option<&TestVerdict>) -> (String, String, Op
     )
     .unwrap();
     let file = |run: &RunDirectory, name: &str| fs::read_to_string(run.report().join(name)).ok();
-    let (whole, close) = (file(&run, "rounds.svg"), file(&run, "rounds-close.svg"));
+    let whole = file(&run, "rounds.svg");
+    let close = file(&run, "rounds-close.svg");
     (page, whole.unwrap_or_default(), close)
 }
 
 /// The SVG group with a class.
 fn group<'a>(svg: &'a str, class: &str) -> &'a str {
     let start = svg.find(&format!("<g class=\"{class}\"")).expect(class);
-    let (mut depth, mut at) = (0, start);
+    let mut depth = 0;
+    let mut at = start;
     loop {
         let next = at + svg[at..].find("<").unwrap();
         depth += i32::from(svg[next..].starts_with("<g ") || svg[next..].starts_with("<g>"));

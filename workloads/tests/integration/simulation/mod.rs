@@ -52,7 +52,8 @@ pub fn cut(events: &[Event], from: u64) -> Vec<Event> {
     };
     let mut kept: Vec<Event> = events.iter().filter(keep).cloned().collect();
     for (index, event) in (0..).zip(&mut kept) {
-        (event.index, event.time) = (index, event.time.saturating_sub(from));
+        event.index = index;
+        event.time = event.time.saturating_sub(from);
     }
     kept
 }
@@ -160,7 +161,8 @@ impl Simulation {
     /// A process starts, or a session is opened.
     fn boot(&mut self, at: usize, time: u64) {
         self.sessions += 1;
-        let (name, session) = (self.sensors[at].name.clone(), self.sessions);
+        let name = self.sensors[at].name.clone();
+        let session = self.sessions;
         self.note(time, "session", json!({"sensor": name, "session": session, "state": "opened"}));
         self.configured(at, time + 1);
         (self.sensors[at].up, self.sensors[at].ready) = (true, time + 2);
@@ -288,10 +290,13 @@ impl Simulation {
     ) -> u64 {
         let mean = values.values().filter_map(Value::as_f64).sum::<f64>() / values.len() as f64;
         let id = format!("r{round}");
-        let (mut time, mut recorded, mut attempt) = (now, false, 0);
+        let mut time = now;
+        let mut recorded = false;
+        let mut attempt = 0;
         let changes = if chaos && self.chance(25) { 2 } else { 1 };
         for turn in 0..changes {
-            let (sensor, epoch) = (self.sensors[self.leader].name.clone(), self.epoch);
+            let sensor = self.sensors[self.leader].name.clone();
+            let epoch = self.epoch;
             for _ in 0..2 {
                 attempt += 1;
                 let post = json!({"sensor": sensor, "epoch": epoch, "round": round, "mean": mean, "values": values, "attempt": attempt});

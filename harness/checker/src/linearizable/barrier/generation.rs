@@ -92,13 +92,15 @@ pub(super) enum Why {
 
 impl Generation {
     pub(super) fn add(&mut self, visit: Visit, operation: usize, recorded: &Operation) {
-        let (invoke, certain) = (recorded.invoke_index, recorded.outcome == Outcome::Ok);
+        let invoke = recorded.invoke_index;
+        let certain = recorded.outcome == Outcome::Ok;
         let complete = recorded.complete_index.unwrap_or(u64::MAX);
         if visit.arrives {
             let arrival = self.arrivals.entry(visit.party).or_insert(Arrival { operation, invoke, certain });
             arrival.certain |= certain;
             if invoke < arrival.invoke {
-                (arrival.invoke, arrival.operation) = (invoke, operation);
+                arrival.invoke = invoke;
+                arrival.operation = operation;
             }
         }
         if visit.passes {

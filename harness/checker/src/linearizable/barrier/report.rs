@@ -114,7 +114,8 @@ impl Report<'_> {
     ) -> Failure {
         let stuck = &self.operations[early.passage];
         let number = self.values.text(number);
-        let (arrived, why) = (self.arrived(generation, early.complete), self.why(early.why));
+        let arrived = self.arrived(generation, early.complete);
+        let why = self.why(early.why);
         let end_ns = stuck.completed_ns.unwrap_or(stuck.invoked_ns);
         let later_ns = match early.why {
             Why::Later { arrival, .. } => self.operations[arrival].invoked_ns,

@@ -60,8 +60,10 @@ impl<'a, K: Mask> Crashes<'a, K> {
             classes[class].members.push(at as u32)?;
         }
         let spare = lay_out(&mut classes);
-        let (words, identical) = (spare.len(), vec![K::EMPTY; classes.len()]);
-        let (open, index) = (Vec::new(), Index::new(tracker));
+        let words = spare.len();
+        let identical = vec![K::EMPTY; classes.len()];
+        let open = Vec::new();
+        let index = Index::new(tracker);
         let mut new = Self { classes, identical, open, words, spare, packs, index, scratch: vec![0; words] };
         new.number_scratch()?;
         Ok(new)
@@ -137,7 +139,9 @@ impl<'a, K: Mask> Crashes<'a, K> {
     }
 
     fn number_scratch(&mut self) -> Result<u32, Limit> {
-        let (words, packs, scratch) = (self.words, &self.packs, &self.scratch);
+        let words = self.words;
+        let packs = &self.packs;
+        let scratch = &self.scratch;
         let hash = scratch.iter().fold(0, |hash: u64, word| mix(hash.rotate_left(7) ^ word));
         let is = |known: u32| packs[known as usize * words..][..words] == **scratch;
         if let Some(known) = self.index.find(hash, is) {
@@ -200,7 +204,9 @@ fn lay_out(classes: &mut [Class<'_>]) -> Vec<u64> {
             spare.push(0);
             shift = 0;
         }
-        (class.word, class.shift, class.field) = (spare.len() as u32 - 1, shift, (1 << bits) - 1);
+        class.word = spare.len() as u32 - 1;
+        class.shift = shift;
+        class.field = (1 << bits) - 1;
         shift += bits + 1;
         if let Some(word) = spare.last_mut() {
             *word |= 1 << (shift - 1);

@@ -14,7 +14,8 @@ impl<K: Mask> Search<'_, K> {
         let legal = self.pending.legal(one.state, &mut self.objects)?;
         for next in legal.and(self.pending.mutators).without(one.placed).slots() {
             let operation = self.pending.at(next);
-            let (call, class) = (operation.call, operation.class);
+            let call = operation.call;
+            let class = operation.class;
             if !one.placed.covers(operation.identical_before) {
                 continue;
             }

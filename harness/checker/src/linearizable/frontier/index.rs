@@ -46,7 +46,8 @@ impl<'a> Index<'a> {
         if self.links.len() == self.heads.len() {
             self.rehash()?;
         }
-        let (hash, number) = ((hash >> 32) as u32, self.links.len() as u32);
+        let hash = (hash >> 32) as u32;
+        let number = self.links.len() as u32;
         let bucket = hash as usize & (self.heads.len() - 1);
         self.links.push((hash, self.heads[bucket]))?;
         self.heads[bucket] = number;

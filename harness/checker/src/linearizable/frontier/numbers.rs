@@ -42,7 +42,8 @@ impl<'a, M: Model> Numbers<'a, M> {
     /// # Errors
     /// Fails if the memory budget runs out.
     pub(super) fn number(&mut self, state: M::State) -> Result<u32, Limit> {
-        let (hash, states) = (hash_of(&state), &self.states);
+        let hash = hash_of(&state);
+        let states = &self.states;
         if let Some(known) = self.state_index.find(hash, |known| states[known as usize] == state) {
             return Ok(known);
         }
@@ -83,7 +84,8 @@ impl<M: Model> Numbered for Numbers<'_, M> {
     }
 
     fn class_of(&mut self, call: usize) -> Result<u32, Limit> {
-        let (calls, classes) = (&self.task.calls, &self.classes);
+        let calls = &self.task.calls;
+        let classes = &self.classes;
         let op = &calls[call].op;
         let hash = hash_of(op);
         let is = |class: u32| calls[classes[class as usize] as usize].op == *op;

@@ -188,7 +188,9 @@ impl<'a, K: Mask> Pending<'a, K> {
     pub(super) fn restore(&mut self, copy: &Underway<'a, K>) -> Result<(), Limit> {
         self.slots.truncate(0);
         self.slots.copy(&copy.slots)?;
-        (self.occupied, self.observations, self.mutators) = (copy.occupied, copy.observations, copy.mutators);
+        self.occupied = copy.occupied;
+        self.observations = copy.observations;
+        self.mutators = copy.mutators;
         self.latest.resize(K::SLOTS, 0)?;
         self.epoch += K::SLOTS as u64;
         Ok(())

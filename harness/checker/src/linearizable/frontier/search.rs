@@ -362,7 +362,8 @@ impl<'a, K: Mask> Search<'a, K> {
             }
         }
         for at in 0..self.layer.len().min(MAX_TRIED) {
-            let (one, mut next) = (*self.layer.at(at), 0);
+            let one = *self.layer.at(at);
+            let mut next = 0;
             while let Some(class) = self.crashes.open(next)
                 && one.unobserved != DOMINATED
                 && numbers.len() < Counterexample::<u32>::MAX_STATES

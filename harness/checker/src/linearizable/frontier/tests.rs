@@ -26,12 +26,15 @@ fn tracker() -> BudgetTracker {
 fn history(rng: &mut ChaCha8Rng, clients: usize, count: usize, flips: usize) -> Task<Register> {
     let mut values = Values::default();
     let v: Vec<ValueId> = (0..4).map(|value| values.intern(&Value::from(value))).collect();
-    let (mut calls, mut open) = (Vec::new(), Vec::new());
-    let (mut state, mut now) = (ValueId::NIL, 0);
+    let mut calls = Vec::new();
+    let mut open = Vec::new();
+    let mut state = ValueId::NIL;
+    let mut now = 0;
     while calls.len() < count || !open.is_empty() {
         now += 1;
         if calls.len() < count && open.len() < clients {
-            let (a, b) = (v[rng.random_range(0..4)], v[rng.random_range(0..4)]);
+            let a = v[rng.random_range(0..4)];
+            let b = v[rng.random_range(0..4)];
             let op =
                 [RegisterOp::Read(a), RegisterOp::Write(a), RegisterOp::Cas(a, b)][rng.random_range(0..3)];
             open.push((calls.len(), false));
@@ -65,7 +68,8 @@ fn history(rng: &mut ChaCha8Rng, clients: usize, count: usize, flips: usize) -> 
 
 /// The verdict of one pass with that beam width; `None` if it dropped too much.
 fn verdict<K: Mask>(task: &Task<Register>, width: usize, stuck: Option<usize>) -> Option<bool> {
-    let (model, tracker) = (Register::with_cas(Value::Null), tracker());
+    let model = Register::with_cas(Value::Null);
+    let tracker = tracker();
     let mut numbers = Numbers::new(&model, task, &tracker);
     let effort = Effort::new(&tracker, Allowance::UNLIMITED);
     let found = Search::<K>::begin(&mut numbers, &effort, width).unwrap().run();
@@ -100,7 +104,8 @@ fn confirm(
 fn every_beam_width_agrees_with_the_depth_first_search() {
     let mut rng = ChaCha8Rng::seed_from_u64(11);
     let model = Register::with_cas(Value::Null);
-    let (mut verdicts, mut cut) = ([0; 2], [0; 2]);
+    let mut verdicts = [0; 2];
+    let mut cut = [0; 2];
     for round in 0..400 {
         let task = history(&mut rng, 2 + round % 6, 30 + round % 50, round % 5);
         let stuck = match Wgl.search(&model, &task, &tracker()) {
@@ -126,7 +131,8 @@ fn every_beam_width_agrees_with_the_depth_first_search() {
 fn a_wider_mask_is_used_if_there_are_too_few_slots() {
     let read = |at| Call { op: RegisterOp::Read(ValueId::NIL), invoke: at, complete: Some(1_000 + at) };
     let task = Task { init: ValueId::NIL, calls: (0..65).map(read).collect() };
-    let (model, tracker) = (Register::new(Value::Null), tracker());
+    let model = Register::new(Value::Null);
+    let tracker = tracker();
     let mut numbers = Numbers::new(&model, &task, &tracker);
     let effort = Effort::new(&tracker, Allowance::UNLIMITED);
     let mut narrow = Search::<u64>::begin(&mut numbers, &effort, 1).unwrap();
@@ -138,8 +144,10 @@ fn a_wider_mask_is_used_if_there_are_too_few_slots() {
 #[test]
 fn a_pass_that_goes_back_still_decides_correctly() {
     let mut rng = ChaCha8Rng::seed_from_u64(12);
-    let (model, tracker) = (Register::with_cas(Value::Null), tracker());
-    let (mut refutations_tried, mut decided) = (0, [0; 2]);
+    let model = Register::with_cas(Value::Null);
+    let tracker = tracker();
+    let mut refutations_tried = 0;
+    let mut decided = [0; 2];
     for round in 0..60 {
         let mut task = history(&mut rng, 4 + round % 7, 400, 0);
         let is_read = |call: &Call<RegisterOp>| matches!(call.op, RegisterOp::Read(_));
@@ -167,7 +175,8 @@ fn a_pass_that_goes_back_still_decides_correctly() {
 #[test]
 fn only_completions_that_cannot_be_passed_are_refuted() {
     let mut rng = ChaCha8Rng::seed_from_u64(13);
-    let (model, tracker) = (Register::with_cas(Value::Null), tracker());
+    let model = Register::with_cas(Value::Null);
+    let tracker = tracker();
     let mut refuted = 0;
     for round in 0..200 {
         let task = history(&mut rng, 2 + round % 5, 24, round % 3);
@@ -201,7 +210,8 @@ fn only_completions_that_cannot_be_passed_are_refuted() {
 
 #[test]
 fn dropped_configurations_do_not_make_a_history_illegal() {
-    let [nil, one] = [ValueId::NIL, ValueId::of(1)];
+    let nil = ValueId::NIL;
+    let one = ValueId::of(1);
     let call = |op, invoke, complete| Call { op, invoke, complete: Some(complete) };
     // The write is tried first, and then the cas is illegal.
     let write = call(RegisterOp::Write(one), 0, 9);

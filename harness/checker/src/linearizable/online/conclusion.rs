@@ -46,7 +46,8 @@ impl<'a> Online<'a> {
     }
 
     fn sort_keys(&self) -> Sorted<'_, 'a> {
-        let (mut sorted, mut violated) = (Sorted::default(), Vec::new());
+        let mut sorted = Sorted::default();
+        let mut violated = Vec::new();
         for key in &self.keys {
             match key.stage {
                 Stage::Followed(_) if key.unchecked == 0 => sorted.counted.push(key),

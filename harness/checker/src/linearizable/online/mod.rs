@@ -116,8 +116,8 @@ impl<'a> Online<'a> {
         budget: &Budget,
         window: usize,
     ) -> Self {
-        let (time, memory_bytes) =
-            (budget.time.min(SEARCH.time), budget.memory_bytes.min(SEARCH.memory_bytes));
+        let time = budget.time.min(SEARCH.time);
+        let memory_bytes = budget.memory_bytes.min(SEARCH.memory_bytes);
         Self {
             checker,
             budget: *budget,
@@ -201,7 +201,8 @@ impl<'a> Online<'a> {
 
     /// Cuts the idle keys down to their last operations.
     fn sweep(&mut self) {
-        (self.since_sweep, self.scratch) = (0, Values::default());
+        self.since_sweep = 0;
+        self.scratch = Values::default();
         let held = |at: &usize| match &self.keys[*at].stage {
             Stage::Followed(window) => window.len(),
             _ => 0,

@@ -80,7 +80,9 @@ impl<'a, M: Model> InState<'a, M> {
     }
 
     fn with(&self, state: M::State, values: Values) -> Option<Box<dyn Object<'a> + 'a>> {
-        let (model, algorithm, values) = (self.model, self.algorithm, values.into_list());
+        let model = self.model;
+        let algorithm = self.algorithm;
+        let values = values.into_list();
         (values.len() <= MAX_VALUES).then(|| Box::new(Self { model, algorithm, state, values }) as _)
     }
 }
@@ -100,7 +102,8 @@ impl<'a, M: Model> Object<'a> for InState<'a, M> {
     }
 
     fn search(&self, operations: &[(&Operation, Option<u64>)], tracker: &BudgetTracker) -> Found {
-        let (mut values, mut sources) = (Values::of_list(&self.values), Vec::new());
+        let mut values = Values::of_list(&self.values);
+        let mut sources = Vec::new();
         let mut task = Task { init: self.state.clone(), calls: Vec::with_capacity(operations.len()) };
         for (source, &(operation, complete)) in operations.iter().enumerate() {
             match self.model.parse(operation, &mut values) {
@@ -127,7 +130,8 @@ impl<'a, M: Model> Object<'a> for InState<'a, M> {
     }
 
     fn after(&self, order: &[&Operation]) -> Option<Box<dyn Object<'a> + 'a>> {
-        let (mut state, mut values) = (self.state.clone(), Values::of_list(&self.values));
+        let mut state = self.state.clone();
+        let mut values = Values::of_list(&self.values);
         for operation in order {
             state = self.model.step(&state, &self.op(operation, &mut values)?)?;
         }

@@ -131,7 +131,8 @@ impl<'a> Window<'a> {
             }
             Role::Required { .. } => self.required.push(operation.clone()),
             Role::Optional => {
-                let (operation, is_used) = (operation.clone(), used.is_some());
+                let operation = operation.clone();
+                let is_used = used.is_some();
                 self.uncertain.push(Uncertain { operation, is_open: false, is_awaited: false, is_used });
                 self.forget_crashed(MOST_CRASHED * context.size);
             }
@@ -237,7 +238,8 @@ impl<'a> Window<'a> {
         anchor: usize,
         object: &dyn Object<'a>,
     ) -> Option<&Operation> {
-        let (begun, ended) = (self.required[anchor].invoke_index, completion(&self.required[anchor]));
+        let begun = self.required[anchor].invoke_index;
+        let ended = completion(&self.required[anchor]);
         let may_follow =
             (0..self.len()).filter(|at| *at != anchor && completion(&self.required[*at]) >= begun);
         let uncertain = (0..self.uncertain.len()).map(Place::Uncertain);
@@ -270,7 +272,8 @@ impl<'a> Window<'a> {
 
     /// The index of the event before which the operations must have completed that are cut off.
     fn horizon(&mut self, context: &Context<'_>, cut: Cut) -> u64 {
-        let (size, required) = (context.size, &self.required);
+        let size = context.size;
+        let required = &self.required;
         let older_than = |latest: usize| &required[..required.len().saturating_sub(latest)];
         let overdue = older_than(PATIENCE * size).last().map_or(0, completion);
         self.uncertain.iter_mut().for_each(|one| one.is_awaited &= one.operation.invoke_index >= overdue);

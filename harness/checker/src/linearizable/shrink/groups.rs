@@ -123,7 +123,8 @@ impl UnionFind {
     }
 
     fn join(&mut self, left: usize, right: usize) {
-        let (left, right) = (self.root(left), self.root(right));
+        let left = self.root(left);
+        let right = self.root(right);
         self.0[left.max(right)] = left.min(right);
     }
 }

@@ -37,7 +37,8 @@ fn least_prefix<E>(
         fails(&part)
     };
     // No length below `low` fails, and `high` fails.
-    let (mut low, mut high) = (0, bound);
+    let mut low = 0;
+    let mut high = bound;
     let mut doubling = true;
     while low < high {
         let middle = low + (high - low) / 2;

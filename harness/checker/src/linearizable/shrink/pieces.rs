@@ -53,7 +53,8 @@ impl<M: Model> Pieces<M> {
                 Ok(Parsed::Optional(op)) => Some(op),
                 _ => None,
             };
-            let (dependency, invoke) = (model.dependency(&op), operation.invoke_index);
+            let dependency = model.dependency(&op);
+            let invoke = operation.invoke_index;
             let call = Call { op, invoke, complete };
             pieces.push(Piece { source, call, dependency, observation, open, forgotten: false });
         }

@@ -54,7 +54,8 @@ impl<'a, M: Model> Trial<'a, M> {
 
     /// The calls that a polynomial algorithm names as the reason, as positions in `kept`.
     pub(super) fn suspects(&self, kept: &[usize]) -> Vec<usize> {
-        let (task, slice) = (self.pieces.task(kept), self.slice());
+        let task = self.pieces.task(kept);
+        let slice = self.slice();
         for procedure in self.model.decision_procedures() {
             if let Ok(Decision::Illegal { core }) = procedure.decide(self.model, &task, &slice) {
                 return core.into_iter().filter_map(|call| kept.get(call).copied()).collect();

@@ -61,7 +61,8 @@ fn verify_erased(
     if found != certificate.history {
         let describe =
             |print: &Fingerprint| format!("{} operations, checksum {}", print.operations, print.crc32);
-        let (expected, found) = (describe(&certificate.history), describe(&found));
+        let expected = describe(&certificate.history);
+        let found = describe(&found);
         return refuted(format!("it belongs to another history: expected {expected}, found {found}"));
     }
     match &certificate.violation {
@@ -94,7 +95,9 @@ fn every_key(
             return refuted(format!("there are two orders for {named}"));
         }
     }
-    let (keys, mut operations, mut observed) = (objects.len(), 0, false);
+    let keys = objects.len();
+    let mut operations = 0;
+    let mut observed = false;
     for (key, own) in objects {
         let order = orders.get(&key).copied().unwrap_or_default();
         observed |= replayed(model, &own, order, &shown(key))?;
@@ -136,7 +139,8 @@ fn replayed(
         last_begun = last_begun.max(one.invoke);
         observed |= one.complete.is_some() && model.depends_on_state(&one.op);
         let Some(after) = model.step(&state, &one.op) else {
-            let (op, held) = (model.show(&one.op, &values), model.show_state(&state, &values));
+            let op = model.show(&one.op, &values);
+            let held = model.show_state(&state, &values);
             return refute(&format!("{op} is not legal when the {} was {held}", model.object()));
         };
         state = after;
@@ -150,13 +154,16 @@ fn replayed(
 /// Checks that the missing operations can be left out, and that the others have no legal order.
 fn violated(model: &dyn ErasedModel, history: &History, violation: &Violation) -> Result<Proved, Refusal> {
     let until = violation.until.unwrap_or(u64::MAX);
-    let (mut kept, mut open) = (distinct(&violation.operations)?, distinct(&violation.open)?);
+    let mut kept = distinct(&violation.operations)?;
+    let mut open = distinct(&violation.open)?;
     if unexplained(model, history, violation, until)? {
         return Ok(Proved::Invalid { operations: kept.len() });
     }
     let mut values = Values::default();
     let init = model.init(&mut values);
-    let (mut uses, mut stays, mut goes) = (Vec::new(), Vec::new(), Vec::new());
+    let mut uses = Vec::new();
+    let mut stays = Vec::new();
+    let mut goes = Vec::new();
     let mut ended: HashMap<Process, u64> = HashMap::new();
     for (_, operation) in clients(&history.operations).filter(|(_, one)| one.key == violation.key) {
         let Some(one) = used(model, operation, &mut values)?.filter(|one| one.invoke <= until) else {
@@ -277,7 +284,8 @@ fn forgotten(model: &dyn ErasedModel, operation: &Operation, values: &mut Values
     let invoke = operation.invoke_index;
     let mut open =
         Operation { outcome: Outcome::Info, output: Value::Null, error: None, ..operation.clone() };
-    (open.complete_index, open.completed_ns) = (None, None);
+    open.complete_index = None;
+    open.completed_ns = None;
     match model.parse(&open, values)? {
         Parsed::Optional(op) => Ok(Used { op, invoke, complete: None }),
         _ => refuted(format!("the completion of event {invoke} cannot be ignored")),
@@ -291,7 +299,8 @@ fn orderable(model: &dyn ErasedModel, init: Opaque, uses: &[Used]) -> Result<boo
     let completed = uses.iter().enumerate().filter_map(|(at, one)| Some((one.complete?, at, true)));
     let mut events: Vec<(u64, usize, bool)> = invoked.chain(completed).collect();
     events.sort_unstable();
-    let (mut pending, mut steps): (Vec<usize>, u64) = (Vec::new(), 0);
+    let mut pending: Vec<usize> = Vec::new();
+    let mut steps: u64 = 0;
     // Which pending operations have taken effect, in order of invocation, and the state.
     let mut reached: HashSet<(Vec<usize>, Opaque)> = HashSet::from([(Vec::new(), init)]);
     for (event, at, completes) in events {

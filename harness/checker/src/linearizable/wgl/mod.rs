@@ -323,7 +323,8 @@ impl<'a, M: Model> Search<'a, M> {
                 self.unobserved = Some(state_before.clone());
             }
         }
-        let (kind, call) = (choice.kind, choice.call);
+        let kind = choice.kind;
+        let call = choice.call;
         self.order.push(Frame { kind, call, state_before, unobserved_before, high_before });
     }
 

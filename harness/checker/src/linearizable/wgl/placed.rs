@@ -54,7 +54,8 @@ impl Placed {
 
     /// The bits from `low` to `high` in words; the first bit is that of `low`. At least one word.
     pub(super) fn window(&self) -> impl Iterator<Item = u64> + '_ {
-        let (base, shift) = (self.low / 64, self.low % 64);
+        let base = self.low / 64;
+        let shift = self.low % 64;
         let words = (self.high - self.low).div_ceil(64).max(1);
         (base..base + words).map(move |at| {
             let upper = if shift == 0 { 0 } else { self.words[at + 1] << (64 - shift) };

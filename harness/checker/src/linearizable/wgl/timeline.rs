@@ -96,13 +96,15 @@ impl Timeline {
     }
 
     fn unlink(&mut self, at: u32) {
-        let (prev, next) = (self.prev[at as usize], self.next[at as usize]);
+        let prev = self.prev[at as usize];
+        let next = self.next[at as usize];
         self.next[prev as usize] = next;
         self.prev[next as usize] = prev;
     }
 
     fn relink(&mut self, at: u32) {
-        let (prev, next) = (self.prev[at as usize], self.next[at as usize]);
+        let prev = self.prev[at as usize];
+        let next = self.next[at as usize];
         self.next[prev as usize] = at;
         self.prev[next as usize] = at;
     }

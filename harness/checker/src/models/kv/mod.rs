@@ -114,7 +114,8 @@ impl Kv {
             f @ ("append" | "cas") => format!("{f} with {}", operation.input),
             f => format!("{f:?}"),
         };
-        let (event, model) = (operation.invoke_index, self.name());
+        let event = operation.invoke_index;
+        let model = self.name();
         Unsupported { event, model, expected: expected.to_owned(), found }
     }
 
@@ -122,7 +123,8 @@ impl Kv {
         let Some([from, to]) = operation.input.as_array().map(Vec::as_slice) else {
             return Err(self.unsupported(operation, "cas with a value of the form [from, to]"));
         };
-        let (from, to) = (self.datum(from, values), self.datum(to, values));
+        let from = self.datum(from, values);
+        let to = self.datum(to, values);
         Ok(match operation.outcome {
             Outcome::Ok if returned_false(operation) => Parsed::Required(KvOp::Refused(from, to)),
             Outcome::Ok => Parsed::Required(KvOp::Cas(from, to)),

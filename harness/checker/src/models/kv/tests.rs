@@ -32,7 +32,8 @@ fn parse(model: &Kv, values: &mut Values, f: &str, value: Value) -> KvOp {
 
 /// Whether these operations are legal in this order.
 fn legal(initial: Value, operations: &[(&str, Value)]) -> bool {
-    let (model, mut values) = (Kv::new(initial), Values::default());
+    let model = Kv::new(initial);
+    let mut values = Values::default();
     let mut state = Some(model.init(&mut values));
     for (f, value) in operations {
         let op = parse(&model, &mut values, f, value.clone());
@@ -66,7 +67,8 @@ fn a_missing_key_reads_as_nil_or_as_the_empty_string() {
 
 #[test]
 fn failed_operations_are_observations_only_if_the_error_says_so() {
-    let (model, mut values) = (Kv::new(json!(null)), Values::default());
+    let model = Kv::new(json!(null));
+    let mut values = Values::default();
     let mut part = |f: &str, value: Value, error: &str| {
         model.parse(&operation(f, value, Outcome::Fail, Some(error)), &mut values).unwrap()
     };
@@ -90,7 +92,8 @@ fn failed_operations_are_observations_only_if_the_error_says_so() {
 
 #[test]
 fn errors_name_the_event_and_the_expected_value() {
-    let (model, mut values) = (Kv::new(json!("")), Values::default());
+    let model = Kv::new(json!(""));
+    let mut values = Values::default();
     let mut error = |f: &str, value| {
         model.parse(&operation(f, value, Outcome::Ok, None), &mut values).unwrap_err().to_string()
     };
@@ -110,7 +113,8 @@ fn errors_name_the_event_and_the_expected_value() {
 
 #[test]
 fn long_values_are_shown_by_their_end() {
-    let (model, mut values) = (Kv::new(json!("")), Values::default());
+    let model = Kv::new(json!(""));
+    let mut values = Values::default();
     let op = parse(&model, &mut values, "get", json!("x".repeat(70) + "y"));
     assert_eq!(model.claim(&op, &values), format!("returned …\"{}y\"", "x".repeat(59)));
 }

@@ -50,7 +50,8 @@ impl Text {
             None => piece.digest,
             Some(_) => Digest::of(&piece.own),
         };
-        let (length, digest) = (self.0.length.saturating_add(piece.own.len()), self.0.digest.then(own));
+        let length = self.0.length.saturating_add(piece.own.len());
+        let digest = self.0.digest.then(own);
         Self(Arc::new(Piece { before: Some(self), own: Arc::clone(&piece.own), length, digest }))
     }
 
@@ -81,7 +82,8 @@ impl Text {
 
     /// Compares the bytes, piece by piece from the end.
     fn same_bytes(&self, other: &Self) -> bool {
-        let (mut left, mut right) = (Ending::of(self), Ending::of(other));
+        let mut left = Ending::of(self);
+        let mut right = Ending::of(other);
         loop {
             if left.rest.len() == right.rest.len() && left.meets(&right) {
                 return true;

@@ -22,7 +22,8 @@ const CLASSES: [(&str, &[Kind]); 6] = [
 
 /// Reports the cycles of each class, unless there is one with fewer kinds of edges.
 pub(super) fn check(logs: &Logs<'_>, anomalies: &mut Anomalies) {
-    let (graph, mut found) = (Graph::of(logs), Vec::<&[Kind]>::new());
+    let graph = Graph::of(logs);
+    let mut found = Vec::<&[Kind]>::new();
     for (name, kinds) in CLASSES {
         let is_part = |known: &&[Kind]| known[0] == kinds[0] && known.iter().all(|kind| kinds.contains(kind));
         let cycles = if found.iter().any(is_part) { Vec::new() } else { graph.cycles(kinds) };
@@ -37,7 +38,8 @@ fn explain(logs: &Logs<'_>, cycle: &[Edge]) -> Message {
     let history = logs.history;
     let operation = |at: usize| history.all[at].operation;
     let step = |edge: &Edge| {
-        let (first, second) = (describe(operation(edge.from)), describe(operation(edge.to)));
+        let first = describe(operation(edge.from));
+        let second = describe(operation(edge.to));
         if edge.kind == Realtime {
             return message!("{} completed before {} began", first, second);
         }

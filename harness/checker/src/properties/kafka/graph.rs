@@ -38,7 +38,8 @@ pub(super) struct Graph {
 
 impl Graph {
     pub fn of(logs: &Logs<'_>) -> Self {
-        let (all, count) = (&logs.history.all, logs.history.all.len());
+        let all = &logs.history.all;
+        let count = logs.history.all.len();
         let mut graph = Self {
             transactions: count,
             outgoing: vec![Vec::new(); 2 * count],
@@ -105,8 +106,9 @@ impl Graph {
     }
 
     fn postorder(&self, kinds: &[Kind]) -> Vec<usize> {
-        let (mut is_visited, mut order, mut path) =
-            (vec![false; self.outgoing.len()], Vec::new(), Vec::new());
+        let mut is_visited = vec![false; self.outgoing.len()];
+        let mut order = Vec::new();
+        let mut path = Vec::new();
         for root in 0..self.outgoing.len() {
             if !std::mem::replace(&mut is_visited[root], true) {
                 path.push((root, self.outgoing[root].iter()));
@@ -126,7 +128,8 @@ impl Graph {
 
     /// The cycle through an edge with the fewest transactions.
     fn close(&self, first: Edge, is_inside: &dyn Fn(&Edge) -> bool) -> Vec<Edge> {
-        let (mut reached_by, mut waiting) = (HashMap::default(), VecDeque::from([first]));
+        let mut reached_by = HashMap::default();
+        let mut waiting = VecDeque::from([first]);
         while let Some(edge) = waiting.pop_front().filter(|_| !reached_by.contains_key(&first.from)) {
             if reached_by.contains_key(&edge.to) {
                 continue;

@@ -82,7 +82,8 @@ impl<'a> Logs<'a> {
     }
 
     fn place(&mut self, witness: &'a Operation, record: &Record, anomalies: &mut Anomalies) {
-        let (history, Record { key, message, offset }) = (self.history, *record);
+        let history = self.history;
+        let Record { key, message, offset } = *record;
         let trace = &mut self.traces[message];
         let Some(offset) = offset.filter(|offset| !trace.offsets.contains(offset)) else { return };
         trace.offsets.push(offset);
@@ -168,8 +169,10 @@ impl<'a> Logs<'a> {
 
     /// Reports committed messages that were never polled, and says if the history shows too little.
     pub fn check_sent(&self, anomalies: &mut Anomalies) {
-        let (history, covered) = (self.history, self.covered());
-        let (mut unseen, mut acknowledged) = (Vec::new(), 0);
+        let history = self.history;
+        let covered = self.covered();
+        let mut unseen = Vec::new();
+        let mut acknowledged = 0;
         let ends = Ends::new(history);
         for (_, txn) in history.all.iter().enumerate().filter(|(at, _)| self.is_committed[*at]) {
             acknowledged += if txn.is_ok() { txn.sends.len() } else { 0 };
@@ -237,7 +240,8 @@ impl<'a> Logs<'a> {
     }
 
     fn check_evidence(&self, unseen: &[&Operation], acknowledged: usize, anomalies: &mut Anomalies) {
-        let (history, findings) = (self.history, &mut anomalies.findings);
+        let history = self.history;
+        let findings = &mut anomalies.findings;
         let polled = self.traces.iter().filter(|trace| trace.reader.is_some()).count();
         if polled == 0 {
             findings.unknown("nothing", || "no poll returned a message");

@@ -41,7 +41,8 @@ pub(super) fn check(logs: &Logs<'_>, anomalies: &mut Anomalies) {
             session.assign(keys, txn.operation.f == "subscribe");
         }
         let mut step = Step { logs, txn, anomalies: &mut *anomalies };
-        let (sent, polled) = (step.sends(at, session), step.polls(session));
+        let sent = step.sends(at, session);
+        let polled = step.polls(session);
         if txn.is_ok() {
             session.sent.extend(sent);
             session.polled.extend(polled);
@@ -68,7 +69,9 @@ struct Step<'a, 'b> {
 impl<'a> Step<'a, '_> {
     /// Checks the sends of the transaction, which has this position. Returns its last send of each key.
     fn sends(&mut self, at: usize, session: &Session<'a>) -> Positions<'a> {
-        let (logs, by, mut own) = (self.logs, self.txn.operation, Positions::default());
+        let logs = self.logs;
+        let by = self.txn.operation;
+        let mut own = Positions::default();
         for send in &self.txn.sends {
             let Some(offset) = logs.sent_offset(at, send) else { continue };
             let inner = own.insert(send.key, Some(Position { offset, by, may_have_moved: false })).flatten();
@@ -95,7 +98,8 @@ impl<'a> Step<'a, '_> {
 
     /// Checks the polls of the transaction. Returns its last poll of each key.
     fn polls(&mut self, session: &Session<'a>) -> Positions<'a> {
-        let (txn, mut own) = (self.txn, Positions::default());
+        let txn = self.txn;
+        let mut own = Positions::default();
         for batch in &txn.batches {
             for record in &batch.records {
                 let offset = self.logs.polled_offset(record);
@@ -118,7 +122,8 @@ impl<'a> Step<'a, '_> {
 
     /// Checks that a polled offset is the next after the last one, or else the first that the poll asked for.
     fn poll(&mut self, batch: &Batch, offset: i64, last: Option<Position<'_>>, is_internal: bool) {
-        let (logs, by) = (self.logs, self.txn.operation);
+        let logs = self.logs;
+        let by = self.txn.operation;
         let Some(due) = last.map(|last| last.offset.saturating_add(1)).or(batch.from) else { return };
         let is_allowed = self.txn.rebalanced.contains(&batch.key)
             || !is_internal && last.is_some_and(|last| last.may_have_moved);

@@ -75,7 +75,8 @@ impl<'a> Transactions<'a> {
     pub fn read(operations: &'a [Operation]) -> Result<Self, Message> {
         let mut history = Self::default();
         for operation in operations.iter().filter(|one| !IGNORED.contains(&one.f.as_str())) {
-            let (at, f) = (operation.invoke_index, operation.f.as_str());
+            let at = operation.invoke_index;
+            let f = operation.f.as_str();
             if !["send", "poll", "txn", "assign", "subscribe"].contains(&f) {
                 let expected = "send, poll, txn, assign or subscribe";
                 return Err(message!("{}: kafka expected {expected}, found {f:?}", event(at)));
@@ -129,8 +130,8 @@ impl<'a> Transactions<'a> {
     fn steps(&mut self, txn: &mut Transaction<'a>) -> Result<(), Mismatch<'a>> {
         let Operation { input, output, .. } = txn.operation;
         let list = |steps: &'a Value| steps.as_array().map(Vec::as_slice).ok_or(("a list of steps", steps));
-        let (invoked, completed) =
-            (list(input)?, if txn.is_ok() { list(output)? } else { list(output).unwrap_or(&[]) });
+        let invoked = list(input)?;
+        let completed = if txn.is_ok() { list(output)? } else { list(output).unwrap_or(&[]) };
         let mut invoked_sends = invoked.iter().filter(|step| step[0] == "send");
         for step in completed {
             match (step[0].as_str(), step.as_array().map_or(&[][..], Vec::as_slice)) {
@@ -138,7 +139,8 @@ impl<'a> Transactions<'a> {
                     // A message may itself look like a pair, and a send without a result repeats it.
                     let is_repeated = invoked_sends.next().is_some_and(|sent| sent[2] == *result);
                     let pair = pair(result).filter(|_| txn.is_ok() || !is_repeated);
-                    let (key, (offset, message)) = (self.key(key), pair.unwrap_or((None, result)));
+                    let key = self.key(key);
+                    let (offset, message) = pair.unwrap_or((None, result));
                     txn.sends.push(self.record(key, message, offset));
                 }
                 (Some("poll"), [_] | [_, _]) => txn.batches.extend(self.batches(&step[1], None)?),

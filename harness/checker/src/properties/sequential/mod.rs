@@ -67,7 +67,8 @@ impl<M: Model> Sequential<M> {
     }
 
     fn explain(&self, program: &Program<'_, M>, search: &Search<'_, M>, values: &Values) -> Message {
-        let (placed, total) = (search.deepest_placed(), program.required);
+        let placed = search.deepest_placed();
+        let total = program.required;
         let next = search.deepest();
         let stuck = next.iter().map(|(step, state)| {
             let operation = step.operation;
@@ -123,7 +124,8 @@ impl<M: Model> Checker for Sequential<M> {
             Ok(Answer::Order) => {}
             Ok(Answer::NoOrder) => judgement.broken("no-order", self.explain(&program, &search, &values)),
             Err(limit) => {
-                let (placed, total) = (search.deepest_placed(), program.required);
+                let placed = search.deepest_placed();
+                let total = program.required;
                 let reason =
                     format!("undecided, because {limit} after {placed} of {total} operations were placed");
                 judgement.unknown("exhausted", reason);

@@ -117,7 +117,8 @@ impl<'s, M: Model> Search<'s, M> {
     pub(super) fn new(model: &'s M, program: &'s Program<'s, M>, tracker: &'s BudgetTracker) -> Self {
         let now = Configuration { placed: vec![0; program.sessions.len()], states: program.initial.clone() };
         let deepest = (0, now.clone());
-        let (reservation, dead_ends) = (tracker.reservation(), HashSet::new());
+        let reservation = tracker.reservation();
+        let dead_ends = HashSet::new();
         Self { model, program, tracker, reservation, now, required: 0, dead_ends, deepest, steps: 0 }
     }
 

@@ -45,8 +45,11 @@ impl Order<'_, '_> {
         const NONE: usize = usize::MAX;
         let next = self.successors();
         let count = self.key.writes.len();
-        let (mut component, mut index, mut low) = (vec![NONE; count], vec![NONE; count], vec![NONE; count]);
-        let (mut stack, mut visited) = (Vec::new(), 0);
+        let mut component = vec![NONE; count];
+        let mut index = vec![NONE; count];
+        let mut low = vec![NONE; count];
+        let mut stack = Vec::new();
+        let mut visited = 0;
         for root in 0..count {
             if index[root] != NONE {
                 continue;
@@ -96,20 +99,23 @@ impl Order<'_, '_> {
     /// Whether the write that must come later was acknowledged before the other one was invoked.
     fn against_real_time(&self, constraint: &Constraint<'_>) -> bool {
         let Some(to) = constraint.to else { return false };
-        let (earlier, later) = (self.key.writes[to].operation, self.key.writes[constraint.from].operation);
+        let earlier = self.key.writes[to].operation;
+        let later = self.key.writes[constraint.from].operation;
         let acknowledged = earlier.outcome == ordalia_history::Outcome::Ok;
         acknowledged && earlier.complete_index.is_some_and(|end| end < later.invoke_index)
     }
 
     fn before_the_first(&self, constraint: &Constraint<'_>) -> Message {
-        let (of, why) = (of_key(self.key.name), self.why(constraint));
+        let of = of_key(self.key.name);
+        let why = self.why(constraint);
         message!("{}{}: the register had its initial value again", of, why)
     }
 
     fn reversed(&self, constraint: &Constraint<'_>) -> Message {
         let to = constraint.to.map_or_else(Message::default, |to| self.value(Some(to)));
-        let (of, why, from) =
-            (of_key(self.key.name), self.why(constraint), self.value(Some(constraint.from)));
+        let of = of_key(self.key.name);
+        let why = self.why(constraint);
+        let from = self.value(Some(constraint.from));
         message!(
             "{}{}, although the write of {} was acknowledged before that of {} began: this is a violation if the store orders writes by real time",
             of,
@@ -146,7 +152,8 @@ impl Order<'_, '_> {
                 queue.push_back(to);
             }
         }
-        let (mut path, mut at) = (Vec::new(), constraint.from);
+        let mut path = Vec::new();
+        let mut at = constraint.from;
         while let Some(step) = reached.get(&at) {
             path.push(*step);
             at = step.from;
@@ -161,7 +168,8 @@ impl Order<'_, '_> {
 
     /// `process 2 read 5 (events 3–4) and later read 3 (events 7–8)`
     fn why(&self, constraint: &Constraint<'_>) -> Message {
-        let (from, to) = (self.value(Some(constraint.from)), self.value(constraint.to));
+        let from = self.value(Some(constraint.from));
+        let to = self.value(constraint.to);
         let did = |operation: &ordalia_history::Operation, value: Message| match operation.f.as_str() {
             "cas" => message!("used {} in a cas{}", value, events(operation)),
             "write" => message!("wrote {}{}", value, events(operation)),
@@ -173,8 +181,10 @@ impl Order<'_, '_> {
                 message!("{} {} and later {}", actor(first), did(first, from), later)
             }
             Why::ReadFrom { earlier, saw, then } => {
-                let (process, writer) = (actor(then), actor(earlier));
-                let (had, saw) = (did(earlier, from), events(saw));
+                let process = actor(then);
+                let writer = actor(earlier);
+                let had = did(earlier, from);
+                let saw = events(saw);
                 message!(
                     "{} {} before a write that {} read{}, and {} later {}",
                     writer,

@@ -90,7 +90,8 @@ impl<'a> Traces<'a> {
             let name = operation.key.as_ref();
             let key = *at_key.entry(name).or_insert(self.keys.len());
             if key == self.keys.len() {
-                let (writes, versions) = (Vec::new(), HashMap::new());
+                let writes = Vec::new();
+                let versions = HashMap::new();
                 self.keys.push(Key { name, writes, versions, ambiguous: false });
             }
             let session = *of_process.entry(operation.process).or_insert_with(|| {
@@ -136,7 +137,9 @@ impl<'a> Traces<'a> {
             (false, None) if step.value == initial => Access::Read(None),
             _ => {
                 findings.unknown("unwritten", || {
-                    let (of, what, value) = (of_key(key.name), describe(step.operation), show(step.value));
+                    let of = of_key(key.name);
+                    let what = describe(step.operation);
+                    let value = show(step.value);
                     message!(
                         "{}{} returned {}, which nobody wrote; the guarantee says nothing of that",
                         of,
@@ -167,7 +170,9 @@ impl<'a> Key<'a> {
         if (earlier.is_some() || step.value == initial) && !self.ambiguous {
             self.ambiguous = true;
             findings.unknown("ambiguous", || {
-                let (of, what, value) = (of_key(self.name), describe(step.operation), show(step.value));
+                let of = of_key(self.name);
+                let what = describe(step.operation);
+                let value = show(step.value);
                 let first = earlier.map_or("which is the initial value of the key".into(), |first| {
                     message!("as {} did", describe(first.operation))
                 });
@@ -186,7 +191,9 @@ impl<'a> Key<'a> {
 
 fn report_unsupported(operation: &Operation, expected: &str, findings: &mut Findings) {
     findings.unknown("unsupported", || {
-        let (event, f, input) = (operation.invoke_index, &operation.f, show(&operation.input));
+        let event = operation.invoke_index;
+        let f = &operation.f;
+        let input = show(&operation.input);
         message!("{}: expected {expected}, found {f:?} with {}", wording::event(event), input)
     });
 }

@@ -77,7 +77,8 @@ impl<'a> Changes<'a> {
             stream.events().for_each(|event| changes.add_event(stream, event, violations));
         }
         let spans: Vec<_> = input.streams.iter().filter_map(|one| Some((one, covered(one)?))).collect();
-        let (mut is_listed, Self { by_key, in_order }) = (HashSet::default(), &mut changes);
+        let mut is_listed = HashSet::default();
+        let Self { by_key, in_order } = &mut changes;
         for key in input.writes.iter().map(|write| write.key).filter(|key| is_listed.insert(*key)) {
             let known = by_key.entry(key).or_default();
             known.add_deletes(|from, to| {

@@ -115,7 +115,8 @@ impl<'a> Input<'a> {
         let has_numbers =
             operations.iter().any(|one| ["write", "put"].contains(&one.f.as_str()) && is_result(one));
         for operation in operations.iter().filter(|one| !IGNORED.contains(&one.f.as_str())) {
-            let (at, f) = (operation.invoke_index, operation.f.as_str());
+            let at = operation.invoke_index;
+            let f = operation.f.as_str();
             let read = match f {
                 "write" | "put" | "delete" | "txn" if operation.outcome == Outcome::Fail => Ok(()),
                 "write" | "put" | "delete" | "txn" => {
@@ -167,8 +168,8 @@ impl<'a> Input<'a> {
             return Ok(());
         }
         let request = ("null, or an object with any of key, prefix and from", input);
-        let (prefix, from) =
-            (optional(&input["prefix"], Value::as_str), optional(&input["from"], Value::as_u64));
+        let prefix = optional(&input["prefix"], Value::as_str);
+        let from = optional(&input["from"], Value::as_u64);
         let is_known = input.is_null() || has_only(input, &["key", "prefix", "from"]);
         let (prefix, from) = prefix.zip(from).filter(|_| is_known).ok_or(request)?;
         let key = present(&input["key"]).or(operation.key.as_ref());

@@ -11,7 +11,8 @@ use crate::{Message, message};
 pub(super) fn check(stream: &Stream<'_>, violations: &mut Violations) {
     let mut seen = HashSet::default();
     // The revisions of the last event and of the last progress.
-    let (mut last, mut progress) = (None, None);
+    let mut last = None;
+    let mut progress = None;
     for response in &stream.responses {
         if let Response::Progress(revision) = *response {
             if let Some(before) = last.max(progress).filter(|before| revision < *before) {

@@ -48,7 +48,8 @@ struct Order<'a, 'v> {
 
 /// Checks `unique`, `ordered` and `reliable`, and that each value was written.
 pub(super) fn check(input: &Input<'_>, violations: &mut Violations) {
-    let (mut keys, mut by_key) = (Vec::new(), HashMap::<&Value, (Vec<&Log<'_>>, Vec<&Write<'_>>)>::default());
+    let mut keys = Vec::new();
+    let mut by_key = HashMap::<&Value, (Vec<&Log<'_>>, Vec<&Write<'_>>)>::default();
     for log in &input.logs {
         keys.extend((!by_key.contains_key(log.key)).then_some(log.key));
         by_key.entry(log.key).or_default().0.push(log);
@@ -67,7 +68,8 @@ pub(super) fn check(input: &Input<'_>, violations: &mut Violations) {
 impl<'a, 'v> Order<'a, 'v> {
     /// `None` if a value is written twice, which makes the verdict unknown.
     fn of(key: &'a Value, writes: &[&Write<'a>], violations: &'v mut Violations) -> Option<Self> {
-        let (mut items, mut by_value) = (vec![Item { done: Some(1), ..Item::default() }], HashMap::default());
+        let mut items = vec![Item { done: Some(1), ..Item::default() }];
+        let mut by_value = HashMap::default();
         for (value, write) in writes.iter().filter_map(|write| Some((write.value?, write.operation))) {
             if by_value.insert(value, items.len()).is_some() {
                 violations.0.unknown("repeated-value", || {
@@ -91,7 +93,8 @@ impl<'a, 'v> Order<'a, 'v> {
     }
 
     fn check(&mut self, logs: &[&Log<'a>]) {
-        let (mut watchers, mut reached) = (HashMap::<Process, Watcher>::default(), Vec::new());
+        let mut watchers = HashMap::<Process, Watcher>::default();
+        let mut reached = Vec::new();
         for log in logs {
             let Some(revision) = log.revision else {
                 self.follow(log, &mut Watcher::default());
@@ -116,7 +119,8 @@ impl<'a, 'v> Order<'a, 'v> {
     }
 
     fn follow(&mut self, log: &Log<'a>, watcher: &mut Watcher) {
-        let (watch, end) = (log.operation, log.operation.complete_index.map_or(u64::MAX, |index| index + 2));
+        let watch = log.operation;
+        let end = log.operation.complete_index.map_or(u64::MAX, |index| index + 2);
         for value in log.values {
             let reported = || message!("{} reported {}", wrong(watch), found(value));
             let Some(at) = self.by_value.get(value).copied().filter(|at| self.items[*at].invoked < end)
@@ -205,9 +209,11 @@ impl<'a, 'v> Order<'a, 'v> {
     fn zone(&mut self, run: &[usize]) -> Option<Zone> {
         let mut zone = Zone { first_done: *run.first()?, last_invoked: *run.first()? };
         for &at in run {
-            let (item, latest) = (self.items[at], self.items[zone.last_invoked]);
+            let item = self.items[at];
+            let latest = self.items[zone.last_invoked];
             if let Some((_, watch)) = item.previous.filter(|_| item.done < Some(latest.invoked)) {
-                let (early, late) = (self.written(at), self.written(zone.last_invoked));
+                let early = self.written(at);
+                let late = self.written(zone.last_invoked);
                 self.add(
                     "ordered",
                     message!("{} has {} after {}, which was written later", wrong(watch), early, late),
@@ -239,7 +245,8 @@ impl<'a, 'v> Order<'a, 'v> {
 
     /// Reports the step of a run that passes over a write of another run.
     fn report_skip(&mut self, outer: Zone, skipped: usize) {
-        let (mut at, done) = (outer.last_invoked, self.items[skipped].done);
+        let mut at = outer.last_invoked;
+        let done = self.items[skipped].done;
         while let Some((previous, _)) =
             self.items[at].previous.filter(|(previous, _)| Some(self.items[*previous].invoked) > done)
         {

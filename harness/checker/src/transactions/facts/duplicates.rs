@@ -110,7 +110,8 @@ impl Facts<'_> {
     }
 
     fn check_read(&mut self, txn: Id, op: &Op, own: &mut Own) {
-        let (history, subject) = (self.history, Subject::read(self.history, txn, op.version));
+        let history = self.history;
+        let subject = Subject::read(self.history, txn, op.version);
         if !matches!(op.kind, Access::Prefix(_)) {
             self.check_values(txn, history.seen(op));
         }

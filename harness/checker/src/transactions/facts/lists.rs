@@ -48,7 +48,9 @@ impl Facts<'_> {
 
     fn fork(&mut self, reader: Id, op: Op) {
         let history = self.history;
-        let (own, key, mut distinct) = (history.seen(&op), history.key(op.key), HashSet::default());
+        let own = history.seen(&op);
+        let key = history.key(op.key);
+        let mut distinct = HashSet::default();
         if let Some(twice) = own.iter().find(|version| !distinct.insert(**version)) {
             self.duplicate(reader, *twice);
         }
@@ -56,7 +58,8 @@ impl Facts<'_> {
         let at = own.iter().zip(&key.longest).take_while(|(own, other)| own == other).count();
         let txns = [history.writer(own[at]), history.writer(key.longest[at]), reader, key.witness];
         self.report("incompatible-order", Base::ReadCommitted, Subject::key(op.key), &txns, |h| {
-            let (own, other) = (h.list_text(&own[..=at]), h.list_text(&key.longest[..=at]));
+            let own = h.list_text(&own[..=at]);
+            let other = h.list_text(&key.longest[..=at]);
             format!(
                 "key {} begins with {own} for {}, but with {other} for {}",
                 h.key_name(op.key),
@@ -69,11 +72,14 @@ impl Facts<'_> {
     /// Checks that two appends of one transaction keep their order.
     pub(super) fn check_own_order(&mut self, key: Id, earlier: Id, later: Id) {
         if self.known(later).position < self.known(earlier).position {
-            let (writer, reader) = (self.history.writer(later), self.history.key(key).witness);
+            let writer = self.history.writer(later);
+            let reader = self.history.key(key).witness;
             self.is_disordered[key as usize] = true;
             let subject = Subject::read(self.history, reader, later);
             self.report("incompatible-order", Base::ReadCommitted, subject, &[writer, reader], |h| {
-                let (earlier, later, key) = (h.text(earlier), h.text(later), h.key_name(key));
+                let earlier = h.text(earlier);
+                let later = h.text(later);
+                let key = h.key_name(key);
                 format!("{} appended {earlier} and then {later} to key {key}, but {} read {later} without {earlier} before it", h.name(writer), h.name(reader))
             });
         }

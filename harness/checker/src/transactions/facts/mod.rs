@@ -104,7 +104,8 @@ impl<'h> Facts<'h> {
         writers.dedup();
         let committed = writers.iter().filter(|txn| self.is_committed[**txn as usize]).count();
         (writers.len() >= MANY_WRITERS).then(|| {
-            let (committed, all) = (count(committed as u64), many(writers.len(), "writing transaction"));
+            let committed = count(committed as u64);
+            let all = many(writers.len(), "writing transaction");
             format!("nothing was observed: {committed} of {all} committed, and no other transaction read their writes")
         })
     }
@@ -203,8 +204,10 @@ impl<'h> Facts<'h> {
     }
 
     fn observe_row(&mut self, reader: Id, op: &Op, query: Id) {
-        let (history, subject) = (self.history, Subject::read(self.history, reader, op.version));
-        let (predicate, is_returned) = (history.predicate(query), op.kind == Access::Row(query));
+        let history = self.history;
+        let subject = Subject::read(self.history, reader, op.version);
+        let predicate = history.predicate(query);
+        let is_returned = op.kind == Access::Row(query);
         if is_returned && predicate.matches(&history.value(op.version)) == Some(false) {
             let txns = [history.writer(op.version), reader];
             self.report("predicate-read-mismatch", Base::ReadUncommitted, subject, &txns, |h| {
@@ -223,9 +226,11 @@ impl<'h> Facts<'h> {
     }
 
     fn observe(&mut self, reader: Id, seen: &[Id]) {
-        let (history, mut aborted) = (self.history, None);
+        let history = self.history;
+        let mut aborted = None;
         for &version in seen {
-            let (writer, key) = (history.writer(version), history.key_of(version));
+            let writer = history.writer(version);
+            let key = history.key_of(version);
             let read = || {
                 format!(
                     "{} read {} in key {}",
@@ -284,10 +289,12 @@ impl<'h> Facts<'h> {
         for (reader, (key, version)) in
             self.reads.pairs().filter(is_intermediate).take(EXAMPLES).collect::<Vec<_>>()
         {
-            let (writer, next) = (self.history.writer(version), self.known(version).overwritten_by);
+            let writer = self.history.writer(version);
+            let next = self.known(version).overwritten_by;
             let subject = Subject::read(self.history, reader, version);
             self.report("G1b", Base::ReadCommitted, subject, &[writer, reader], |h| {
-                let (key, writer) = (h.key_name(key), h.name(writer));
+                let key = h.key_name(key);
+                let writer = h.name(writer);
                 format!(
                     "{} read key {key} when {writer} had written {}, but not yet {}",
                     h.name(reader),

@@ -63,16 +63,19 @@ impl Facts<'_> {
 
     fn write(&mut self, op: &Op, touched: &mut Touched) {
         if touched.writes == 0 {
-            (touched.first_write, touched.parent) = (op.version, touched.item);
+            touched.first_write = op.version;
+            touched.parent = touched.item;
         } else {
             self.versions[touched.last_write as usize].overwritten_by = op.version;
             self.check_own_order(op.key, touched.last_write, op.version);
         }
-        (touched.last_write, touched.writes) = (op.version, touched.writes + 1);
+        touched.last_write = op.version;
+        touched.writes = touched.writes + 1;
     }
 
     fn read(&mut self, op: &Op, touched: &mut Touched) {
-        let (history, txn) = (self.history, touched.txn);
+        let history = self.history;
+        let txn = touched.txn;
         let read = || history.describe_read(txn, op);
         let subject = Subject { wrong: txn, key: op.key, found: op.version };
         let version = match self.before_own_writes(op, touched) {
@@ -148,7 +151,8 @@ impl Facts<'_> {
         }
         let rival = self.history.writer(known.child);
         self.report("lost-update", Base::CursorStability, Subject { wrong: txn, ..Subject::key(op.key) }, &[self.history.writer(parent), rival, txn], |h| {
-            let (key, value) = (h.key_name(op.key), h.text(parent));
+            let key = h.key_name(op.key);
+            let value = h.text(parent);
             format!("{} and {} both read key {key} when its last write was {value}, and both wrote it; neither saw the other's update", h.name(rival), h.name(txn))
         });
     }

@@ -45,7 +45,8 @@ impl<'g> Tangle<'g> {
 
     /// The shortest cycles through some of these edges. With `is_single`, they have no further anti-dependency.
     fn through(&self, kind: Kind, edges: impl Iterator<Item = (Id, Id)>, is_single: bool) -> Vec<Proof> {
-        let (mut paths, mut found) = (None, Vec::new());
+        let mut paths = None;
+        let mut found = Vec::new();
         for (from, first) in edges.take(TRIES).map(|(from, to)| self.view.hop(from, kind, to)) {
             let paths = paths.get_or_insert_with(|| Paths::new(self.view.vertices()));
             let hops = paths.find(first, from, |vertex| {
@@ -70,7 +71,8 @@ impl<'g> Tangle<'g> {
         let count = inside.clone().count();
         let members =
             crate::transactions::groups::Groups::of(count, inside.map(|vertex| (self.of(vertex), vertex)));
-        let (mut reached, mut closed) = (vec![0_u128; count], Vec::new());
+        let mut reached = vec![0_u128; count];
+        let mut closed = Vec::new();
         for batch in edges.chunks(128) {
             let span = batch.iter().map(|(from, _)| self.of(*from)).min().unwrap_or(0)..=self.of(batch[0].1);
             span.clone().for_each(|component| reached[component as usize] = 0);
@@ -140,13 +142,15 @@ pub(crate) fn cycles(graph: &Graph) -> Vec<Proof> {
 
 /// Cycles of all shapes that are worse than a known one.
 fn of_order<'g>(tangle: impl Fn(Base) -> Tangle<'g>, known: Option<Shape>) -> Vec<Proof> {
-    let (writes, dependencies) = (tangle(Base::ReadUncommitted), tangle(Base::ReadCommitted));
+    let writes = tangle(Base::ReadUncommitted);
+    let dependencies = tangle(Base::ReadCommitted);
     let mut found = writes.through(Kind::Ww, writes.edges(Kind::Ww), false);
     found.extend(dependencies.through(Kind::Wr, dependencies.edges(Kind::Wr), false));
     if known.is_some_and(|known| known <= Shape::Single) {
         return found;
     }
-    let (snapshots, all) = (tangle(Base::SnapshotIsolation), tangle(Base::Serializable));
+    let snapshots = tangle(Base::SnapshotIsolation);
+    let all = tangle(Base::Serializable);
     found.extend(all.through(Kind::Rw, dependencies.closed(snapshots.edges(Kind::Rw)).into_iter(), true));
     found.extend(snapshots.through(Kind::Rw, snapshots.edges(Kind::Rw), false));
     let needs_adjacent = |(from, to): &(Id, Id)| {

@@ -72,7 +72,8 @@ impl<'a> Edges<'a> {
     }
 
     pub fn add_anti_dependencies(&mut self, unplaced: &Groups<Id>, readers: &Groups<Id>) {
-        let (facts, history) = (self.facts, self.facts.history);
+        let facts = self.facts;
+        let history = self.facts.history;
         for (id, key) in (0..).zip(&history.keys) {
             let mut last = key.initial;
             for version in key
@@ -123,7 +124,8 @@ impl<'a> Edges<'a> {
 
     /// A row of junctions, one for each moment at which a transaction began.
     pub fn add_real_time(&mut self) {
-        let (facts, history) = (self.facts, self.facts.history);
+        let facts = self.facts;
+        let history = self.facts.history;
         let mut moments = vec![NONE; history.txns.len() + 1];
         for (id, txn) in
             (0..).zip(&history.txns).filter(|(id, txn)| txn.after > 0 && facts.is_committed[*id as usize])

@@ -76,7 +76,8 @@ impl<'g> View<'g> {
 
     /// The next edge of a vertex, from `position` on. Advances `position` past that edge.
     fn next(self, vertex: Id, position: &mut u32) -> Option<Hop> {
-        let (node, onward) = (self.node(vertex), |to| Hop { to, kind: Kind::Onward, step: NONE });
+        let node = self.node(vertex);
+        let onward = |to| Hop { to, kind: Kind::Onward, step: NONE };
         let edges = self.graph.edges.get(node);
         while let Some(edge) = edges.get(*position as usize) {
             *position += 1;
@@ -105,8 +106,8 @@ impl<'g> View<'g> {
 
     /// The vertices in a topological order (Kahn 1962), low ranks first. `None` if there is a cycle.
     pub fn sorted(self, rank: impl Fn(Id) -> u32) -> Option<Vec<Id>> {
-        let (mut degrees, ranked) =
-            (self.in_degrees(), |vertex| Reverse(u64::from(rank(vertex)) << 32 | u64::from(vertex)));
+        let mut degrees = self.in_degrees();
+        let ranked = |vertex| Reverse(u64::from(rank(vertex)) << 32 | u64::from(vertex));
         let mut free: BinaryHeap<_> =
             (0..self.vertices()).filter(|vertex| degrees[*vertex as usize] == 0).map(ranked).collect();
         let mut sorted = Vec::with_capacity(degrees.len());
@@ -124,9 +125,12 @@ impl<'g> View<'g> {
 
     /// The strongly connected component of each vertex of some nodes (Tarjan 1972). Edges lead to lower numbers.
     pub fn components(self, is_inside: impl Fn(Id) -> bool) -> Vec<Id> {
-        let (mut components, mut count) = (vec![NONE; self.vertices() as usize], 0);
+        let mut components = vec![NONE; self.vertices() as usize];
+        let mut count = 0;
         // The lowest position on the stack that a vertex reaches.
-        let (mut low, mut stack, mut calls) = (components.clone(), Vec::new(), Vec::new());
+        let mut low = components.clone();
+        let mut stack = Vec::new();
+        let mut calls = Vec::new();
         for root in (0..self.vertices()).rev().filter(|root| is_inside(self.node(*root))) {
             let mut entered = Some(root).filter(|root| low[*root as usize] == NONE);
             loop {

@@ -54,7 +54,9 @@ pub(super) fn infer(tables: &mut Tables, writes: &BTreeMap<Id, Vec<Op>>, results
     let dirty;
     (history.installable, dirty) = sort_versions(history);
     let mut inference = Inference { history, dirty, missing, registers: registers(history), work: 0 };
-    let (mut ops, mut ranges, mut summaries) = (Groups::new(), Vec::new(), Summaries::default());
+    let mut ops = Groups::new();
+    let mut ranges = Vec::new();
+    let mut summaries = Summaries::default();
     for txn in 0..inference.history.count() {
         writes.get(&txn).into_iter().flatten().for_each(|op| ops.push(*op));
         let mut own = BTreeMap::new();
@@ -62,7 +64,8 @@ pub(super) fn infer(tables: &mut Tables, writes: &BTreeMap<Id, Vec<Op>>, results
             match step {
                 Step::Item(op) => ops.push(inference.item(txn, *op, &mut own)),
                 Step::Query(query, _) => {
-                    let (start, rows) = (ops.unclosed(), &results[query as usize]);
+                    let start = ops.unclosed();
+                    let rows = &results[query as usize];
                     rows.iter().for_each(|op| ops.push(inference.merged(*op)));
                     inference
                         .absent(query, rows, &own, &mut summaries)
@@ -83,8 +86,8 @@ pub(super) fn infer(tables: &mut Tables, writes: &BTreeMap<Id, Vec<Op>>, results
 
 /// For each key, the versions that a committed state can have, and the other ones that were written.
 fn sort_versions(history: &Transactions) -> (Groups<Id>, Groups<Id>) {
-    let (mut is_overwritten, mut last) =
-        (vec![false; history.versions.len()], vec![NONE; history.keys.len()]);
+    let mut is_overwritten = vec![false; history.versions.len()];
+    let mut last = vec![NONE; history.keys.len()];
     for (txn, op) in
         history.ops.pairs().filter(|(txn, op)| op.kind == Access::Write && history.writer(op.version) == *txn)
     {
@@ -161,7 +164,8 @@ impl<'a> Inference<'a> {
         summaries: &mut Summaries<'a>,
     ) -> Vec<Op> {
         let history = self.history;
-        let (txn, object) = (history.queries[query as usize].txn, history.queries[query as usize].object);
+        let txn = history.queries[query as usize].txn;
+        let object = history.queries[query as usize].object;
         let predicate = history.predicate(query);
         if self.is_exhausted() {
             return Vec::new();
@@ -190,7 +194,8 @@ impl<'a> Inference<'a> {
     }
 
     fn summarize(&mut self, object: Atom, predicate: &Predicate) -> Vec<Summary> {
-        let (history, mut summaries) = (self.history, Vec::new());
+        let history = self.history;
+        let mut summaries = Vec::new();
         for &key in self.registers.get(&object).into_iter().flatten() {
             let versions = history.installable.get(key);
             let with = |wanted| {
@@ -210,7 +215,8 @@ impl<'a> Inference<'a> {
     /// The read of a key that was not found, given the committed versions that explain that. Without one, the transaction has seen
     /// what no committed state has, and the replay reports it.
     fn read(&self, txn: Id, key: Id, query: Id, mut versions: impl Iterator<Item = Id>) -> Op {
-        let (history, kind) = (self.history, Access::of_absent(query));
+        let history = self.history;
+        let kind = Access::of_absent(query);
         let version = match (versions.next(), versions.next()) {
             (Some(version), None) => version,
             (Some(_), Some(_)) => {

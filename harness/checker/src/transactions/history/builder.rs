@@ -116,7 +116,8 @@ impl Builder {
     /// # Errors
     /// Fails if the event is malformed, or does not follow from the events before it.
     pub fn push(&mut self, event: Event) -> Result<(), EventError> {
-        let (process, history) = (event.process, &mut self.tables.history);
+        let process = event.process;
+        let history = &mut self.tables.history;
         let invoked = self.open.remove(&process).map(Invocation::into_event);
         if process == Process::Nemesis {
             history.nemesis.push(event);
@@ -190,7 +191,8 @@ impl Builder {
     }
 
     fn invoke(&mut self, event: Event, ops: Option<MicroOps>) -> Result<(), EventError> {
-        let (history, (time, earlier)) = (&mut self.tables.history, self.last_completion);
+        let history = &mut self.tables.history;
+        let (time, earlier) = self.last_completion;
         if history.count() > 0 && !history.has_invocations {
             return Err(EventError::MixedInvocations);
         }
@@ -280,7 +282,8 @@ impl Builder {
             let found = text::value(&completion.value);
             return Err(EventError::Malformed(format!("expected a list of micro-operations, found {found}")));
         }
-        let (outcome, object) = (self.begin_with(invocation, completion, after)?, invocation.key.as_ref());
+        let outcome = self.begin_with(invocation, completion, after)?;
+        let object = invocation.key.as_ref();
         self.tables.history.has_objects |= object.is_some();
         if is_init {
             self.rows.init(&mut self.tables.history, object, [&invocation.value, &completion.value]);

@@ -300,7 +300,8 @@ impl Transactions {
 
     /// A micro-operation on one key, as in a file. A read has these versions, or no result yet.
     pub(crate) fn micro_op(&self, op: Op, seen: Option<&[Id]>) -> Value {
-        let (key, is_list) = (self.scoped(op.key).1, self.is_list(op.key));
+        let key = self.scoped(op.key).1;
+        let is_list = self.is_list(op.key);
         match (op.kind, seen) {
             (Access::Write, _) if self.is_deletion(op.version) => json!(["delete", key]),
             (Access::Write, _) => json!([if is_list { "append" } else { "w" }, key, self.value(op.version)]),
@@ -336,7 +337,8 @@ impl Transactions {
 
     /// A read as the beginning of a sentence.
     pub(crate) fn describe_read(&self, txn: Id, op: &Op) -> String {
-        let (name, key) = (self.name(txn), self.key_name(op.key));
+        let name = self.name(txn);
+        let key = self.key_name(op.key);
         match op.kind {
             Access::Absent(query) => format!("{name} read {} without key {key}", self.predicate(query)),
             _ => format!("{name} read {} in key {key}", self.result(op)),

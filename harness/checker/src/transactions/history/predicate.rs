@@ -116,7 +116,9 @@ impl Transactions {
 
     /// The micro-operations of a transaction in their order.
     pub(crate) fn steps(&self, txn: Id) -> Vec<Step<'_>> {
-        let (ops, mut steps, mut done) = (self.ops.get(txn), Vec::new(), 0);
+        let ops = self.ops.get(txn);
+        let mut steps = Vec::new();
+        let mut done = 0;
         let first = self.queries.partition_point(|query| query.txn < txn);
         for (id, query) in
             (first as Id..).zip(&self.queries[first..]).take_while(|(_, query)| query.txn == txn)

@@ -77,7 +77,8 @@ impl Rows {
             }
         };
         self.results.push(rows);
-        let (txn, at) = (history.count() - 1, history.ops.unclosed());
+        let txn = history.count() - 1;
+        let at = history.ops.unclosed();
         history.queries.push(Query { txn, ops: at..at, predicate: Predicate::of(predicate), object });
         Ok(())
     }
@@ -102,8 +103,8 @@ impl Rows {
 
     fn key(&mut self, tables: &mut Tables, name: Name) -> Id {
         *self.keys.entry(name).or_insert_with(|| {
-            let (object, key) =
-                (tables.history.atoms.value(name.object), tables.history.atoms.value(name.key));
+            let object = tables.history.atoms.value(name.object);
+            let key = tables.history.atoms.value(name.key);
             let scoped = |key: Value| if object.is_null() { key } else { json!([object, key]) };
             let parsed =
                 key.as_str().filter(|_| name.is_of_map).and_then(|text| serde_json::from_str(text).ok());
@@ -184,7 +185,8 @@ impl FirstUses {
         let mut uses = Self { keys: vec![[NONE; 2]; history.keys.len()], objects: HashMap::default() };
         let of_inits = inits.flat_map(|(txn, ops)| ops.iter().map(move |op| (txn, *op)));
         for (txn, op) in history.ops.pairs().chain(of_inits) {
-            let (txn, first) = (history.txn(txn), &mut uses.keys[op.key as usize]);
+            let txn = history.txn(txn);
+            let first = &mut uses.keys[op.key as usize];
             if txn.outcome != Outcome::Fail && txn.events[0] < first[1] {
                 *first = [first[0].min(txn.events[0]), first[0].max(txn.events[0])];
             }

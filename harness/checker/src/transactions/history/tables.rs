@@ -45,7 +45,8 @@ impl Tables {
 
     /// Does what [`add`](Self::add) does, without looking at a [`Value`].
     pub fn add_integers(&mut self, MicroOp { verb, key: name, operand }: MicroOp<'_>) {
-        let (verb, key) = (Verb::from(verb), self.history.atoms.of_integer(name));
+        let verb = Verb::from(verb);
+        let key = self.history.atoms.of_integer(name);
         let key = self.key(key);
         match operand {
             _ if !self.history.assumptions.initial.is_null() => {
@@ -107,8 +108,10 @@ impl Tables {
     fn read_list(&mut self, key: Id, elements: impl ExactSizeIterator<Item = Atom> + Clone) {
         self.use_as(key, true);
         let Transactions { keys, versions, .. } = &mut self.history;
-        let (Key { longest, initial, .. }, length) = (&keys[key as usize], elements.len());
-        let (known, initial) = (longest.len(), *initial);
+        let Key { longest, initial, .. } = &keys[key as usize];
+        let length = elements.len();
+        let known = longest.len();
+        let initial = *initial;
         let is_known = |(version, element): (&Id, Atom)| versions[*version as usize].value == element;
         if !longest.iter().zip(elements.clone()).all(is_known) {
             for element in elements {
@@ -120,7 +123,8 @@ impl Tables {
             return ops.push(Op { version, key, kind: Access::Fork(forks.count() - 1) });
         }
         for element in elements.skip(known) {
-            let (version, reader) = (self.version(key, element), self.history.count() - 1);
+            let version = self.version(key, element);
+            let reader = self.history.count() - 1;
             let Key { longest, witness, .. } = &mut self.history.keys[key as usize];
             longest.push(version);
             *witness = reader;
@@ -137,7 +141,8 @@ impl Tables {
         self.keys.get(0, name).unwrap_or_else(|| {
             let key = self.history.keys.len() as Id;
             let initial = self.new_version(key, Atom::NIL);
-            let (first_value, longest) = (Atom::NIL, Vec::new());
+            let first_value = Atom::NIL;
+            let longest = Vec::new();
             self.history.keys.push(Key { name, initial, first_value, longest, witness: NONE, flaw: None });
             self.history.are_lists.push(None);
             self.keys.insert(0, name, key);

@@ -138,7 +138,9 @@ fn ranks(facts: &Facts<'_>) -> Vec<u32> {
 impl<'a> Search<'a> {
     /// The edges that put one chain before another: its last version is written and read before the other begins.
     fn edges(&self, [earlier, later]: [Chain; 2], step: Id) -> impl Iterator<Item = (Id, Hop)> + use<'a> {
-        let (view, history, readers) = (self.sorted.view, self.facts.history, self.readers);
+        let view = self.sorted.view;
+        let history = self.facts.history;
+        let readers = self.readers;
         let to = history.writer(later.first);
         let sources = [(history.writer(earlier.last), Kind::Ww)]
             .into_iter()
@@ -261,15 +263,16 @@ impl<'a> Search<'a> {
     }
 
     fn add(&mut self, edge: (Id, Hop)) -> Result<(), Vec<Edge>> {
-        let (view, history) = (self.sorted.view, self.facts.history);
+        let view = self.sorted.view;
+        let history = self.facts.history;
         let moved = self.sorted.add(edge)?.into_iter().filter_map(|vertex| view.txn(vertex));
         self.unsettled.extend(moved.flat_map(|txn| history.ops.get(txn)).map(|op| op.key));
         Ok(())
     }
 
     fn proof(&self, cycle: Vec<Edge>) -> Proof {
-        let (mut steps, mut needed) =
-            (BTreeMap::new(), cycle.iter().filter_map(|edge| edge.step).collect::<BTreeSet<_>>());
+        let mut steps = BTreeMap::new();
+        let mut needed = cycle.iter().filter_map(|edge| edge.step).collect::<BTreeSet<_>>();
         while let Some(step) = needed.pop_last() {
             let Taken { chains: [earlier, later], otherwise, .. } = &self.steps[step as usize];
             needed.extend(otherwise.iter().filter_map(|edge| edge.step));

@@ -160,7 +160,8 @@ fn random_histories_of_other_buffers_with_crashed_takes() {
 fn all_small_histories_of_queues_with_crashed_takes() {
     use BufferOp::{Empty, Put, Take, TakeUnknown};
     let v = values(2);
-    let (model, mut tally) = (FifoQueue::new(Vec::new()), Tally::default());
+    let model = FifoQueue::new(Vec::new());
+    let mut tally = Tally::default();
     let init = model.init(&mut Values::default());
     for ops in [
         vec![Put(v[0]), Put(v[1]), Take(v[1]), TakeUnknown],
@@ -189,7 +190,8 @@ fn all_small_histories_of_queues_with_crashed_takes() {
 
 /// All histories with puts of 0, 1, … and takes of any of these values.
 fn all_of<D: Discipline>(puts: usize, takes: usize, empties: usize, tally: &mut Tally) {
-    let (model, v) = (Buffer::<D>::new(Vec::new()), values(puts));
+    let model = Buffer::<D>::new(Vec::new());
+    let v = values(puts);
     let count = puts + takes + empties;
     let mut ops: Vec<BufferOp> = v.iter().map(|value| BufferOp::Put(*value)).collect();
     ops.extend(v.iter().take(takes).map(|value| BufferOp::Take(*value)));
@@ -268,7 +270,8 @@ fn scatter<D: Discipline>(
             BufferOp::Take(_) => rng.random_range(20..100),
             _ => rng.random_range(0..100),
         };
-        let (before, after) = (rng.random_range(0..30), rng.random_range(1..30));
+        let before = rng.random_range(0..30);
+        let after = rng.random_range(1..30);
         calls.push(Call { op, invoke: at + 30 - before, complete: Some(at + 30 + after) });
     }
     calls.sort_by_key(|call| call.invoke);
@@ -290,7 +293,8 @@ fn scattered<D: Discipline>() {
     let mut rng = ChaCha8Rng::seed_from_u64(23);
     let mut tally = Tally::default();
     for round in 0..1_500 {
-        let (count, empties) = (2 + round % 4, round / 4 % 3);
+        let count = 2 + round % 4;
+        let empties = round / 4 % 3;
         let initial = if round % 5 == 0 { 1 + round % 2 } else { 0 };
         let model = Buffer::<D>::new((0..initial).map(|value| json!(value)).collect());
         let task = scatter::<D>(&mut rng, count, empties, initial);
@@ -332,7 +336,8 @@ fn soak() {
     let number = |name: &str, default: u64| {
         std::env::var(name).ok().and_then(|text| text.parse().ok()).unwrap_or(default)
     };
-    let (count, seed) = (number("SOAK", 100_000) as usize, number("SEED", 1));
+    let count = number("SOAK", 100_000) as usize;
+    let seed = number("SEED", 1);
     let shape = |round: usize| Shape {
         clients: 2 + round % 5,
         count: 3 + round % 9,

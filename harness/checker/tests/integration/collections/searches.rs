@@ -69,7 +69,8 @@ fn by_choice(task: &Task<UnorderedQueue>, at: usize) -> bool {
 #[test]
 fn unknown_removals_agree_with_trying_every_value() {
     let mut rng = ChaCha8Rng::seed_from_u64(12);
-    let (mut verdicts, mut unknowns) = ([0u32; 2], 0);
+    let mut verdicts = [0u32; 2];
+    let mut unknowns = 0;
     for round in 0..1_000 {
         let shape = Shape { clients: 3, count: 4 + round % 3, domain: round % 3, crashes: 0.4 };
         let mut task: Task<UnorderedQueue> = simulate(&mut rng, shape);
@@ -117,7 +118,8 @@ fn observations_do_not_change_the_state() {
     struct Observations;
     impl Tests for Observations {
         fn run<W: World>(&self) {
-            let (model, mut states) = (W::of(), vec![W::first()]);
+            let model = W::of();
+            let mut states = vec![W::first()];
             for _ in 0..4 {
                 let after = states.iter().flat_map(|state| {
                     W::alphabet().into_iter().filter_map(|op| model.step(state, &op)).collect::<Vec<_>>()

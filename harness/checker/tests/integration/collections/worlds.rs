@@ -94,7 +94,8 @@ impl World for Set {
 
     fn intend(rng: &mut ChaCha8Rng, at: usize, domain: usize) -> SetOp {
         let element = value(rng, at, domain);
-        let (seen, removes) = (value(rng, rng.clone().random_range(0..=at), domain), domain % 2 == 1);
+        let seen = value(rng, rng.clone().random_range(0..=at), domain);
+        let removes = domain % 2 == 1;
         match rng.random_range(0..5) {
             0 => SetOp::Read(Elements::new(Vec::new())),
             1 => SetOp::Contains(seen, true),
@@ -216,7 +217,8 @@ pub struct Shape {
 
 /// A legal history.
 pub fn simulate<W: World>(rng: &mut ChaCha8Rng, shape: Shape) -> Task<W> {
-    let (model, mut state) = (W::of(), W::first());
+    let model = W::of();
+    let mut state = W::first();
     let mut calls: Vec<Call<W::Op>> = Vec::new();
     let mut silent = Vec::new();
     let mut open: Vec<(usize, bool)> = Vec::new();

@@ -28,15 +28,18 @@ struct Txn {
 
 /// Transactions of a correct broker. Process 0 does many, and all others one each.
 fn correct(rng: &mut ChaCha8Rng) -> Vec<Txn> {
-    let (mut log, mut next, mut positions) = (Vec::<Record>::new(), 0, [0; 2]);
+    let mut log = Vec::<Record>::new();
+    let mut next = 0;
+    let mut positions = [0; 2];
     let transaction = |at: u64| {
         let (outcome, commits) = if at == 4 { (Outcome::Ok, true) } else { outcome(rng) };
         let mut operation = operation(rng, at, "txn", Default::default(), outcome);
         let mut from = [0; 2];
         if rng.random_bool(0.6) && (outcome == Outcome::Ok || !commits) {
-            (operation.process, from) = (Process::Client(9), positions);
-            (operation.invoke_index, operation.complete_index) =
-                (1_000 * (at + 3), Some(1_000 * (at + 3) + 50));
+            operation.process = Process::Client(9);
+            from = positions;
+            operation.invoke_index = 1_000 * (at + 3);
+            operation.complete_index = Some(1_000 * (at + 3) + 50);
         }
         let most = if at == 4 { 9 } else { rng.random_range(0..3) };
         let polled: Vec<Record> =
@@ -57,7 +60,8 @@ fn correct(rng: &mut ChaCha8Rng) -> Vec<Txn> {
 
 fn plant(rng: &mut ChaCha8Rng, txns: &mut [Txn]) {
     let sent: Vec<Record> = txns.iter().flat_map(|txn| txn.sent.clone()).collect();
-    let (at, other) = (rng.random_range(0..txns.len()), rng.random_range(0..8));
+    let at = rng.random_range(0..txns.len());
+    let other = rng.random_range(0..8);
     let txn = &mut txns[at];
     match rng.random_range(0..7) {
         0 => txn.sent.iter_mut().take(1).for_each(|record| record.1 = other),
@@ -145,7 +149,8 @@ fn is_correct(txns: &[Txn]) -> bool {
 
 #[test]
 fn anomalies_are_found_if_and_only_if_no_log_explains_the_history() {
-    let (mut valid, mut kinds) = (0, BTreeSet::new());
+    let mut valid = 0;
+    let mut kinds = BTreeSet::new();
     for seed in 0..1_500 {
         let rng = &mut ChaCha8Rng::seed_from_u64(seed);
         let mut txns = correct(rng);

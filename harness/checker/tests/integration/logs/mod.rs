@@ -21,7 +21,8 @@ fn operation(
     outcome: Outcome,
 ) -> Operation {
     let mut margin = || 100 * [1, 1, 25][rng.random_range(0..3)] + at;
-    let (invoke_index, end) = (1_000 * (at + 3) - margin(), 1_000 * (at + 3) + margin());
+    let invoke_index = 1_000 * (at + 3) - margin();
+    let end = 1_000 * (at + 3) + margin();
     Operation {
         process: Process::Client(at),
         f: f.into(),
@@ -82,7 +83,8 @@ fn damage<T: Clone>(rng: &mut ChaCha8Rng, list: &mut Vec<T>) {
     if list.is_empty() {
         return;
     }
-    let (at, other) = (rng.random_range(0..list.len()), rng.random_range(0..list.len()));
+    let at = rng.random_range(0..list.len());
+    let other = rng.random_range(0..list.len());
     match rng.random_range(0..4) {
         0 => list.insert(other, list[at].clone()),
         1 => list.swap(at, other),

@@ -11,7 +11,8 @@ use super::{judge, operation, outcome, precedes, some_order};
 
 /// Whether only enqueued values are delivered, and each of them by the end.
 fn delivers(operations: &[Operation], order: &[usize]) -> bool {
-    let (mut enqueued, mut delivered) = (Vec::new(), Vec::new());
+    let mut enqueued = Vec::new();
+    let mut delivered = Vec::new();
     for one in order.iter().map(|at| &operations[*at]) {
         if one.f == "enqueue" {
             enqueued.push(&one.input);
@@ -30,7 +31,8 @@ fn a_queue_is_valid_if_and_only_if_it_delivers_each_value_at_least_once() {
     for seed in 0..600 {
         let rng = &mut ChaCha8Rng::seed_from_u64(seed);
         let step = |at: u64| {
-            let (result, value) = (outcome(rng).0, rng.random_range(0..2) * 2);
+            let result = outcome(rng).0;
+            let value = rng.random_range(0..2) * 2;
             match at {
                 0 | 2 => operation(rng, at, "enqueue", [json!(at), Value::Null], result),
                 _ => operation(rng, at, "dequeue", [Value::Null, json!(value)], Outcome::Ok),

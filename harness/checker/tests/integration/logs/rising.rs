@@ -74,10 +74,8 @@ fn history(rng: &mut ChaCha8Rng, object: Object, is_lease: bool) -> Vec<Operatio
         let mut state = states
             [if rng.random_bool(0.2) { rng.random_range(0..states.len()) } else { states.len() - 1 }]
         .clone();
-        let (known, value) = (
-            states[rng.random_range(states.len().saturating_sub(2)..states.len())].1,
-            rng.random_range(0..2),
-        );
+        let known = states[rng.random_range(states.len().saturating_sub(2)..states.len())].1;
+        let value = rng.random_range(0..2);
         let (f, input) = match (is_lease, rng.random_range(0..5)) {
             (true, 0) => ("renew", json!(known.filter(|_| value == 0))),
             (true, 1) => ("release", json!(known.filter(|_| value == 0))),
@@ -89,8 +87,9 @@ fn history(rng: &mut ChaCha8Rng, object: Object, is_lease: bool) -> Vec<Operatio
         let outcome = if rng.random_bool(0.15) && f != "read" { Outcome::Info } else { Outcome::Ok };
         let mut one = operation(rng, at, f, [input, Value::Null], outcome);
         if is_lease && outcome == Outcome::Ok && rng.random_bool(0.5) {
-            (one.process, one.invoke_index, one.complete_index) =
-                (Process::Client(9), 1_000 * (at + 3), Some(1_000 * (at + 3) + 50));
+            one.process = Process::Client(9);
+            one.invoke_index = 1_000 * (at + 3);
+            one.complete_index = Some(1_000 * (at + 3) + 50);
         }
         let next = state.1.map_or(0, |last| last + 1);
         let result =
@@ -108,7 +107,8 @@ fn history(rng: &mut ChaCha8Rng, object: Object, is_lease: bool) -> Vec<Operatio
 fn compare(model: &str, procedure: &str, object: Object) {
     let checkers =
         ["auto", "wgl", procedure].map(|algorithm| linearizability_checker(model, None, algorithm).unwrap());
-    let (mut legal, mut decided) = (0, 0);
+    let mut legal = 0;
+    let mut decided = 0;
     for seed in 0..500 {
         let operations = history(&mut ChaCha8Rng::seed_from_u64(seed), object, model == "lease");
         let required: Vec<bool> = operations.iter().map(|one| one.outcome != Outcome::Info).collect();
@@ -126,7 +126,8 @@ fn compare(model: &str, procedure: &str, object: Object) {
             "seed {seed}: {auto} {wgl} {operations:#?}"
         );
         assert!(alone == auto || alone == Verdict::Unknown, "seed {seed}: {alone} {operations:#?}");
-        (legal, decided) = (legal + u32::from(expected), decided + u32::from(alone == auto));
+        legal = legal + u32::from(expected);
+        decided = decided + u32::from(alone == auto);
     }
     assert!((250..465).contains(&legal) && decided > 450, "{legal} {decided}");
 }

@@ -30,22 +30,23 @@ fn logs_of_values_are_valid_if_and_only_if_an_order_of_the_writes_has_them() {
     let mut counts = [0; 2];
     for seed in 0..1_500 {
         let rng = &mut ChaCha8Rng::seed_from_u64(seed);
-        let (mut writes, mut truth) = (Vec::new(), Vec::new());
+        let mut writes = Vec::new();
+        let mut truth = Vec::new();
         for at in 0..5 {
             let (outcome, is_applied) = outcome(rng);
             writes.push(operation(rng, at, "write", [json!(at), json!(at)], outcome));
             truth.extend(is_applied.then_some(at));
         }
         let watch = |number: u64| {
-            let (end, is_from_start) =
-                (rng.random_range(truth.len().min(2)..=truth.len()), rng.random_bool(0.3));
+            let end = rng.random_range(truth.len().min(2)..=truth.len());
+            let is_from_start = rng.random_bool(0.3);
             let mut log = truth[if is_from_start { 0 } else { rng.random_range(0..=end / 2) }..end].to_vec();
             (0..u8::from(rng.random_bool(0.4))).for_each(|_| damage(rng, &mut log));
             let output = if is_from_start { json!({"revision": log.len(), "log": log}) } else { json!(log) };
             let at = rng.random_range(2..8);
             let mut watch = operation(rng, at, "watch", [Value::Null, output], Outcome::Ok);
-            (watch.process, watch.complete_index) =
-                (ordalia_history::Process::Client(20 + number), watch.complete_index.map(|end| end + 50));
+            watch.process = ordalia_history::Process::Client(20 + number);
+            watch.complete_index = watch.complete_index.map(|end| end + 50);
             watch
         };
         let watches: Vec<Operation> = (0..2).map(watch).collect();
@@ -71,7 +72,8 @@ type Changes = Vec<(&'static str, Option<u64>)>;
 
 /// The events of these writes, each at its revision.
 fn replay(log: &[(u64, &Changes)]) -> Vec<Value> {
-    let (mut held, mut events) = (std::collections::BTreeMap::new(), Vec::new());
+    let mut held = std::collections::BTreeMap::new();
+    let mut events = Vec::new();
     for (revision, changes) in log {
         for (key, value) in *changes {
             let previous = held.insert(key, *value).flatten();
@@ -97,7 +99,8 @@ fn is_watched(request: &Value, event: &Value) -> bool {
 
 /// Whether each response has exactly the events between the response before it and its own last revision.
 fn has_responses(events: &[Value], watch: &Operation) -> bool {
-    let (mut next, mut reached) = (watch.input["from"].as_u64(), 0);
+    let mut next = watch.input["from"].as_u64();
+    let mut reached = 0;
     watch.output.as_array().unwrap().iter().all(|response| {
         let mut batch = response["events"].as_array().cloned().unwrap_or_default();
         let Some(last) = response["progress"].as_u64().or(batch.last().map(revision)) else { return true };
@@ -124,8 +127,8 @@ fn watch(rng: &mut ChaCha8Rng, events: &[Value], is_damaged: bool) -> Operation 
         responses.extend((!batch.is_empty()).then(|| json!({"events": batch})));
         responses.extend(rng.random_bool(0.2).then(|| json!({"progress": at})));
     }
-    let (at, any) =
-        (rng.random_range(0..responses.len().max(1)), events.get(rng.random_range(0..6)).cloned());
+    let at = rng.random_range(0..responses.len().max(1));
+    let any = events.get(rng.random_range(0..6)).cloned();
     let kind = if is_damaged { rng.random_range(0..8) } else { 8 };
     match (kind, responses.get_mut(at).and_then(|response| response.get_mut("events")?.as_array_mut())) {
         (0, Some(batch)) => batch[0]["prev"] = json!(rng.random_range(1..5)),
@@ -145,7 +148,8 @@ fn watch(rng: &mut ChaCha8Rng, events: &[Value], is_damaged: bool) -> Operation 
 
 #[test]
 fn responses_are_valid_if_and_only_if_a_replay_of_the_writes_gives_them() {
-    let (mut valid, mut kinds) = (0, BTreeSet::new());
+    let mut valid = 0;
+    let mut kinds = BTreeSet::new();
     for seed in 0..1_000 {
         let rng = &mut ChaCha8Rng::seed_from_u64(seed);
         let changes = |at: u64| -> Changes {

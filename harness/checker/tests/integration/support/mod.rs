@@ -74,7 +74,8 @@ pub fn compare<M: Model>(model: &M, task: &Task<M>) -> bool {
 
 /// Compares one algorithm with the correct verdict, and checks its proof.
 pub fn confirm<M: Model>(algorithm: &dyn Algorithm<M>, model: &M, task: &Task<M>, expected: bool) {
-    let (calls, name) = (&task.calls, algorithm.name());
+    let calls = &task.calls;
+    let name = algorithm.name();
     match search(algorithm, model, task) {
         Finding::Linearizable { order } => {
             assert!(expected, "{name}: wrongly legal: {calls:#?}");

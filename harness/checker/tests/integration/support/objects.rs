@@ -42,7 +42,8 @@ pub struct Cell {
 
 impl Object for Cell {
     fn request(&self, rng: &mut ChaCha8Rng, domain: i64) -> (&'static str, Value) {
-        let (a, b) = (number(rng, domain), number(rng, domain));
+        let a = number(rng, domain);
+        let b = number(rng, domain);
         match pick(rng, if self.with_cas { &["read", "write", "cas"] } else { &["read", "write"] }) {
             "read" => ("read", Value::Null),
             "write" => ("write", a),
@@ -69,7 +70,8 @@ pub struct Numbered {
 
 impl Object for Numbered {
     fn request(&self, rng: &mut ChaCha8Rng, domain: i64) -> (&'static str, Value) {
-        let (version, value) = (rng.random_range(0..4u64), number(rng, domain));
+        let version = rng.random_range(0..4u64);
+        let value = number(rng, domain);
         match pick(rng, &["read", "write", "cas"]) {
             "read" => ("read", Value::Null),
             "write" => ("write", value),
@@ -113,7 +115,8 @@ impl Object for Entry {
     fn request(&self, rng: &mut ChaCha8Rng, domain: i64) -> (&'static str, Value) {
         let word =
             |rng: &mut ChaCha8Rng| json!("ab".repeat(rng.random_range(0..domain.min(3)) as usize) + "a");
-        let (a, b) = (word(rng), word(rng));
+        let a = word(rng);
+        let b = word(rng);
         match pick(rng, &["get", "get", "put", "append", "append", "cas", "delete"]) {
             "put" => ("put", a),
             "append" => ("append", a),
@@ -306,14 +309,16 @@ pub fn simulate(
             continue;
         }
         let at = rng.random_range(0..open.len());
-        let (call, answer) = (open[at].0, open[at].1.take());
+        let call = open[at].0;
+        let answer = open[at].1.take();
         let crashes = rng.random_bool(0.1);
         match answer {
             _ if crashes => drop(open.swap_remove(at)),
             None => open[at].1 = Some(object.answer(&operations[call].f, &operations[call].input)),
             Some(answer) => {
                 let operation = &mut operations[call];
-                (operation.complete_index, operation.completed_ns) = (Some(now), Some(now));
+                operation.complete_index = Some(now);
+                operation.completed_ns = Some(now);
                 complete(operation, answer);
                 open.swap_remove(at);
             }

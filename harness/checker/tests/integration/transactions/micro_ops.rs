@@ -26,7 +26,8 @@ fn flat_micro_ops_mean_what_values_mean() {
     for mut rng in (0..300).map(ChaCha8Rng::seed_from_u64) {
         let mut txns = random(&mut rng, 5, &[0, 10], 0.3);
         mutate(&mut rng, &mut txns);
-        let (mut events, at) = (events(&txns), rng.random_range(0..10));
+        let mut events = events(&txns);
+        let at = rng.random_range(0..10);
         match rng.random_range(0..8) {
             0 => drop(events.remove(at)),
             1 => events[at].value[0][2] = json!([1]),

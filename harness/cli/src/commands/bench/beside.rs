@@ -75,7 +75,8 @@ fn subjects(catalog: &Catalog, args: &BenchArgs) -> Result<(Vec<Subject>, Vec<St
     let system = catalog.startable(&plan.target)?;
     system.check(catalog, &plan.options, &plan.bugs)?;
     let own = Subject { name: plan.target.clone(), system, plan };
-    let (mut subjects, mut skipped) = (vec![own], Vec::new());
+    let mut subjects = vec![own];
+    let mut skipped = Vec::new();
     for name in &args.beside {
         let Some(real) = catalog.systems().iter().find(|real| real.info().name == *name) else {
             let known = catalog.systems().iter().map(|real| real.info().name.as_str());
@@ -115,10 +116,12 @@ fn line(all: &[Measured], name: &str, first: &str, clients: usize) -> String {
         let of_it = all.iter().filter(|one| one.subject == name && one.metrics.clients == clients);
         of_it.map(|one| one.metrics).collect()
     };
-    let (own, reference) = (of(name), of(first));
+    let own = of(name);
+    let reference = of(first);
     let ratio = |metric: fn(&Metrics) -> f64| {
         median(own.iter().zip(&reference).map(|(own, first)| metric(own) / metric(first).max(1.0)))
     };
-    let (throughput, latency) = (ratio(|f| f.ops_per_s), ratio(|f| f.p50_us as f64));
+    let throughput = ratio(|f| f.ops_per_s);
+    let latency = ratio(|f| f.p50_us as f64);
     format!("{name:28} {}   {throughput:.2}x throughput, {latency:.2}x p50 of {first}", row(&typical(&own)))
 }

@@ -19,7 +19,8 @@ pub fn print(directory: &CampaignDirectory, summary: &Summary, json: bool) -> an
     }
     let Totals { jobs, done, valid, unknown, invalid } = summary.totals;
     let verdict = summary.verdict;
-    let (name, runs) = (&summary.name, many(jobs, "run"));
+    let name = &summary.name;
+    let runs = many(jobs, "run");
     let [done_text, valid, unknown, invalid] = [done, valid, unknown, invalid].map(count);
     writeln!(
         out,
@@ -59,7 +60,8 @@ fn planted(summary: &Summary) -> String {
 
 /// The row of a cell with a planted bug.
 fn detection(cell: &CellSummary) -> [String; 4] {
-    let (target, ran) = (cell.cell.plan.target_words(), cell.valid + cell.unknown + cell.invalid);
+    let target = cell.cell.plan.target_words();
+    let ran = cell.valid + cell.unknown + cell.invalid;
     match &cell.detection {
         Some(Detection { checkers, runs, wall_ms }) => {
             [target, checkers.join(", "), runs.to_string(), (wall_ms / 1000).to_string()]

@@ -111,7 +111,8 @@ pub fn print_json(mut verdict: Value, source: &Recorded) -> anyhow::Result<()> {
 
 /// Prints the account as text.
 pub fn print(source: &Recorded) -> anyhow::Result<()> {
-    let (mut out, reading) = (stdout(), &source.reading);
+    let mut out = stdout();
+    let reading = &source.reading;
     let reasons =
         reading.dropped.iter().map(|(why, records)| format!("{} {}", count(*records), reason(*why).1));
     let reasons =

@@ -84,7 +84,8 @@ pub fn assume(
 
 /// The operations of the clients for each key, in the order in which the keys appear.
 fn by_key(history: &History) -> Vec<(&Option<Value>, Vec<&Operation>)> {
-    let (mut keys, mut positions) = (Vec::<(_, Vec<_>)>::new(), HashMap::new());
+    let mut keys = Vec::<(_, Vec<_>)>::new();
+    let mut positions = HashMap::new();
     for one in history.operations.iter().filter(|one| one.is_client()) {
         let at = *positions.entry(&one.key).or_insert(keys.len());
         if at == keys.len() {
@@ -100,7 +101,8 @@ fn candidates(operations: &[&Operation]) -> Vec<Value> {
     let is_read = |one: &Operation| one.f == "read" || one.f == "get";
     let writes = operations.iter().filter(|one| one.outcome == Outcome::Ok && !is_read(one));
     let end = writes.filter_map(|one| one.complete_index).min().unwrap_or(u64::MAX);
-    let (mut values, mut has_refusals) = (Vec::new(), false);
+    let mut values = Vec::new();
+    let mut has_refusals = false;
     for one in operations.iter().take_while(|one| one.invoke_index < end) {
         has_refusals |= one.outcome == Outcome::Fail;
         match one.outcome {
@@ -120,7 +122,8 @@ fn candidates(operations: &[&Operation]) -> Vec<Value> {
 fn prepend(history: &mut History, process: u64, writes: Vec<(Option<Value>, Value)>) -> Result<(), Failure> {
     let mut events = Vec::new();
     for (key, value) in writes {
-        let (process, f) = (Process::Client(process), "write".into());
+        let process = Process::Client(process);
+        let f = "write".into();
         let kind = EventType::Invoke;
         let event = Event {
             index: 0,
@@ -141,10 +144,12 @@ fn prepend(history: &mut History, process: u64, writes: Vec<(Option<Value>, Valu
     // Equal times would not order the writes before the first operation.
     let delay = u64::from(history.events.first().is_some_and(|first| first.time == 0));
     for event in &mut history.events {
-        (event.index, event.time) = (event.index + added, event.time.saturating_add(delay));
+        event.index = event.index + added;
+        event.time = event.time.saturating_add(delay);
     }
     for one in &mut history.operations {
-        (one.invoke_index, one.invoked_ns) = (one.invoke_index + added, one.invoked_ns.saturating_add(delay));
+        one.invoke_index = one.invoke_index + added;
+        one.invoked_ns = one.invoked_ns.saturating_add(delay);
         one.complete_index = one.complete_index.map(|index| index + added);
         one.completed_ns = one.completed_ns.map(|time| time.saturating_add(delay));
     }
@@ -164,9 +169,11 @@ mod tests {
 
     /// Six operations of three processes on a register with the values 0 to 2, and with random results.
     fn random(rng: &mut StdRng) -> History {
-        let (mut events, mut open) = (Vec::new(), [None, None, None]);
+        let mut events = Vec::new();
+        let mut open = [None, None, None];
         for index in 0..12 {
-            let (process, [a, b]) = (rng.random_range(0..3), [(); 2].map(|()| rng.random_range(0..3)));
+            let process = rng.random_range(0..3);
+            let [a, b] = [(); 2].map(|()| rng.random_range(0..3));
             let (kind, (f, value)) = match open[process].take() {
                 Some(("cas", value)) if a > 0 => ("fail", ("cas", value)),
                 Some(call) => ("ok", call),
@@ -185,7 +192,9 @@ mod tests {
 
     #[test]
     fn a_history_is_invalid_only_if_it_is_so_with_every_initial_value() {
-        let (mut rng, budget, mut invalid) = (StdRng::seed_from_u64(1), Budget::default(), 0);
+        let mut rng = StdRng::seed_from_u64(1);
+        let budget = Budget::default();
+        let mut invalid = 0;
         for _ in 0..300 {
             let mut history = random(&mut rng);
             let is_invalid = |initial: Value, history: &History| {

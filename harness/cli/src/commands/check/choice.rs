@@ -35,7 +35,8 @@ pub fn as_transactions(args: &CheckArgs) -> Result<Option<bool>, Failure> {
 /// An unknown verdict, if the names of the operations say too little to guess their model. For a test of another tool,
 /// which needs no flags, it is also unknown if no model has them.
 pub fn too_little(operations: Operations<'_>, is_test: bool) -> Option<TestVerdict> {
-    let (words, mut judgement) = (Words::of(operations), Judgement::new(Verdict::Unknown));
+    let words = Words::of(operations);
+    let mut judgement = Judgement::new(Verdict::Unknown);
     if let Some(only) = ["read", "add"].into_iter().find(|name| words.has(&[name], &[])) {
         let why =
             format!("the only operation is {only}, which many models have; name the model with --model");

@@ -120,7 +120,8 @@ pub fn for_objects(
             "--certificate needs a built-in model, because `verify` runs no programs",
         ));
     }
-    let (mut flags, is_linearizable) = (Unclaimed::of(args), with_linearizable(args));
+    let mut flags = Unclaimed::of(args);
+    let is_linearizable = with_linearizable(args);
     // Each model refuses an initial value and an algorithm that it does not have.
     flags.claim_if(is_linearizable, &[Model, Initial, Algorithm, TimeLimit, Memory]);
     flags.claim_if(is_linearizable && has_proofs(model), &[Certificate, Minimal]);
@@ -161,7 +162,8 @@ pub fn for_transactions(
             "an --initial for each key does not apply to isolation levels; see --model multi-register",
         ));
     }
-    let (mut flags, has_lists) = (Unclaimed::of(args), history.model() == "list-append");
+    let mut flags = Unclaimed::of(args);
+    let has_lists = history.model() == "list-append";
     flags.claim_if(true, &[Level, TimeLimit, Memory, Certificate, Minimal]);
     // A history in which only nil was read is of both models.
     let is_of_both = has_lists == history.has_registers();

@@ -107,7 +107,8 @@ impl Trial<'_> {
                     Some([key, rest @ ..]) if one.f == "cas" => (key.clone(), rest.into()),
                     _ => continue,
                 };
-                (one.key, *value) = (Some(key), rest);
+                one.key = Some(key);
+                *value = rest;
             }
             true
         };
@@ -137,8 +138,8 @@ impl Trial<'_> {
 
     fn with_any_initial(&self) -> Option<String> {
         let is_possible = self.initial.is_none() && any_initial::supports(self.model, self.history);
-        let (mut history, checker) =
-            (is_possible.then(|| self.history.clone())?, make(self.model, None, "auto").ok()?);
+        let mut history = is_possible.then(|| self.history.clone())?;
+        let checker = make(self.model, None, "auto").ok()?;
         any_initial::assume(&mut history, &mut Numbering::default(), checker.as_ref(), &budget()).ok()?;
         self.is_valid(&history, None)
             .then(|| "--initial any, if the keys had values before the history began".to_owned())

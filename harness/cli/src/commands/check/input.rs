@@ -201,7 +201,8 @@ pub fn read_keys(
 }
 
 fn transactions(mut history: Transactions, mut source: Recorded) -> Input {
-    (history.numbering, history.has_sessions) = (source.numbering.clone(), !source.reading.lacks_processes);
+    history.numbering = source.numbering.clone();
+    history.has_sessions = !source.reading.lacks_processes;
     source.reading.drop_records(Dropped::NoTransaction, history.ignored / source.events_per_record());
     Input::Transactions(Box::new(history), source)
 }
@@ -214,7 +215,8 @@ fn streamed(
     mut builder: Builder,
     mut is_certain: bool,
 ) -> Result<Option<Input>, Failure> {
-    let (mut seen, most) = (0, import.most_bytes.unwrap_or(u64::MAX));
+    let mut seen = 0;
+    let most = import.most_bytes.unwrap_or(u64::MAX);
     let read = import.stream(file, &mut |streamed| {
         let streamed = match streamed {
             Streamed::MicroOps(event, steps) if !is_certain => {

@@ -56,7 +56,8 @@ fn read_and_check(catalog: &Catalog, args: &mut CheckArgs) -> Outcome {
     let initial =
         args.initial.as_deref().filter(|_| !any_initial::is_asked(args)).map(initial).transpose()?;
     let initial = initial.map(|value| with_nil(value, args.import.nil.as_deref()));
-    let (initial, as_transactions) = (initial.as_ref(), choice::as_transactions(args)?);
+    let initial = initial.as_ref();
+    let as_transactions = choice::as_transactions(args)?;
     any_initial::check_flags(args, as_transactions)?;
     let others = properties::named(catalog, args, initial)?;
     if as_transactions == Some(false) {

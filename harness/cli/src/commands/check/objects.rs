@@ -76,8 +76,8 @@ pub fn check(
     if others.iter().all(|checker| checker.scope() == Scope::Clients) {
         source.reading.drop_records(Dropped::NoClient, history.events_of_nodes());
     }
-    let (lacks_model, guessed_from) =
-        (args.model.is_none() && args.checkers.is_empty(), is_guessed.then_some(catalog));
+    let lacks_model = args.model.is_none() && args.checkers.is_empty();
+    let guessed_from = is_guessed.then_some(catalog);
     let outcomes = account::Outcomes::of(history.operations());
     let has_report = test.is_some() || !properties::with_linearizable(args);
     let mut verdict = match lacks_model
@@ -271,7 +271,9 @@ impl<'a> Checks<'a> {
         let (Some((model, checker)), Self { args, initial, .. }) = (&self.linearizable, self) else {
             return Ok(());
         };
-        let (checker, initial, judgement) = (checker.as_ref(), *initial, &mut examination.judgement);
+        let checker = checker.as_ref();
+        let initial = *initial;
+        let judgement = &mut examination.judgement;
         if judgement.valid == Verdict::Unknown
             && examination.keys.is_empty()
             && checker.fits(history.operations()).is_err()
@@ -296,7 +298,8 @@ impl<'a> Checks<'a> {
             CheckedHistory { model, initial, checker, history, found: examination, budget: args.budget() };
         checked.write(args.certificate.as_deref(), args.minimal.as_deref())?;
         if let Some(path) = &args.html {
-            let (timeline, back) = (report::timeline(path), report::address(path));
+            let timeline = report::timeline(path);
+            let back = report::address(path);
             let place = if self.has_report {
                 (timeline.as_path(), Some(back.as_str()))
             } else {

@@ -33,7 +33,8 @@ fn unobserved(operations: Operations<'_>, invented: usize) -> Option<String> {
     // Without any update, the objects may have had any value at first.
     let is_observed = observation.is_some() || seen.committed == 0 && seen.results_vary;
     (!is_observed && seen.updates >= MANY_UPDATES).then(|| {
-        let (committed, all) = (count(seen.committed), many(seen.updates, "update"));
+        let committed = count(seen.committed);
+        let all = many(seen.updates, "update");
         format!("nothing was observed: {committed} of {all} succeeded, and no read shows the effect of any")
     })
 }

@@ -133,7 +133,8 @@ const LISTED: usize = 4;
 
 /// `312 operations before it have a legal order (520 completed on this key)`
 fn linearized(details: &Map<String, Value>) -> Option<String> {
-    let (ordered, all) = (number(details, "prefix_length")?, number(details, "key_operations")?);
+    let ordered = number(details, "prefix_length")?;
+    let all = number(details, "key_operations")?;
     let scope = if details.get("key").is_some_and(|key| !key.is_null()) { " on this key" } else { "" };
     let verb = if ordered == 1 { "has" } else { "have" };
     Some(format!("{} before it {verb} a legal order ({all} completed{scope})", many(ordered, "operation")))
@@ -141,7 +142,8 @@ fn linearized(details: &Map<String, Value>) -> Option<String> {
 
 /// `write 5 by process 2 (events 320–322)`
 fn mention(operation: &Map<String, Value>) -> Option<String> {
-    let (shown, process) = (string(operation, "shown")?, process(operation)?);
+    let shown = string(operation, "shown")?;
+    let process = process(operation)?;
     Some(format!("{} by {process} ({})", abridge(shown, MAX_VALUE), events(operation)?))
 }
 

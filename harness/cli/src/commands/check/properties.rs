@@ -79,7 +79,8 @@ pub fn allow_completions_only(args: &CheckArgs, recorded: &mut Recorded) -> Resu
         return Ok(());
     }
     if with_linearizable(args) || args.checkers.iter().any(|name| !TIMELESS.contains(&name.as_str())) {
-        let (location, others) = (recorded.lines.location(&args.file, 0), TIMELESS.join(", "));
+        let location = recorded.lines.location(&args.file, 0);
+        let others = TIMELESS.join(", ");
         return Err(anyhow::anyhow!("{location}: expected an invocation for each operation, found only completions; if each record has both of its times, name them with --map call=NAME,return=NAME. Completions alone are enough for --checker {others}").into());
     }
     note!("ordalia: there are only completions, which is enough for {}", args.checkers.join(", "));

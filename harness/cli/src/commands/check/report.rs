@@ -67,11 +67,13 @@ pub fn write(
 
 /// Plots begin at time 0. So times that count from a distant origin, such as 1970, are moved. Returns a notice if they were.
 fn begin_at_zero(history: &mut History, verdict: &mut TestVerdict) -> Option<String> {
-    let (first, last) = (history.events.first()?.time, history.events.last()?.time);
+    let first = history.events.first()?.time;
+    let last = history.events.last()?.time;
     if first / 10 <= last.saturating_sub(first) {
         return None;
     }
-    let (events, operations) = (history.events.iter_mut(), history.operations.iter_mut());
+    let events = history.events.iter_mut();
+    let operations = history.operations.iter_mut();
     let findings = verdict.checkers.values_mut().flat_map(|judgement| &mut judgement.findings);
     let intervals = findings.filter_map(|finding| finding.facts.interval.as_mut());
     events

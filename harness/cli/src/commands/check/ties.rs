@@ -20,7 +20,9 @@ pub struct Order {
 
 /// Reorders events so that equal times order no operations of different processes. `None` if they order none already.
 pub fn order(events: impl Iterator<Item = Head>) -> Option<Order> {
-    let (mut events, mut instant, mut order) = (events.peekable(), Vec::new(), None);
+    let mut events = events.peekable();
+    let mut instant = Vec::new();
+    let mut order = None;
     while let Some(event) = events.next() {
         instant.push(event);
         if events.peek().is_some_and(|next| next.time == event.time) {
@@ -47,8 +49,8 @@ impl Order {
             new[*former as usize] = index;
             Event { index, ..history.events[*former as usize].clone() }
         };
-        let (events, mut operations) =
-            ((0..).zip(&self.former).map(moved).collect(), history.operations.clone());
+        let events = (0..).zip(&self.former).map(moved).collect();
+        let mut operations = history.operations.clone();
         for operation in &mut operations {
             operation.invoke_index = new[operation.invoke_index as usize];
             operation.complete_index = operation.complete_index.map(|index| new[index as usize]);
@@ -64,7 +66,8 @@ fn is_completion(event: &Head) -> bool {
 
 /// Whether a completion stands before an invocation of another process.
 fn orders_processes(instant: &[Head]) -> bool {
-    let (mut completed, mut are_several) = (None, false);
+    let mut completed = None;
+    let mut are_several = false;
     instant.iter().any(|event| {
         if is_completion(event) {
             are_several |= *completed.get_or_insert(event.process) != event.process;
@@ -76,7 +79,8 @@ fn orders_processes(instant: &[Head]) -> bool {
 
 /// Puts invocations before completions. Returns whether each process could keep its own order.
 fn reorder(instant: &mut [Head]) -> bool {
-    let (mut completed, mut going_on) = (HashSet::new(), HashSet::new());
+    let mut completed = HashSet::new();
+    let mut going_on = HashSet::new();
     for event in instant.iter() {
         if is_completion(event) {
             completed.insert(event.process);

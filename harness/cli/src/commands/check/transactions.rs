@@ -56,7 +56,8 @@ pub fn check(
             history.model()
         );
     }
-    let (level, begun) = (level_in(source.format, args.level), Instant::now());
+    let level = level_in(source.format, args.level);
+    let begun = Instant::now();
     if level.1 == Order::Session || level.1 == Order::RealTime && !history.has_invocations {
         input::demand_plain_sessions(source)?;
     }
@@ -200,7 +201,8 @@ fn decidable(judgement: &Judgement, history: &Transactions) -> Value {
 }
 
 fn print(judgement: &Judgement, history: &Transactions) -> anyhow::Result<()> {
-    let (mut out, details) = (stdout(), &judgement.details);
+    let mut out = stdout();
+    let details = &judgement.details;
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let transactions = many(details["transactions"].as_u64().unwrap_or(0), "transaction");
     let committed = count(details["committed"].as_u64().unwrap_or(0));

@@ -78,7 +78,8 @@ pub fn interpret(
         one.output.as_str().is_some_and(|text| !text.contains(|letter: char| letter.is_ascii_digit()))
     };
     if let Some(write) = results.iter().find(is_word).filter(|_| source.reading.assumed_ok > 0) {
-        let (location, word) = (location(write), value(&write.output));
+        let location = location(write);
+        let word = value(&write.output);
         return Err(Failure::usage(format!(
             "{location}: the result {word} of a {} looks like an outcome; --rename WORD=ok, WORD=fail or WORD=info says what it means",
             write.f

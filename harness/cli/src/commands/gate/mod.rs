@@ -77,7 +77,8 @@ fn rounds(
     let summary = run(jobs, args.budget)?;
     let here = (!args.any_machine).then(machine);
     let mut found = compare(&summary, &[], baseline, here.as_deref());
-    let (doubtful, mut again) = (doubtful(plan, &found), Vec::new());
+    let doubtful = doubtful(plan, &found);
+    let mut again = Vec::new();
     if !doubtful.is_empty() && !summary.interrupted {
         for round in 2..=ROUNDS {
             note!("some real runs differ from the baseline: round {round} of {ROUNDS} of these runs");

@@ -26,7 +26,8 @@ pub fn print(found: GateReport, results: &Path, args: &GateOutputArgs) -> anyhow
     )?;
     if let Some(path) = &args.markdown {
         // A link in a file begins at the directory of that file.
-        let (results, file) = (std::path::absolute(results)?, std::path::absolute(path)?);
+        let results = std::path::absolute(results)?;
+        let file = std::path::absolute(path)?;
         let relative = file
             .parent()
             .and_then(|directory| pathdiff::diff_paths(results, directory))

@@ -29,13 +29,15 @@ pub fn run(
     args: &GateArgs,
 ) -> Outcome {
     shard::check_count(own.count(), plan.job_count(), "run")?;
-    let (division, mut jobs) = (Division::of_gate(plan), order(plan, baseline));
+    let division = Division::of_gate(plan);
+    let mut jobs = order(plan, baseline);
     jobs.retain(|job| division.has(own, *job));
     let first = campaign(catalog, plan, text, jobs.clone(), args, args.budget);
     let definition = first.gate_definition(own.count(), baseline, args.any_machine)?;
     let worker = Worker::begin(&shard::assignment(own, &args.results)?, definition, false)?;
     let interrupted = interrupt::flag("publishing the results so far")?;
-    let (record, mut worked) = (PlanRecord::new(plan), Vec::new());
+    let record = PlanRecord::new(plan);
+    let mut worked = Vec::new();
     let (found, _) = rounds(plan, baseline, jobs, args, |jobs, budget| {
         let round = campaign(catalog, plan, text, jobs, args, budget);
         let done = round.run_shard(&worker, worked.len(), &Display::new(args.plain), &interrupted)?;

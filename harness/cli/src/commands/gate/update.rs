@@ -95,7 +95,8 @@ fn campaign_file(args: &GateArgs, former: Option<&Baseline>) -> Result<PathBuf, 
     if file.is_file() {
         return Ok(file);
     }
-    let (baseline, file) = (args.baseline.display(), file.display());
+    let baseline = args.baseline.display();
+    let file = file.display();
     Err(Failure::usage(format!("{baseline}: expected its campaign in {file}, or with --campaign")))
 }
 

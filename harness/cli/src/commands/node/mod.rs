@@ -61,16 +61,20 @@ pub fn node(catalog: &Catalog, mut args: NodeArgs) -> Outcome {
 
 /// Fills in the arguments from the first message, and begins to carry the others.
 fn over_stdio(args: &mut NodeArgs, token: &str) -> anyhow::Result<PortReservation> {
-    let (init, port) = (stdio::Init::read()?, reserve_port()?);
+    let init = stdio::Init::read()?;
+    let port = reserve_port()?;
     let temporary = std::env::temp_dir().join(format!("ordalia-node-{:016x}", rand::random::<u64>()));
     let data =
         args.data.take().or(std::env::var_os("ORDALIA_DATA").map(Into::into)).unwrap_or(temporary.clone());
-    let (id, nodes) = (init.id, init.nodes());
+    let id = init.id;
+    let nodes = init.nodes();
     let peers = init.carry(port.addr, token.to_owned(), move || {
         let _ = std::fs::remove_dir_all(temporary);
         std::process::exit(0);
     })?;
-    (args.id, args.listen, args.data) = (Some(id), Some(port.addr), Some(data.join(id.to_string())));
+    args.id = Some(id);
+    args.listen = Some(port.addr);
+    args.data = Some(data.join(id.to_string()));
     args.peers = nodes.into_iter().filter(|node| *node != id).map(|node| (node, peers)).collect();
     Ok(port)
 }

@@ -35,7 +35,8 @@ impl Init {
 
     fn parse(line: &str) -> Option<Self> {
         let init: Value = serde_json::from_str(line).ok()?;
-        let (body, own) = (&init["body"], &init["body"]["node_id"]);
+        let body = &init["body"];
+        let own = &init["body"]["node_id"];
         let mut names: Vec<String> = serde_json::from_value(body["node_ids"].clone()).ok()?;
         names.sort_by_key(|name| (name == "n0", name.len(), name.clone()));
         let id = NodeId::all(u16::try_from(names.len()).ok()?)[names.iter().position(|name| own == name)?];
@@ -56,7 +57,8 @@ impl Init {
         end: impl FnOnce() + Send + 'static,
     ) -> anyhow::Result<SocketAddr> {
         let peers = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
-        let (address, outward) = (peers.local_addr()?, self.clone());
+        let address = peers.local_addr()?;
+        let outward = self.clone();
         thread::Builder::new()
             .spawn(move || peers.incoming().flatten().try_for_each(|link| outward.print_all(link)))?;
         thread::Builder::new().spawn(move || {
@@ -107,7 +109,8 @@ impl Init {
 
     /// Converts a message of our node to Maelstrom's form. `None` for the pings of idle links.
     fn outward(&self, ours: &Value) -> Option<Value> {
-        let (src, body) = (&self.names[self.id.index()], &ours["body"]);
+        let src = &self.names[self.id.index()];
+        let body = &ours["body"];
         match ours["dest"].as_str()?.parse::<NodeId>() {
             Ok(_) if *body == json!({"type": "ping"}) => None,
             Ok(peer) => Some(

@@ -38,7 +38,8 @@ struct Storing<'a> {
 
 impl<'a> Storing<'a> {
     fn of(args: &'a SimArgs) -> Self {
-        let (results, budget) = (&args.output.results, args.plan().budget());
+        let results = &args.output.results;
+        let budget = args.plan().budget();
         Self { results, budget, shrink_time: args.shrink_time, real: args.real }
     }
 }
@@ -77,7 +78,8 @@ pub fn sim(catalog: &Catalog, args: &SimArgs) -> Outcome {
 
 /// Shrinks a stored simulated run for at most `time`, and stores the result beside it.
 pub fn shrink_stored(catalog: &Catalog, run: &RunDirectory, time: Duration) -> Outcome {
-    let (test, budget) = (SimTest::read(catalog, run.root())?, info_of(run)?.budget());
+    let test = SimTest::read(catalog, run.root())?;
+    let budget = info_of(run)?.budget();
     let verdict = test.check(&budget)?.0;
     let worst = not_valid(&verdict).into_iter().find(|worst| worst.verdict == Verdict::Invalid);
     let not_invalid =
@@ -95,7 +97,8 @@ const DEFAULT_SEEDS: std::ops::Range<u64> = 0..100;
 
 /// Runs one test twice and compares the events.
 fn check_determinism(test: &SimTest) -> Outcome {
-    let (mut out, seed) = (stdout(), test.settings.seed);
+    let mut out = stdout();
+    let seed = test.settings.seed;
     let difference = test.difference()?;
     match &difference {
         None => writeln!(out, "seed {seed} is deterministic: two runs had the same events")?,
@@ -163,7 +166,8 @@ fn repeat(
         let (directory, verdict) = test.run(&Silent, never.clone())?;
         found +=
             u32::from(verdict.checkers.get(checker).is_some_and(|judged| judged.valid == Verdict::Invalid));
-        let (times, directory) = (storing.real, directory.root().display());
+        let times = storing.real;
+        let directory = directory.root().display();
         note!("real run {number} of {times}: {} ({directory})", verdict.valid);
     }
     if storing.real > 0 {

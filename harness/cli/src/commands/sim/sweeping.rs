@@ -33,8 +33,11 @@ const LISTED: usize = 3;
 
 /// Runs all seeds of a range, then shrinks and stores the first failing test.
 pub fn sweep(catalog: &Catalog, tests: &SimTests, seeds: Range<u64>, args: &SimArgs) -> Outcome {
-    let (jobs, fail_fast, check_determinism) = (args.jobs.or(None), args.fail_fast, args.check_determinism);
-    let (time, demands_points) = (args.time, args.demand_points);
+    let jobs = args.jobs.or(None);
+    let fail_fast = args.fail_fast;
+    let check_determinism = args.check_determinism;
+    let time = args.time;
+    let demands_points = args.demand_points;
     let sweep = Sweep { tests, seeds, jobs, time, fail_fast, check_determinism, demands_points };
     let swept = with_progress(&sweep.seeds, args, |stop, on_progress| sweep.run(stop, on_progress))?;
     conclude(catalog, tests, &swept, &Storing::of(args), args.output.display.json)
@@ -148,7 +151,8 @@ fn print_shrunk(shrunk: &Shrunk, operations: u64) {
         many(operations, "operation"),
         many(settings.schedule.faults.len(), "fault"),
     ];
-    let (parts, tried) = (parts.join(", "), many(*tried, "test"));
+    let parts = parts.join(", ");
+    let tried = many(*tried, "test");
     note!("shrunk to {parts} within a load of {} ({tried}{more}):", span::text(settings.time_limit));
     fault_lines(settings).iter().for_each(|fault| note!("  planned {fault}"));
     note!("  with {}", settings.described());
@@ -170,7 +174,8 @@ fn print(tests: &SimTests, swept: &Swept, json: bool) -> anyhow::Result<()> {
         return print_json(swept);
     }
     let Swept { ran, valid, unknown, invalid, wall_s, virtual_s, messages, .. } = swept;
-    let (verdict, seeds) = (swept.verdict(), many(*ran, "seed"));
+    let verdict = swept.verdict();
+    let seeds = many(*ran, "seed");
     writeln!(out, "{verdict}: {seeds}, {valid} valid, {unknown} unknown, {invalid} invalid")?;
     writeln!(
         out,
@@ -212,7 +217,8 @@ fn print(tests: &SimTests, swept: &Swept, json: bool) -> anyhow::Result<()> {
 
 /// Prints which coverage points in the code of the nodes no run reached. Bugs hide there.
 fn print_missing(assertions: &Assertions, out: &mut impl Write) -> anyhow::Result<()> {
-    let (missing, all) = (assertions.missing().count(), assertions.iter().len());
+    let missing = assertions.missing().count();
+    let all = assertions.iter().len();
     if missing > 0 {
         writeln!(out, "{missing} of {} were not reached:", many(all, "coverage point"))?;
     }

@@ -58,7 +58,8 @@ pub fn check(
     let files = std::env::temp_dir().join(format!("ordalia-check-{:08x}", rand::random::<u32>()));
     let mut test = RealTest::new(catalog, &plan, &files)?;
     consent::ask_about_hazards(&mut test, yes)?;
-    let (target, directory) = (test.target(), RunDirectory::create(&files, &system.info().name, "check", 0)?);
+    let target = test.target();
+    let directory = RunDirectory::create(&files, &system.info().name, "check", 0)?;
     test.note().inspect(|note| line("note", note));
     target.info().site.record(test.settings().schedule.nodes).inspect(|placed| line("note", placed));
     let problems = block_on(target, async || {
@@ -198,8 +199,8 @@ impl Check<'_> {
         for sample in &samples.in_order {
             let begun = Instant::now();
             let reply = client.call(&sample.request, self.timeout()).await;
-            let (took, what) =
-                (begun.elapsed(), format!("{node}: {} → {}", sample.request, describe(&reply)));
+            let took = begun.elapsed();
+            let what = format!("{node}: {} → {}", sample.request, describe(&reply));
             if fits(&sample.expected, &reply) {
                 self.slowest = self.slowest.max(took);
                 line("ok", what);
@@ -256,7 +257,8 @@ impl Check<'_> {
 
     fn print_notes(&self, samples: &Samples) {
         if self.slowest > self.client_timeout {
-            let (slowest, timeout) = (self.slowest, self.client_timeout);
+            let slowest = self.slowest;
+            let timeout = self.client_timeout;
             line(
                 "note",
                 format!(
@@ -286,7 +288,8 @@ impl Check<'_> {
         while let Some(request) = request
             .filter(|_| begun.elapsed() < PATIENCE && self.target.inspector().protocol_error().is_none())
         {
-            let (mut clients, leader) = (self.live.clients(), self.live.leader().await);
+            let mut clients = self.live.clients();
+            let leader = self.live.leader().await;
             clients.sort_by_key(|(node, _)| Some(*node) != leader);
             for (node, mut client) in clients {
                 let reply = client.call(request, self.timeout()).await;

@@ -18,7 +18,9 @@ const LEAST_TIME: Duration = Duration::from_secs(2);
 /// Runs the steps of a check, and then prints a line for each trigger.
 pub(super) async fn watch_during<T>(target: &dyn Target, steps: impl Future<Output = T>) -> T {
     let Some(probes) = target.probes() else { return steps.await };
-    let (names, begun, fired) = (&target.info().own_triggers, Instant::now(), RefCell::new(BTreeMap::new()));
+    let names = &target.info().own_triggers;
+    let begun = Instant::now();
+    let fired = RefCell::new(BTreeMap::new());
     let watch = async |name| {
         let node = probes.wait_for_trigger(name).await;
         fired.borrow_mut().insert(name, (node, begun.elapsed()));

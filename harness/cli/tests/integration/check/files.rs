@@ -419,7 +419,8 @@ fn the_terminal_and_the_page_cite_the_lines_and_names_of_the_file() {
 
 #[test]
 fn an_ignored_field_that_looks_like_the_time_is_refused_if_it_would_change_the_order() {
-    let (directory, header) = (results(), "process,type,f,value,wallclock");
+    let directory = results();
+    let header = "process,type,f,value,wallclock";
     let records = "0,invoke,write,1,30\n0,ok,write,1,40\n1,invoke,read,,10\n1,ok,read,,20";
     std::fs::write(directory.path().join("f.csv"), format!("{header}\n{records}\n")).unwrap();
     expect_in(directory.path(), "check f.csv", 254, "--map time=wallclock");

@@ -33,10 +33,8 @@ fn test(operations: &[&str], entries: &str) -> TempDir {
 
 #[test]
 fn the_history_is_found_in_a_store() {
-    let (edn, txt) = (
-        serial(&["0 write 1 1", "0 read nil 1"]),
-        "0\t:invoke\t:read\tnil\n0\t:ok\t:read\t7\n0\t:invoke\t:write\t1\n",
-    );
+    let edn = serial(&["0 write 1 1", "0 read nil 1"]);
+    let txt = "0\t:invoke\t:read\tnil\n0\t:ok\t:read\t7\n0\t:invoke\t:write\t1\n";
     let both = store(&[("history.edn", &edn), ("history.txt", txt)]);
     for path in ["store", "store/latest", "store/latest/", TEST, "store/latest/history.edn"] {
         expect_in(both.path(), &format!("check {path} --certificate c"), 0, "valid: register");

@@ -67,7 +67,8 @@ fn edn(events: &str) -> String {
 #[test]
 fn the_verdict_does_not_depend_on_whether_the_history_is_unpacked() {
     let directory = results();
-    let (path, minimal) = (directory.path().join("history.edn"), directory.path().join("minimal.jsonl"));
+    let path = directory.path().join("history.edn");
+    let minimal = directory.path().join("minimal.jsonl");
     for (events, flags, expected, part) in CASES {
         fs::write(&path, edn(events)).unwrap();
         // A file that is to be written needs the lists.

@@ -70,7 +70,8 @@ fn a_run_uses_its_own_keys_and_asks_before_a_reset() {
 #[test]
 fn a_stop_counts_only_if_the_port_closes_and_is_undone_after_the_controller() {
     let mut lab = lab();
-    let (file, flags) = (format!("{PRIMARY}{STOP}"), "-t 3s -w set --faults kill");
+    let file = format!("{PRIMARY}{STOP}");
+    let flags = "-t 3s -w set --faults kill";
     run(&mut lab, &file, flags, 0, "VALID");
     lab.run("sed 's/--daemonize yes//' start > foreground");
     run(&mut lab, &file.replace("sh start", "sh foreground"), flags, 0, "VALID");

@@ -26,11 +26,12 @@ pub fn ask_new_cluster<N: Node>(like: &NodeConfig, request: N::Request) -> Optio
         N::check_size(*size, &like.options).is_ok() && groups(*size) == groups(like.nodes.len() as u16)
     };
     let size = (1..).find(fits)?;
-    let (inputs, timers) = (VecDeque::new(), BTreeMap::new());
+    let inputs = VecDeque::new();
+    let timers = BTreeMap::new();
     let mut cluster = Cluster::<N> { nodes: Vec::new(), env: Env::new(1), inputs, timers, reply: None };
     for id in NodeId::all(size) {
-        let (config, mut effects) =
-            (NodeConfig { id, nodes: NodeId::all(size), ..like.clone() }, Effects::new());
+        let config = NodeConfig { id, nodes: NodeId::all(size), ..like.clone() };
+        let mut effects = Effects::new();
         cluster.nodes.push(N::start(&config, Recovered::default(), &mut cluster.env, &mut effects).unwrap());
         cluster.carry_out(id, effects);
     }

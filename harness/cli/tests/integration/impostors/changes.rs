@@ -15,7 +15,8 @@ impl Changes {
     pub fn change(&mut self, request: &Value) -> Value {
         let revision = self.0.len() + 1;
         let event = |step: &Value| {
-            let (is_put, prev) = (step[0] == "put", self.value(&step[1]));
+            let is_put = step[0] == "put";
+            let prev = self.value(&step[1]);
             let created = is_put.then_some(prev.is_null());
             let event = json!({
                 "revision": revision, "type": step[0], "key": step[1], "value": step[2], "prev": prev, "created": created,

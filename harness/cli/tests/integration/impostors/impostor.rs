@@ -133,13 +133,15 @@ impl<N: Node> Node for Impostor<N> {
         env: &mut Env,
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
-        let (defect, has_restarted) = (Defect::of(config), !disk.records.is_empty());
+        let defect = Defect::of(config);
+        let has_restarted = !disk.records.is_empty();
         let config = NodeConfig { bugs: BTreeSet::new(), ..config.clone() };
         let disk =
             Recovered { snapshot: disk.snapshot, records: disk.records.into_iter().flatten().collect() };
         let mut effects = Effects::new();
         let correct = N::start(&config, disk, env, &mut effects)?;
-        let (asked, first_answers) = (BTreeMap::new(), BTreeMap::new());
+        let asked = BTreeMap::new();
+        let first_answers = BTreeMap::new();
         let mut node = Self { correct, defect, config, has_restarted, asked, first_answers };
         out.persist(None);
         node.pass_on(&mut effects, out);

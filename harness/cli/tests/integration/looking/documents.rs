@@ -44,7 +44,8 @@ pub fn run_page(page: &str) -> TempDir {
             line.replace(&format!("localhost:500{node}"), &format!("--fail --noproxy '*' $(url {node})"))
         }),
     };
-    let (directory, script) = (results(), commands(&read(page)).map(line).collect::<String>());
+    let directory = results();
+    let script = commands(&read(page)).map(line).collect::<String>();
     ["harness", "targets"].into_iter().for_each(|name| {
         std::os::unix::fs::symlink(Path::new(ROOT).join(name), directory.path().join(name)).unwrap()
     });

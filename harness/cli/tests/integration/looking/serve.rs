@@ -16,7 +16,8 @@ fn connect(url: &str) -> TcpStream {
 
 #[track_caller]
 pub fn expect(url: &str, path: &str, header: &str, status: u16, text: &str) {
-    let (mut stream, mut answer) = (connect(url), String::new());
+    let mut stream = connect(url);
+    let mut answer = String::new();
     stream.write_all(format!("GET {path} HTTP/1.0\r\n{header}\r\n").as_bytes()).unwrap();
     stream.read_to_string(&mut answer).unwrap();
     assert!(

@@ -47,10 +47,8 @@ impl Scene {
     fn new() -> Self {
         let directory = results();
         command_in(directory.path(), SIM);
-        let (run, private) = (
-            directory.path().join("results/latest").canonicalize().unwrap(),
-            directory.path().join("private"),
-        );
+        let run = directory.path().join("results/latest").canonicalize().unwrap();
+        let private = directory.path().join("private");
         fs::create_dir_all(run.join("nodes/n1")).unwrap();
         fs::create_dir(&private).unwrap();
         for name in ["secret", "log", "index.html"] {
@@ -148,7 +146,8 @@ fn what_a_command_needs_must_be_a_regular_file() {
         ("../../campaigns", "campaign c.toml"),
         ("../../echo.echo.sim", "sim echo --seed 1 -t 100ms"),
     ] {
-        let (path, aside) = (scene.run.join(name), scene.directory.path().join("aside"));
+        let path = scene.run.join(name);
+        let aside = scene.directory.path().join("aside");
         let was_there = fs::rename(&path, &aside).is_ok();
         for trap in TRAPS {
             scene.set(trap, &path);
@@ -209,7 +208,8 @@ fn a_flooded_log_keeps_its_start_and_its_end() {
     fs::write(directory.path().join("kv.toml"), target).unwrap();
     expect_in(directory.path(), "run kv.toml -n 1 -t 1s --faults none", 0, "VALID");
     let read = |name: &str| fs::read_to_string(directory.path().join("results/latest").join(name)).unwrap();
-    let (log, marks) = (read("nodes/n1/log"), read("logs.jsonl"));
+    let log = read("nodes/n1/log");
+    let marks = read("logs.jsonl");
     assert!(
         log.len() < 13 << 20 && log.starts_with("first\n") && log.contains("bytes are left out here"),
         "{}",

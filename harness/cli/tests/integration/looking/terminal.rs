@@ -34,10 +34,13 @@ fn set_size(device: &File, rows: u16, columns: u16) {
 
 impl Terminal {
     fn run(command: &str, locale: &str, no_colour: &str) -> Self {
-        let (pty, directory) = (openpty(None, None).unwrap(), results());
-        let (keyboard, device) = (File::from(pty.master), File::from(pty.slave));
+        let pty = openpty(None, None).unwrap();
+        let directory = results();
+        let keyboard = File::from(pty.master);
+        let device = File::from(pty.slave);
         set_size(&device, 24, 80);
-        let (mut program, end) = (Command::new("setsid"), || device.try_clone().unwrap());
+        let mut program = Command::new("setsid");
+        let end = || device.try_clone().unwrap();
         program
             .args(["--ctty", env!("CARGO_BIN_EXE_ordalia")])
             .args(command.split(' '))
@@ -48,7 +51,9 @@ impl Terminal {
             .stdout(end())
             .stderr(end());
         let parser = Arc::new(Mutex::new(vt100::Parser::new(24, 80, 0)));
-        let (mut output, shared, mut bytes) = (keyboard.try_clone().unwrap(), Arc::clone(&parser), [0; 4096]);
+        let mut output = keyboard.try_clone().unwrap();
+        let shared = Arc::clone(&parser);
+        let mut bytes = [0; 4096];
         std::thread::spawn(move || {
             while let Ok(length @ 1..) = output.read(&mut bytes) {
                 shared.lock().unwrap().process(&bytes[..length]);
@@ -108,8 +113,8 @@ fn keys_inject_faults_that_are_recorded_and_end_the_run_with_a_verdict() {
     // Whether so few operations prove enough depends on the machine.
     assert!(matches!(terminal.ended(), 0 | 2));
     let run = terminal.directory.path().join("results/latest");
-    let (faults, checkers) =
-        (&json(&run.join("schedule.json"))["faults"], &json(&run.join("verdict.json"))["checkers"]);
+    let faults = &json(&run.join("schedule.json"))["faults"];
+    let checkers = &json(&run.join("verdict.json"))["checkers"];
     assert_eq!([&faults[0]["kind"], &faults[1]["kind"]], ["kill", "partition"]);
     assert!(checkers["run"]["valid"] == true && checkers["faults"]["valid"] == true, "{checkers}");
     expect_in(

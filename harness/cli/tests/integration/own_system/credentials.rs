@@ -146,7 +146,8 @@ impl System {
     /// Runs a command with a secret and one change of the file. No output and no file that it leaves may have a secret.
     #[track_caller]
     fn expect(&self, command: &str, secret: &str, (old, new): (&str, &str), expected: i32, text: &str) {
-        let (here, kept) = (self.directory.path(), results());
+        let here = self.directory.path();
+        let kept = results();
         fs::write(here.join("kv.toml"), self.file.replace(old, new)).unwrap();
         fs::write(here.join("secret.txt"), format!("{secret}\n")).unwrap();
         let mut program = ordalia();

@@ -42,7 +42,8 @@ impl Keeper {
         let timed = |(id, (at_ms, for_ms)): (usize, &(u64, u64))| {
             format!(r#"{{"id":{id},"at_ms":{at_ms},"for_ms":{for_ms},"targets":{{"nodes":["n1"]}},{fault}}}"#)
         };
-        let (directory, faults) = (results(), Vec::from_iter(times.iter().enumerate().map(timed)).join(","));
+        let directory = results();
+        let faults = Vec::from_iter(times.iter().enumerate().map(timed)).join(",");
         let schedule = format!(r#"{{"version":1,"nodes":1,"faults":[{faults}]}}"#);
         for (name, text) in
             [("keeper.py", include_str!("keeper.py")), ("keeper.toml", FILE), ("fault.json", &schedule)]
@@ -205,7 +206,8 @@ fn one_schedule_runs_in_the_simulator_and_on_built_in_nodes() {
 #[second_tier]
 #[test]
 fn a_crash_stays_explained_if_another_fault_keeps_its_node_down_beyond_it() {
-    let (directory, n2) = (results(), r#""targets":{"nodes":["n2"]}"#);
+    let directory = results();
+    let n2 = r#""targets":{"nodes":["n2"]}"#;
     let faults = format!(
         r#"{{"version":1,"nodes":3,"seed":1,"faults":[{{"id":0,"at_ms":200,"for_ms":1500,"kind":"crash",{n2},"after":1}},
             {{"id":1,"at_ms":1500,"for_ms":700,"kind":"kill",{n2}}},{{"id":2,"at_ms":2500,"for_ms":100,"kind":"kill",{n2}}}]}}"#

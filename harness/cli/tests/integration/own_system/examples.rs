@@ -15,8 +15,8 @@ const CUT: &str = r#"{"version":1,"nodes":3,"faults":[
 #[test]
 fn from_a_new_file_to_a_violation_and_its_repair() {
     let directory = results();
-    let (here, expect) =
-        (directory.path(), |command, status, text| expect_in(directory.path(), command, status, text));
+    let here = directory.path();
+    let expect = |command, status, text| expect_in(directory.path(), command, status, text);
     let take = |name: &str| {
         fs::copy(format!("{ROOT}/harness/examples/python-kv/{name}"), here.join("server.py")).unwrap()
     };
@@ -42,7 +42,8 @@ fn from_a_new_file_to_a_violation_and_its_repair() {
 #[needs("python3")]
 #[test]
 fn a_file_is_a_target_of_every_command() {
-    let (directory, file) = (results(), format!("{ROOT}/harness/examples/python-kv/python-kv.toml"));
+    let directory = results();
+    let file = format!("{ROOT}/harness/examples/python-kv/python-kv.toml");
     let campaign = format!(
         "[matrix]\nmode = 'real'\nseeds = '0..1'\ntarget = '\"{file}\" --server fixed.py'\nfaults = 'none'\ntime-limit = '1s'\n"
     );
@@ -89,7 +90,8 @@ fn the_clients_in_all_languages_pass_the_check() {
 #[needs("python3")]
 #[test]
 fn a_client_that_takes_every_error_for_a_failure_does_not() {
-    let (directory, examples) = (results(), format!("{ROOT}/harness/examples"));
+    let directory = results();
+    let examples = format!("{ROOT}/harness/examples");
     let copy = |from: &str, to: &str, (old, new): (&str, &str)| {
         fs::write(
             directory.path().join(to),

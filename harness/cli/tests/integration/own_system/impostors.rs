@@ -80,8 +80,8 @@ fn early_or_simple_transactions_prove_nothing_about_the_others() {
 #[needs("python3")]
 #[test]
 fn a_cluster_that_is_read_only_after_a_restart_has_not_recovered() {
-    let (flags, text) =
-        ("-w txn-list-append --schedule kill.json", "No writing txn operation succeeds any more");
+    let flags = "-w txn-list-append --schedule kill.json";
+    let text = "No writing txn operation succeeds any more";
     let said = run(&directory(ALL), "read-only-after-restart", flags, 1, text);
     assert!(said.contains("none after 1 fault"), "{said}");
 }

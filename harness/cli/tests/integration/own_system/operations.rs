@@ -19,7 +19,8 @@ impl Club {
             format!(r#"{{"id":{id},"at_ms":{},"for_ms":1000,{fault}}}"#, 500 + 1500 * id)
         };
         let faults = Vec::from_iter(faults.iter().enumerate().map(timed)).join(",");
-        let (club, schedule) = (Self(results()), format!(r#"{{"version":1,"nodes":3,"faults":[{faults}]}}"#));
+        let club = Self(results());
+        let schedule = format!(r#"{{"version":1,"nodes":3,"faults":[{faults}]}}"#);
         let files = [
             ("club.py", include_str!("club.py")),
             ("club.toml", include_str!("club.toml")),
@@ -32,7 +33,8 @@ impl Club {
     /// A new directory with the same schedule, and a changed file.
     #[track_caller]
     fn with(&self, old: &str, new: &str) -> Self {
-        let (changed, text) = (Self::under(&[]), self.read("club.toml"));
+        let changed = Self::under(&[]);
+        let text = self.read("club.toml");
         assert!(text.contains(old));
         fs::write(changed.0.path().join("faults.json"), self.read("faults.json")).unwrap();
         fs::write(changed.0.path().join("club.toml"), text.replace(old, new)).unwrap();

@@ -9,7 +9,8 @@ use crate::support::{ROOT, expect_in, results};
 
 /// Runs the tests in a directory of `harness/python`, with the sources of the package and the program under test.
 fn pytest(directory: &str) {
-    let (package, results) = (format!("{ROOT}/harness/python"), results());
+    let package = format!("{ROOT}/harness/python");
+    let results = results();
     let output = Command::new("/usr/bin/python3")
         .args([
             "-m",

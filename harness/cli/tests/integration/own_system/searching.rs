@@ -64,7 +64,8 @@ fn interrupted(
 #[test]
 fn a_run_is_shrunk_to_the_fault_that_it_needs_although_that_is_interrupted() {
     let directory = patient_example();
-    let (here, run) = (directory.path(), directory.path().join("results/latest"));
+    let here = directory.path();
+    let run = directory.path().join("results/latest");
     expect_in(
         here,
         "run python-kv.toml --schedule faults.json -t 3s -r 100 -c 24 --keys 1",
@@ -142,10 +143,9 @@ fn a_search_stops_at_a_finding_and_keeps_only_that_run() {
 #[test]
 fn an_interrupted_search_is_unknown_and_goes_on() {
     let directory = example();
-    let (here, command) = (
-        directory.path(),
-        "search python-kv.toml --server fixed.py -n 2 -t 2s -r 100 -j 1 --faults pause:one --seed 0",
-    );
+    let here = directory.path();
+    let command =
+        "search python-kv.toml --server fixed.py -n 2 -t 2s -r 100 -j 1 --faults pause:one --seed 0";
     let journal =
         || Some(fs::read_dir(here.join("results/searches")).ok()?.next()?.ok()?.path().join("tests.jsonl"));
     let (status, said) = interrupted(here, command, journal);

@@ -9,7 +9,8 @@ use crate::support::{assert_same_verdict_again, expect_in, json, results};
 
 /// A directory with the program, its file with one change, and a schedule of these faults.
 fn senate((old, new): (&str, &str), faults: &str) -> TempDir {
-    let (directory, file) = (results(), include_str!("senate.toml"));
+    let directory = results();
+    let file = include_str!("senate.toml");
     assert!(file.contains(old));
     let schedule = format!(r#"{{"version":1,"nodes":2,"faults":[{faults}]}}"#);
     for (name, text) in [

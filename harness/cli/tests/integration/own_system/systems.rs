@@ -228,8 +228,8 @@ fn nothing_outlives_a_killed_controller() {
     )
     .unwrap();
     let mounts = || fs::read_to_string("/proc/self/mounts").unwrap();
-    let (mut command, mounts_before) =
-        (home.command("run own.toml --schedule all.json -t 10m -r 10"), mounts());
+    let mut command = home.command("run own.toml --schedule all.json -t 10m -r 10");
+    let mounts_before = mounts();
     let controller = Background(command.stderr(Stdio::null()).spawn().unwrap());
     eventually("the faults", || (home.faults().matches("started").count() == 3).then_some(()));
     assert!(home.processes() >= 7);

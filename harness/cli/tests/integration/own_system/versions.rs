@@ -16,7 +16,8 @@ fn store(modes: &str, changes: &[(&str, &str)]) -> TempDir {
     let example = fs::read_to_string(format!("{ROOT}/harness/examples/consul.toml")).unwrap();
     let requests = example[example.find("[client]").unwrap()..].to_owned();
     let requests = changes.iter().fold(requests, |text, (old, new)| text.replace(old, new));
-    let (directory, command) = (results(), format!("python3 indexed.py {{host}} {{port}} {modes}"));
+    let directory = results();
+    let command = format!("python3 indexed.py {{host}} {{port}} {modes}");
     let file = format!("defaults.rate = 100\n[node]\ncount = 1\ncommand = '{command}'\n{requests}");
     fs::write(directory.path().join("kv.toml"), file).unwrap();
     fs::write(directory.path().join("indexed.py"), include_str!("indexed.py")).unwrap();

@@ -171,7 +171,8 @@ fn another_build_is_refused() {
 fn a_killed_shard_is_resumed_and_uploads_no_valid_run() {
     let real = "[[include]]\nmode = \"real\"\ntarget = \"raft-kv\"\nnodes = 3\nfaults = \"none\"\ntime-limit = \"3s\"\nseeds = 5";
     let directory = campaign("", &format!("target = \"raft-kv\"\nseeds = \"0..2\"\n{real}"));
-    let (here, command) = (directory.path(), "campaign trial.toml --shard 1/1");
+    let here = directory.path();
+    let command = "campaign trial.toml --shard 1/1";
     let worker = ordalia().current_dir(here).args(command.split(' ')).stderr(Stdio::null()).spawn();
     let worker = Background(worker.unwrap());
     eventually("the real run", || {
@@ -193,7 +194,8 @@ fn a_killed_shard_is_resumed_and_uploads_no_valid_run() {
 #[test]
 fn tests_that_were_published_are_not_resumed() {
     let directory = campaign("", "target = \"raft-kv --bug any-vote\"\nseeds = \"0..2\"");
-    let (here, command) = (directory.path(), "campaign trial.toml --shard 1/1");
+    let here = directory.path();
+    let command = "campaign trial.toml --shard 1/1";
     // The journal of a finished campaign stands for a work directory that was kept because of a file that cannot be uploaded.
     command_in(here, "campaign trial.toml --results whole");
     command_in(here, command);
@@ -212,7 +214,8 @@ fn a_merged_sweep_is_that_of_one_machine() {
         [("", 0), ("--demand-points", 2), ("--bug ack-before-commit --shrink-time 1ms", 1)]
     {
         let directory = results();
-        let (here, command) = (directory.path(), format!("sim raft-kv {SHORT} --seeds 1..6 {flags}"));
+        let here = directory.path();
+        let command = format!("sim raft-kv {SHORT} --seeds 1..6 {flags}");
         let local = printed(here, &format!("{command} --results local"), &varying);
         assert_eq!(local.0, expected, "{local:#?}");
         assert_eq!(run_shards::<2>(here, &command).into_iter().max(), Some(expected % 2));
@@ -269,7 +272,8 @@ fn the_shard_of_a_gate_repeats_real_runs_whose_metrics_are_worse() {
 #[test]
 fn a_merged_comparison_is_that_of_one_machine() {
     let directory = results();
-    let (here, varying) = (directory.path(), ["made", "directory", "repeat"]);
+    let here = directory.path();
+    let varying = ["made", "directory", "repeat"];
     let command = format!("compare raft-kv 'raft-kv --reads lease' --sim {SHORT} --seeds 0..2");
     let local = printed(here, &format!("{command} --results local"), &varying);
     assert_eq!(run_shards::<2>(here, &command), [0, 0]);

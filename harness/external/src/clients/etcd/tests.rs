@@ -13,7 +13,8 @@ type Exchange = (&'static str, &'static str, String);
 /// A client whose gateway expects these requests. After the last one it closes the connection.
 async fn client(shared: &Arc<Shared>, script: Vec<Exchange>) -> Etcd {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let (address, access) = (listener.local_addr().unwrap(), Arc::default());
+    let address = listener.local_addr().unwrap();
+    let access = Arc::default();
     tokio::spawn(async move {
         let mut stream = BufReader::new(listener.accept().await.unwrap().0);
         for (path, part, reply) in script {
@@ -69,7 +70,8 @@ async fn a_fenced_client_refuses_a_lock_whose_key_is_gone() {
 
 #[tokio::test]
 async fn a_fenced_release_at_any_node_says_whether_the_lock_was_still_held() {
-    let (kept, lost) = (Ok(LockAnswer::Released), Err(ErrorCode::PreconditionFailed));
+    let kept = Ok(LockAnswer::Released);
+    let lost = Err(ErrorCode::PreconditionFailed);
     for (reply, expected) in [(json!({"succeeded": true}), kept), (json!({}), lost)] {
         let shared = Arc::default();
         let held = step("kv/range", "bC80ZA==", &json!({"kvs": [{"create_revision": "5"}]}));

@@ -55,13 +55,15 @@ impl Etcd {
         request["prev_kv"] = true.into();
         let answer = self.ask("/v3/kv/put", &request).await?;
         let before = answer.get("prev_kv").map(|pair| field(pair, "version")).transpose()?;
-        let (version, modified) = (before.unwrap_or(0).saturating_add(1), revision(&answer)?);
+        let version = before.unwrap_or(0).saturating_add(1);
+        let modified = revision(&answer)?;
         let stat = Stat { version, children_version: 0, created: 0, modified, owner: None };
         Ok(CoordinationAnswer::SetDone { stat })
     }
 
     pub(super) async fn watch_log(&mut self, key: Key, owner: String) -> Result<RecipeAnswer, Failure> {
-        let (path, watcher) = (Key(format!("{PARENT}{}", key.0)), (key, owner));
+        let path = Key(format!("{PARENT}{}", key.0));
+        let watcher = (key, owner);
         let range = self.ask("/v3/kv/range", &json!({"key": name(&path)})).await?;
         let new = Log { next: revision(&range)?.saturating_add(1), versions: Vec::new() };
         let mut log = lock(&self.shared.logs.0).get(&watcher).cloned().unwrap_or(new);

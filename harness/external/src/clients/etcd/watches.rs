@@ -89,7 +89,8 @@ impl Etcd {
     /// What a watch has reported counts, however it ends. It fails only if it was not set, or was ended without a report.
     async fn listen(&mut self, request: &WatchRequest) -> Result<RevisionAnswer, Failure> {
         let mut watch = self.open_watch(&creation(request), request.asks_progress).await?;
-        let (end, mut responses) = (Instant::now() + Duration::from_millis(request.for_ms), Vec::new());
+        let end = Instant::now() + Duration::from_millis(request.for_ms);
+        let mut responses = Vec::new();
         while let Ok(Ok(Some(line))) = timeout_at(end, watch.0.next()).await {
             responses.push(match message(&line)? {
                 Message::Events(events) => {

@@ -41,7 +41,8 @@ fn quoted(text: &str) -> String {
 
 impl<D: Database> Sql<D> {
     async fn step(&mut self, step: &mut MicroOp) -> io::Result<Result<(), SqlError>> {
-        let (key, mut value) = (quoted(&step.key().0), step.2.clone());
+        let key = quoted(&step.key().0);
+        let mut value = step.2.clone();
         if matches!(step.0, Verb::R | Verb::Add) {
             let text = match self.0.query(&format!("SELECT v FROM kv WHERE k = {key}")).await? {
                 Ok(text) => text.unwrap_or_else(|| "null".to_owned()),
@@ -72,8 +73,8 @@ impl<D: Database> Sql<D> {
         for step in steps {
             result = if result.is_ok() { self.step(step).await? } else { break };
         }
-        let (is_definite, ended) =
-            (result.is_err(), self.0.query(if result.is_ok() { "COMMIT" } else { "ROLLBACK" }).await?);
+        let is_definite = result.is_err();
+        let ended = self.0.query(if result.is_ok() { "COMMIT" } else { "ROLLBACK" }).await?;
         let Err(SqlError(state, text)) = result.and(ended) else { return Ok(None) };
         let code = match state.as_str() {
             // A standby. The next node may be the primary.

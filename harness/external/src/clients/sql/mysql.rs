@@ -22,7 +22,8 @@ pub(in crate::clients) struct Mysql(Conn);
 
 impl Mysql {
     pub async fn connect(spec: &ClientSpec, member: &Member) -> io::Result<Self> {
-        let (access, address) = (&member.access, member.place.listen);
+        let access = &member.access;
+        let address = member.place.listen;
         let options = OptsBuilder::default()
             .ip_or_hostname(address.ip().to_string())
             .tcp_port(address.port())

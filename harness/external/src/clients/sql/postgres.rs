@@ -29,7 +29,8 @@ pub(in crate::clients) struct Postgres {
 
 impl Postgres {
     pub async fn connect(spec: &ClientSpec, member: &Member) -> io::Result<Self> {
-        let (access, mut config) = (&member.access, Config::new());
+        let access = &member.access;
+        let mut config = Config::new();
         config.user(access.user.as_deref().unwrap_or("postgres"));
         config.dbname(member.render(spec.database.as_deref().unwrap_or("postgres")));
         if let Some(password) = &access.password {

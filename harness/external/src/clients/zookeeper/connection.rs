@@ -175,7 +175,8 @@ impl Connection {
         stream.write_all(&hello.frame()).await?;
         let answer = read_frame(&mut stream).await?;
         let mut reader = Reader(&answer);
-        let (_protocol, granted_ms) = (reader.int()?, reader.int()?);
+        let _protocol = reader.int()?;
+        let granted_ms = reader.int()?;
         let granted_ms = u64::try_from(granted_ms).ok().filter(|ms| *ms > 0);
         let granted_ms = granted_ms.ok_or_else(|| io::Error::other("the server opened no session"))?;
         let session_timeout = Duration::from_millis(granted_ms);
@@ -213,7 +214,9 @@ impl Connection {
     async fn reply(&mut self, op: &Op<'_>, expected: i32) -> Result<Outcome, ConnectionError> {
         let frame = read_frame(&mut self.stream).await?;
         let mut reader = Reader(&frame);
-        let (found, _zxid, code) = (reader.int()?, reader.long()?, reader.int()?);
+        let found = reader.int()?;
+        let _zxid = reader.long()?;
+        let code = reader.int()?;
         if found != expected {
             return Err(ConnectionError::OutOfOrder { expected, found });
         }

@@ -134,7 +134,8 @@ impl LinearizabilityChecker for OwnModel {
     ) -> Examination {
         self.try_to_examine(operations, budget, progress).unwrap_or_else(|| {
             let judgement = self.failure().map(|why| not_judged(&why)).unwrap_or_else(|| {
-                let (mut judgement, limit) = (Judgement::new(Verdict::Unknown), bytes(budget.memory_bytes));
+                let mut judgement = Judgement::new(Verdict::Unknown);
+                let limit = bytes(budget.memory_bytes);
                 let why = format!("undecided, because the states of the model need more than {limit}; more keys with fewer operations each may help");
                 judgement.unknown("exhausted", why);
                 judgement

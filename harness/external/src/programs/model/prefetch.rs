@@ -30,7 +30,8 @@ pub(super) fn prefetch(table: &mut Table) -> Result<(), Stop> {
             if !propagate(table, &calls[..calls.len().min(size + REACH)])? {
                 return Ok(());
             }
-            (calls, size) = (&calls[calls.len().min(size)..], CALLS.1);
+            calls = &calls[calls.len().min(size)..];
+            size = CALLS.1;
         }
     }
     Ok(())

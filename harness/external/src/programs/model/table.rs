@@ -112,8 +112,10 @@ impl Table {
 
     /// Numbers the operations of a history, and sorts them by key.
     pub fn load(&mut self, history: Operations<'_>) -> Result<(), Stop> {
-        let (mut keys, mut numbers) = (Vec::<Vec<Call>>::new(), HashMap::<Option<Value>, usize>::default());
-        let (mut keyless, mut crashed_reads) = (None, Vec::new());
+        let mut keys = Vec::<Vec<Call>>::new();
+        let mut numbers = HashMap::<Option<Value>, usize>::default();
+        let mut keyless = None;
+        let mut crashed_reads = Vec::new();
         history.find(&mut |_, one| {
             if one.outcome == Outcome::Info && self.ready.reads.contains(one.f.as_str()) {
                 crashed_reads.push((StateId::INIT, self.intern(one, true)));
@@ -158,11 +160,11 @@ impl Table {
     }
 
     fn intern(&mut self, operation: &Operation, is_read: bool) -> OpId {
-        let (op, is_completed) =
-            (ModelOperation::of(operation, &self.ready.needs), operation.outcome != Outcome::Info);
+        let op = ModelOperation::of(operation, &self.ready.needs);
+        let is_completed = operation.outcome != Outcome::Info;
         self.op_numbers.get(&op).copied().unwrap_or_else(|| {
-            let (id, op) =
-                (OpId { number: self.operations.len() as u32, is_read, is_completed }, Arc::new(op));
+            let id = OpId { number: self.operations.len() as u32, is_read, is_completed };
+            let op = Arc::new(op);
             self.operations.push(Arc::clone(&op));
             self.op_numbers.insert(op, id);
             id
@@ -172,7 +174,8 @@ impl Table {
     fn number_state(&mut self, state: Value) -> StateId {
         self.state_numbers.get(&state).copied().unwrap_or_else(|| {
             let length = state.as_str().map_or_else(|| state.to_string().len(), str::len);
-            let (id, state) = (StateId(self.states.len() as u32), Arc::new(state));
+            let id = StateId(self.states.len() as u32);
+            let state = Arc::new(state);
             // The program may keep the state too, and a tree of values is larger than its text.
             self.bytes += ENTRY_BYTES + 8 * length;
             self.states.push((Arc::clone(&state), length));
@@ -240,7 +243,8 @@ impl Table {
     }
 
     fn ask(&mut self, steps: &[Step]) -> Result<Vec<Transition>, Stop> {
-        let (mut states, mut operations) = (Positions::default(), Positions::default());
+        let mut states = Positions::default();
+        let mut operations = Positions::default();
         let pairs = steps.iter().map(|(state, op)| [states.of(state.0), operations.of(op.number)]).collect();
         let request = Request::Step {
             steps: pairs,
@@ -308,7 +312,8 @@ impl Table {
             bytes <= REPEATED.1
         }));
         for (step, transition) in sample.iter().zip(self.ask(&sample)?) {
-            let (first, second) = (self.known(*step), self.read(transition));
+            let first = self.known(*step);
+            let second = self.read(transition);
             if let Some(first) = first.filter(|first| *first != second) {
                 let [first, second] = [first, second].map(|known| self.outcome(known));
                 return Err(self

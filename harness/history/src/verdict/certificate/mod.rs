@@ -160,7 +160,8 @@ impl Certificate {
         let invoked = |positions: &[usize]| -> Vec<u64> {
             positions.iter().filter_map(|at| Some(history.operations.get(*at)?.invoke_index)).collect()
         };
-        let (mut keys, mut violation) = (Vec::new(), None);
+        let mut keys = Vec::new();
+        let mut violation = None;
         match found.judgement.valid {
             Verdict::Unknown => return Err(NoProof::Unknown),
             Verdict::Valid => keys.extend(
@@ -171,7 +172,8 @@ impl Certificate {
             ),
             Verdict::Invalid => {
                 let core = core.filter(|core| core.sound).ok_or(NoProof::NoCore)?;
-                let (operations, open) = (invoked(&core.operations), invoked(&core.open));
+                let operations = invoked(&core.operations);
+                let open = invoked(&core.open);
                 violation = Some(Violation { key: core.key.clone(), until: core.until, operations, open });
             }
         }

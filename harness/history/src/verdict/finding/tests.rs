@@ -24,7 +24,8 @@ fn operation(f: &str, process: u64, node: &str, invoke_index: u64) -> Operation 
 }
 
 fn stale_read(value: &Value) -> Finding {
-    let (write, read) = (operation("write", 1, "n1", 4), operation("read", 12, "n2", 8));
+    let write = operation("write", 1, "n1", 4);
+    let read = operation("read", 12, "n2", 8);
     let key = of_key(Some(&json!("k")));
     let message = message!(
         "{}{} returned {} after {} wrote {}",

@@ -59,7 +59,8 @@ fn each_access<'a>(operation: &'a Operation, mut visit: impl FnMut(Mode, Access<
 
 /// Visits the reads that cannot show a write of the same transaction, and then the last write of each key.
 fn each_access_of_transaction<'a>(operation: &'a Operation, mut visit: impl FnMut(Mode, Access<'a>)) {
-    let (is_ok, mut own) = (operation.outcome == Outcome::Ok, Vec::<Access<'a>>::new());
+    let is_ok = operation.outcome == Outcome::Ok;
+    let mut own = Vec::<Access<'a>>::new();
     for step in operation.steps() {
         let access = Access { operation, key: &step[1], value: &step[2] };
         if step[0] != "r" {
@@ -237,7 +238,8 @@ mod tests {
 
     /// The findings about 60 writes of one key at two nodes in turn. Each is read back, and is stored only if `keeps` it.
     fn findings(verb: &str, keeps: fn(u64) -> bool) -> Vec<(String, Vec<String>)> {
-        let (mut operations, mut state) = (Vec::new(), Vec::new());
+        let mut operations = Vec::new();
+        let mut state = Vec::new();
         for number in 0..60_u64 {
             state.extend(keeps(number).then_some(number));
             let shown = if verb == "w" { json!(state.last()) } else { json!(state) };
@@ -265,7 +267,8 @@ mod tests {
     }
 
     fn in_passes(operations: Vec<Operation>) -> Judgement {
-        let (mut evidence, mut judgement) = (LateEvidence::default(), Judgement::new(Verdict::Valid));
+        let mut evidence = LateEvidence::default();
+        let mut judgement = Judgement::new(Verdict::Valid);
         operations.iter().for_each(|one| evidence.add(one));
         evidence.judge(&History { events: Vec::new(), operations }, &mut judgement);
         judgement
@@ -279,10 +282,13 @@ mod tests {
             state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
             (state >> 33) % end
         };
-        let (bug, from) = (below(5), below(200));
-        let (mut store, mut snapshot) = (BTreeMap::new(), BTreeMap::new());
+        let bug = below(5);
+        let from = below(200);
+        let mut store = BTreeMap::new();
+        let mut snapshot = BTreeMap::new();
         let operation = |at: u64| {
-            let (node, writes) = (below(2), below(2) == 0);
+            let node = below(2);
+            let writes = below(2) == 0;
             let [read, written] = [below(3), below(3)].map(|key| key + at / 70);
             let visible = if bug == 3 && !writes { &snapshot } else { &store };
             let mut steps = vec![json!(["r", read, visible.get(&read)])];
@@ -313,7 +319,8 @@ mod tests {
     fn the_operations_that_are_left_out_do_not_change_the_judgement() {
         let mut unknown = 0;
         for seed in 0..150 {
-            let (operations, mut of_all) = (random_history(seed), Judgement::new(Verdict::Valid));
+            let operations = random_history(seed);
+            let mut of_all = Judgement::new(Verdict::Valid);
             judge_late_writes(&operations, &mut of_all);
             assert_eq!(in_passes(operations), of_all, "seed {seed}");
             unknown += usize::from(of_all.valid == Verdict::Unknown);

@@ -126,7 +126,8 @@ impl LateEvidence {
         if !self.of_cluster().into_iter().chain(self.by_node.values()).any(Sequence::has_long_tail) {
             return;
         }
-        let (keys, mut operations) = (self.keys_of_tails(source), Vec::new());
+        let keys = self.keys_of_tails(source);
+        let mut operations = Vec::new();
         source.each_of_clients(&mut |one| {
             let mut matters = false;
             each_access(one, |_, access| matters |= keys.contains(access.key));

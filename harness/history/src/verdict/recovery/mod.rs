@@ -74,7 +74,8 @@ impl Checker for Recovery {
 impl Recovery {
     fn judge_source(&self, source: &dyn OperationSource) -> Judgement {
         let faults = source.faults();
-        let (mut answers, mut quiet) = (Answers::after(&faults), QuietTimes::of(&faults));
+        let mut answers = Answers::after(&faults);
+        let mut quiet = QuietTimes::of(&faults);
         let mut tried = Tried::after_last_heal(&faults);
         source.each_of_clients(&mut |one| {
             answers.add(one);
@@ -110,7 +111,8 @@ impl Recovery {
         if answers.first_from(healed).is_some() {
             return;
         }
-        let (fault, tried) = (name(last), duration(tried_ns));
+        let fault = name(last);
+        let tried = duration(tried_ns);
         if u128::from(tried_ns) >= self.bound.as_nanos() {
             let reason = format!(
                 "the system did not recover: no operation was answered in the {tried} after {fault} was healed"

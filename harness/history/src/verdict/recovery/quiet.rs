@@ -92,7 +92,8 @@ impl QuietTimes {
             self.begun += 1;
         }
         self.busy_ns = self.busy_ns.max(one.completed_ns.unwrap_or(u64::MAX));
-        let (name, begun) = (operation_kind(&one.f, &one.input), &self.times[..self.begun]);
+        let name = operation_kind(&one.f, &one.input);
+        let begun = &self.times[..self.begun];
         match self.kinds.get_mut(name) {
             Some(kind) => kind.add(one, begun),
             None => self.kinds.entry(name.to_owned()).or_default().add(one, begun),

@@ -128,7 +128,9 @@ proptest! {
 
     #[test]
     fn both_drivers_behave_the_same(on_start in vec(action(1), 0..4), steps in vec(step(), 1..25)) {
-        let (mut on_start, mut steps, mut next) = (on_start, steps, 0);
+        let mut on_start = on_start;
+        let mut steps = steps;
+        let mut next = 0;
         number(&mut on_start, &mut next);
         for step in &mut steps {
             if let Step::Request(script) | Step::Message(script) = step {

@@ -61,7 +61,8 @@ pub(super) fn draw(
     given: &TestPlan,
     seed: u64,
 ) -> Result<(TestPlan, Chosen), Failure> {
-    let (draws, mut plan) = (Draws(seed), entry.with_usual(given.clone()));
+    let draws = Draws(seed);
+    let mut plan = entry.with_usual(given.clone());
     if let Startable::Own(own) = entry {
         plan = with_cluster(catalog, own, plan, seed);
     }
@@ -105,14 +106,16 @@ pub(super) fn draw(
 /// run the target with what was given, they keep their defaults.
 fn with_cluster(catalog: &Catalog, own: &TargetEntry, plan: TestPlan, seed: u64) -> TestPlan {
     // With a rate, no option gets an extreme that is too slow for the load of the real test.
-    let (time_limit, rate) = (Some(plan.time_limit()), plan.rate.or(Some(Rate(None))));
+    let time_limit = Some(plan.time_limit());
+    let rate = plan.rate.or(Some(Rate(None)));
     let simulated = TestPlan { time_limit, rate, executable: None, hosts: Vec::new(), ..plan.clone() };
     let Ok(tests) =
         SimTests::with_all_workloads(catalog, &simulated).map(|tests| tests.with_at_most(MOST_NODES))
     else {
         return plan;
     };
-    let (draws, mut workloads) = (Draws(seed), tests.workload_names());
+    let draws = Draws(seed);
+    let mut workloads = tests.workload_names();
     // Half of the tests leave out the workloads that only some bugs need.
     if draws.index("rare-workloads", 2) == 0 {
         workloads.retain(|name| own.workloads.contains(name));

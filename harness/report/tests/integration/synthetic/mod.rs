@@ -195,7 +195,10 @@ impl Writer {
         key: Option<Value>,
         value: Value,
     ) {
-        let (index, error, node, intended) = (0, None, None, None);
+        let index = 0;
+        let error = None;
+        let node = None;
+        let intended = None;
         self.events.push(Event {
             index,
             time,
@@ -294,7 +297,8 @@ fn verdict(operations: &[Operation], stale: u64) -> TestVerdict {
     linearizable.detail("states", [5]);
     linearizable.detail("prefix_length", order.len());
     linearizable.detail("linearized", &order[order.len().saturating_sub(200)..]);
-    let (start, end) = (failing.invoked_ns - 120 * MS, failing.invoked_ns + 90 * MS);
+    let start = failing.invoked_ns - 120 * MS;
+    let end = failing.invoked_ns + 90 * MS;
     linearizable.detail("window", json!({"start_ns": start, "end_ns": end}));
     linearizable.detail("failing_keys", [&failing.key]);
     linearizable.detail("failing_key_count", 1);

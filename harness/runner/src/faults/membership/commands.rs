@@ -72,7 +72,8 @@ impl<'a> Commands<'a> {
 
     /// Removes a node, and keeps it down. `members` are those that stay. Many programs end when they learn of their removal.
     pub(super) async fn remove(&mut self, node: NodeId, members: &[NodeId]) -> Result<(), String> {
-        let (world, administrator) = (self.processes.world, self.administrator);
+        let world = self.processes.world;
+        let administrator = self.administrator;
         world.note_death(node).await;
         world.holds.excuse(ADMINISTRATOR, &[node]);
         let removed =
@@ -93,7 +94,8 @@ impl<'a> Commands<'a> {
     }
 
     async fn join(&mut self, node: NodeId, members: &[NodeId]) -> Result<(), String> {
-        let (world, administrator) = (self.processes.world, self.administrator);
+        let world = self.processes.world;
+        let administrator = self.administrator;
         self.patience.retry(async |_| demand(administrator, node, members, false).await).await?;
         let mut joined = [members, &[node]].concat();
         joined.sort_unstable();
@@ -124,7 +126,8 @@ impl<'a> Commands<'a> {
         is_member: bool,
         command: impl AsyncFn(NodeId) -> Result<(), String>,
     ) -> Result<(), String> {
-        let (administrator, has_succeeded) = (self.administrator, Cell::new(false));
+        let administrator = self.administrator;
+        let has_succeeded = Cell::new(false);
         let attempt = async |number: usize| {
             let via = members[number % members.len()];
             if has_succeeded.get() && demand(administrator, node, &[via], is_member).await.is_ok() {
@@ -154,8 +157,8 @@ impl<'a> Commands<'a> {
 
 /// Starts a node that is joining, unless it runs or another fault keeps it down. Fails until it is ready.
 async fn keep_running(world: &World<'_>, node: NodeId) -> Result<(), String> {
-    let (processes, was_removed) =
-        (Processes::new(world), world.holds.change(node, |hold| hold.killed_by.contains(&ADMINISTRATOR)));
+    let processes = Processes::new(world);
+    let was_removed = world.holds.change(node, |hold| hold.killed_by.contains(&ADMINISTRATOR));
     let started = match was_removed {
         true => processes.restart(ADMINISTRATOR, &[node]).await,
         false if world.has_died(node) => processes.restart_now(ADMINISTRATOR, &[node]).await,

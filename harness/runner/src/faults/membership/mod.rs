@@ -166,7 +166,8 @@ impl<'a> Membership<'a> {
     fn confirm(&self, number: Option<u64>, absent: BTreeSet<NodeId>) {
         let state = &mut *lock(&self.state);
         state.left.values_mut().for_each(|left| left.extend(absent.difference(&state.absent)));
-        (state.complete, state.absent) = (number.unwrap_or(state.complete), absent);
+        state.complete = number.unwrap_or(state.complete);
+        state.absent = absent;
     }
 
     fn all_but(&self, absent: &BTreeSet<NodeId>) -> Vec<NodeId> {

@@ -73,7 +73,8 @@ impl FilterNetwork {
     /// Starts a filter that has the current states.
     async fn open(&self, node: NodeId, states: &BTreeMap<NodeId, LinkState>) -> io::Result<Box<dyn Filter>> {
         let addresses = self.nodes.iter().map(|(node, it)| (*node, *it.address.ip())).collect();
-        let (filter, spared_ports) = ((self.start)(node)?, self.spared_ports.clone());
+        let filter = (self.start)(node)?;
+        let spared_ports = self.spared_ports.clone();
         let seed = self.seed ^ u64::from(node.number());
         filter.ask(Request::Open(Opening { node, addresses, spared_ports, seed })).await?;
         if !states.is_empty() {

@@ -31,7 +31,8 @@ impl Nft {
         let input = self.child.stdin.as_mut().ok_or(io::ErrorKind::BrokenPipe)?;
         // If it does not read, its own words say more.
         let _ = writeln!(input, "{}\n{}", script.trim_end().replace('\n', " ; "), MARK.0);
-        let (mut output, mut line) = (String::new(), String::new());
+        let mut output = String::new();
+        let mut line = String::new();
         while !line.starts_with(MARK.1) {
             output += &std::mem::take(&mut line);
             if self.output.read_line(&mut line)? == 0 {

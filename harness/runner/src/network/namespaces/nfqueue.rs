@@ -123,7 +123,9 @@ impl Packet {
         if i32::from(number(message, 4)?) != libc::NFNL_SUBSYS_QUEUE << 8 | libc::NFQNL_MSG_PACKET {
             return None;
         }
-        let (mut rest, mut id, mut bytes) = (message.get(HEADER..)?, None, Vec::new());
+        let mut rest = message.get(HEADER..)?;
+        let mut id = None;
+        let mut bytes = Vec::new();
         while let Some((length, kind)) = number(rest, 0).map(usize::from).zip(number(rest, 2)) {
             let value = rest.get(4..length)?;
             match i32::from(kind) {

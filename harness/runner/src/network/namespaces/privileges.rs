@@ -27,7 +27,8 @@ pub fn acquire() -> Result<(), String> {
 }
 
 fn try_acquire() -> io::Result<()> {
-    let (nft, ip) = (find("nft")?, find("ip")?);
+    let nft = find("nft")?;
+    let ip = find("ip")?;
     let has = |right| caps::has_cap(None, CapSet::Effective, right).unwrap_or(false);
     let is_root = has(Capability::CAP_SYS_ADMIN) && has(Capability::CAP_NET_ADMIN);
     // A process cannot leave a user namespace that turns out to be useless. So another one tries first.
@@ -44,7 +45,8 @@ fn try_acquire() -> io::Result<()> {
 }
 
 fn enter() -> io::Result<()> {
-    let (user, group) = (geteuid(), getegid());
+    let user = geteuid();
+    let group = getegid();
     unshare(CloneFlags::CLONE_NEWUSER)?;
     // The same ids as outside, because many databases refuse to run as root.
     fs::write("/proc/self/setgroups", "deny")?;

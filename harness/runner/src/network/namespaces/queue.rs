@@ -44,7 +44,9 @@ impl PacketQueue {
         let queue = Queue::open().map_err(refused)?;
         let copies = Socket::new(Domain::IPV4, Type::RAW, Some(Protocol::from(libc::IPPROTO_RAW)))?;
         copies.set_nonblocking(true)?;
-        let (shaper, changed, failure) = (Mutex::new(Shaper::new(seed)), Notify::new(), OnceLock::new());
+        let shaper = Mutex::new(Shaper::new(seed));
+        let changed = Notify::new();
+        let failure = OnceLock::new();
         let shared = Arc::new(Shared { shaper, nodes, changed, failure });
         let of_task = Arc::clone(&shared);
         let task = tokio::spawn(async move {

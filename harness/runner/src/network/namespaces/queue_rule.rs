@@ -45,7 +45,8 @@ fn transaction() -> Vec<u8> {
     let number = |value: i32| value.to_be_bytes();
     let mark = |kind| netfilter_message(kind, 0, (0, libc::NFNL_SUBSYS_NFTABLES as u16), &[]);
     let create = |kind: i32, flags: i32, fields: &[(i32, &[u8])]| {
-        let (kind, family) = (libc::NFNL_SUBSYS_NFTABLES << 8 | kind, libc::NFPROTO_IPV4 as u8);
+        let kind = libc::NFNL_SUBSYS_NFTABLES << 8 | kind;
+        let family = libc::NFPROTO_IPV4 as u8;
         netfilter_message(kind, libc::NLM_F_CREATE | flags, (family, 0), fields)
     };
     let hook = attributes(&[(1, &number(libc::NF_INET_LOCAL_IN)), (2, &number(0))]);

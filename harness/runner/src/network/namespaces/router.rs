@@ -49,7 +49,9 @@ impl Router {
     pub fn enter(nodes: &[NodeId]) -> io::Result<Self> {
         unshare(CloneFlags::CLONE_NEWNET)?;
         fs::write("/proc/sys/net/ipv4/ip_forward", "1")?;
-        let (router, mut hosts, mut commands) = (gettid(), BTreeMap::new(), "link set lo up\n".to_owned());
+        let router = gettid();
+        let mut hosts = BTreeMap::new();
+        let mut commands = "link set lo up\n".to_owned();
         for &node in nodes {
             let made = thread::Builder::new().spawn(move || Host::enter(node, router))?.join();
             hosts.insert(node, made.map_err(|_| io::Error::other("a thread panicked"))??);

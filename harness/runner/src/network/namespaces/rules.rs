@@ -91,7 +91,8 @@ pub(crate) fn table(nodes: &[NodeId]) -> String {
         script += &format!("add chain {TABLE} {hook} {{ type filter hook {hook} priority -1; }}\n");
     }
     for &node in nodes {
-        let (end, own) = (End::Node(node), address(node));
+        let end = End::Node(node);
+        let own = address(node);
         script += &Path(end, End::Clients).script("input", &format!("ip saddr {own}"));
         // Copies of packets between nodes leave the router too, but with the address of their sender.
         let of_clients = format!("ip saddr {} ip daddr {own}", router_address(node));

@@ -60,7 +60,8 @@ mod tests {
     fn the_rate_is_kept() {
         let start = Instant::now();
         let mut bucket = Bucket::new(100_000, Duration::ZERO, start);
-        let (mut now, mut written) = (start, 0);
+        let mut now = start;
+        let mut written = 0;
         while written < 200_000 {
             let free = bucket.available(now);
             bucket.take(free);

@@ -242,7 +242,8 @@ mod tests {
 
     #[test]
     fn a_cut_of_links_that_no_node_ever_used_is_no_evidence() {
-        let (cut, mut seen) = (LinkChange::Cut(CutMode::Drop), seen(0, 0));
+        let cut = LinkChange::Cut(CutMode::Drop);
+        let mut seen = seen(0, 0);
         assert_eq!(evaluate(cut, Transport::Streams, &seen).effective, None);
         seen[0].2.connections_accepted = 1;
         assert_eq!(evaluate(cut, Transport::Streams, &seen).effective, Some(true));

@@ -203,8 +203,10 @@ mod tests {
 
     /// Splits chunks, each with its rule, and returns the queued bytes.
     fn split(frames: &mut Frames, chunks: &[(&[u8], Rule)]) -> Vec<u8> {
-        let (mut rng, counters) = (ChaCha8Rng::seed_from_u64(1), Counters::default());
-        let (mut queue, now) = (Queue::default(), Instant::now());
+        let mut rng = ChaCha8Rng::seed_from_u64(1);
+        let counters = Counters::default();
+        let mut queue = Queue::default();
+        let now = Instant::now();
         for (bytes, rule) in chunks {
             counters.held.add(count_messages(bytes), bytes.len());
             let mut shaper = Shaper { rule, rng: &mut rng, counters: &counters, now };
@@ -276,7 +278,8 @@ mod tests {
     #[test]
     fn the_first_messages_are_replayed() {
         let rule = Rule { replay: 1.0, ..Rule::pass() };
-        let (mut frames, text) = (Frames::default(), "0\n1\n2\n3\n4\n5\n6\n7\n8\n9\n".repeat(2));
+        let mut frames = Frames::default();
+        let text = "0\n1\n2\n3\n4\n5\n6\n7\n8\n9\n".repeat(2);
         assert_eq!(split(&mut frames, &[(text.as_bytes(), rule)]), text.as_bytes());
         assert_eq!(released(&mut frames), &text.as_bytes()[..2 * REPLAYED]);
     }

@@ -217,7 +217,8 @@ impl Forward<'_> {
         if time > now {
             return wait.at(time);
         }
-        let (rng, counters) = (&mut *self.link.rng(), &self.link.counters);
+        let rng = &mut *self.link.rng();
+        let counters = &self.link.counters;
         self.frames.release(&mut Shaper { rule, rng, counters, now }, &mut self.queue);
     }
 

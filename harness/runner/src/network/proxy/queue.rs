@@ -92,7 +92,8 @@ mod tests {
     #[test]
     fn pieces_keep_their_order_for_any_due_times() {
         let now = Instant::now();
-        let (soon, later) = (now + Duration::from_secs(1), now + Duration::from_secs(2));
+        let soon = now + Duration::from_secs(1);
+        let later = now + Duration::from_secs(2);
         let mut queue = Queue::default();
         queue.push(soon, b"ab".to_vec());
         queue.push(later, b"c".to_vec());

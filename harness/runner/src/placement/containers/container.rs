@@ -107,7 +107,8 @@ impl Container {
 
     /// Starts the next incarnation. The first one was started by Compose, and is only adopted.
     pub(super) async fn start(&self, log_file: &Path) -> Result<StartEvidence, PlacementError> {
-        let (node, mut is_paused) = (self.node, self.turn.lock().await);
+        let node = self.node;
+        let mut is_paused = self.turn.lock().await;
         if let Some(pid) = self.pid() {
             return Err(PlacementError::Running { node, pid });
         }
@@ -120,10 +121,11 @@ impl Container {
             follow.push(format!("--since={}.{:09}", now.as_secs(), now.subsec_nanos()));
             self.run(&["start"]).await?;
         }
-        let (pid, follow) = (self.state().await?.pid, Vec::from_iter(follow.iter().map(String::as_str)));
+        let pid = self.state().await?.pid;
+        let follow = Vec::from_iter(follow.iter().map(String::as_str));
         self.follower.start(node, &self.observer(&follow, log_file)).await?;
-        let (wait, (ended, end)) =
-            (self.observer(&["wait"], &log_file.with_file_name("engine.log")), watch::channel(None));
+        let wait = self.observer(&["wait"], &log_file.with_file_name("engine.log"));
+        let (ended, end) = watch::channel(None);
         let mut waiter = JoinSet::new();
         waiter.spawn(async move { drop(ended.send_replace(Some(status(node, wait).await))) });
         *lock(&self.latest) = Some(Incarnation { number, pid, asked: false, end, _waiter: waiter });
@@ -133,7 +135,8 @@ impl Container {
 
     /// Kills it, or with a grace period asks it to end first.
     pub(super) async fn stop(&self, grace: Option<Duration>) -> Result<StopEvidence, PlacementError> {
-        let (mut is_paused, begun) = (self.turn.lock().await, Instant::now());
+        let mut is_paused = self.turn.lock().await;
+        let begun = Instant::now();
         let pid = self.running_pid()?;
         if *is_paused && grace.is_some() {
             self.run(&["unpause"]).await?;
@@ -162,7 +165,8 @@ impl Container {
 
     /// Freezes or thaws its cgroup, unless it is in that state.
     pub(super) async fn set_paused(&self, wanted: bool) -> Result<PauseEvidence, PlacementError> {
-        let (mut is_paused, begun) = (self.turn.lock().await, Instant::now());
+        let mut is_paused = self.turn.lock().await;
+        let begun = Instant::now();
         let pid = self.running_pid()?;
         if *is_paused != wanted {
             let command = if wanted { "pause" } else { "unpause" };

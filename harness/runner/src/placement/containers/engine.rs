@@ -178,7 +178,8 @@ impl Engine {
                 return Err(format!("the service {service} cannot be created; does its image exist?{said}"));
             }
             let Some(attachment) = &planned.attachment else { continue };
-            let (address, [a, b, c, d]) = (attachment.address.to_string(), attachment.address.octets());
+            let address = attachment.address.to_string();
+            let [a, b, c, d] = attachment.address.octets();
             let mac_address = format!("02:42:{a:02x}:{b:02x}:{c:02x}:{d:02x}");
             let mut connect = vec!["network", "connect", "--ip", &address];
             // Docker derives the MAC address in this way itself, or announces a new one.
@@ -216,7 +217,9 @@ impl Engine {
     /// Services create files as root or as a user of their own, so only a container may be able to remove those.
     fn removal(&self, file: &Path, copies: &Path) -> String {
         let copies = quoted(&[copies.display().to_string()]);
-        let (engine, project, file) = (self.program, &self.project, quoted(&[file.display().to_string()]));
+        let engine = self.program;
+        let project = &self.project;
+        let file = quoted(&[file.display().to_string()]);
         let own = format!("--filter label=com.docker.compose.project={project}");
         format!(
             r#"rm -f {file}
@@ -278,8 +281,8 @@ exit 1"#
     async fn output(&self, words: &[String], limit: Duration) -> io::Result<Output> {
         let mut command = self.janitor.command(words, limit)?;
         let output = spawn_blocking(move || command.output()).await??;
-        let (text, said) =
-            (String::from_utf8_lossy(&output.stdout), complaints(&String::from_utf8_lossy(&output.stderr)));
+        let text = String::from_utf8_lossy(&output.stdout);
+        let said = complaints(&String::from_utf8_lossy(&output.stderr));
         Ok(Output { is_success: output.status.success(), text: text.into_owned(), said })
     }
 }

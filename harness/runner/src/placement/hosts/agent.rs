@@ -33,7 +33,8 @@ use crate::placement::{Local, Placement, allow_many_files};
 /// # Errors
 /// Fails if the lease expires, or if the machine refuses a thread or a file.
 pub fn serve(directory: &Path, output: File) -> io::Result<()> {
-    let (directory, runtime) = (HostDirectory(directory.canonicalize()?), ordalia_host::runtime()?);
+    let directory = HostDirectory(directory.canonicalize()?);
+    let runtime = ordalia_host::runtime()?;
     [directory.uploads(), directory.node()].iter().try_for_each(fs::create_dir)?;
     allow_many_files();
     let (calls, answers) = connect(output)?;
@@ -51,7 +52,8 @@ pub fn serve(directory: &Path, output: File) -> io::Result<()> {
 
 /// Reads and writes in threads, so that a link that has stopped cannot keep the agent from ending.
 fn connect(mut output: File) -> io::Result<(UnboundedReceiver<Call>, UnboundedSender<Answer>)> {
-    let ((called, calls), (answers, mut answered)) = (unbounded_channel(), unbounded_channel());
+    let (called, calls) = unbounded_channel();
+    let (answers, mut answered) = unbounded_channel();
     thread::Builder::new().spawn(move || {
         let mut calls = io::stdin().lines().map_while(|line| serde_json::from_str(&line.ok()?).ok());
         calls.try_for_each(|call| called.send(call)).is_ok()
@@ -79,7 +81,8 @@ struct Agent {
 
 impl Agent {
     async fn obey(self: Arc<Self>, mut calls: UnboundedReceiver<Call>) -> io::Result<()> {
-        let (mut tasks, mut under_way) = (JoinSet::new(), BTreeMap::new());
+        let mut tasks = JoinSet::new();
+        let mut under_way = BTreeMap::new();
         let outcome = loop {
             match timeout(LEASE, calls.recv()).await {
                 Ok(Some(Call::Ask(id, request))) => {
@@ -157,8 +160,8 @@ impl Agent {
     fn welcome(&self, &Hello { node, address, port }: &Hello) -> Result<Welcome, String> {
         let connection = std::env::var("SSH_CONNECTION").unwrap_or_default();
         let mut own_end = connection.split(' ').skip(2);
-        let (accepted, ssh_port) =
-            (own_end.next().unwrap_or_default(), own_end.next().and_then(|port| port.parse().ok()));
+        let accepted = own_end.next().unwrap_or_default();
+        let ssh_port = own_end.next().and_then(|port| port.parse().ok());
         let ssh_port =
             ssh_port.ok_or("SSH_CONNECTION is not set there, so a cut could hit the connection itself")?;
         let address = address

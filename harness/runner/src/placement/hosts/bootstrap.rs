@@ -40,7 +40,8 @@ pub(super) fn ssh(destination: &str, records: &Path, bytes: usize) -> LaunchSpec
 
 /// It is one line without single quotes, so that any login shell passes it on unchanged. `/tmp` is often no disk.
 fn script(bytes: usize) -> String {
-    let (blocks, lease) = (bytes / BLOCK, LEASE.as_secs());
+    let blocks = bytes / BLOCK;
+    let lease = LEASE.as_secs();
     [
         r#"d=$(mktemp -d "${TMPDIR:-/var/tmp}/ordalia.XXXXXXXX") || exit"#,
         r#"clean() { rm -rf "$d" || { sleep 1; chmod -R u+rwx "$d"; rm -rf "$d"; }; }"#,

@@ -71,7 +71,8 @@ impl Connection {
         records: &Path,
         program: &[u8],
     ) -> Result<Self, PlacementError> {
-        let ((calls, called), ssh) = (unbounded_channel(), Local::new()?);
+        let (calls, called) = unbounded_channel();
+        let ssh = Local::new()?;
         let shared = Arc::new(Shared {
             node,
             destination: destination.to_owned(),
@@ -179,8 +180,10 @@ impl Shared {
     }
 
     async fn call<T: DeserializeOwned>(&self, request: Request) -> Result<T, PlacementError> {
-        let (id, (answer, answered)) = (self.next_id.fetch_add(1, Relaxed), oneshot::channel());
-        let (mut end, is_command) = (self.end.subscribe(), matches!(request, Request::Exec(_)));
+        let id = self.next_id.fetch_add(1, Relaxed);
+        let (answer, answered) = oneshot::channel();
+        let mut end = self.end.subscribe();
+        let is_command = matches!(request, Request::Exec(_));
         lock(&self.waiting).insert(id, answer);
         let _waiting = Waiting { shared: self, id, is_command };
         // If the writer has ended, the reader ends too.
@@ -203,8 +206,9 @@ impl Shared {
     }
 
     async fn read(self: Arc<Self>, output: BufReader<Receiver>) {
-        let (mut lines, mut mirror, mut at_end) =
-            (output.lines(), Mirror::new(self.records.clone()), End::NotStarted);
+        let mut lines = output.lines();
+        let mut mirror = Mirror::new(self.records.clone());
+        let mut at_end = End::NotStarted;
         let end = loop {
             // At first, the rest of the program may still be on its way.
             let limit = if at_end == End::NotStarted { 4 * LEASE } else { LEASE };
@@ -234,7 +238,8 @@ impl Shared {
     }
 
     fn lost(&self) -> PlacementError {
-        let (place, said) = (self.place(), self.last_words());
+        let place = self.place();
+        let said = self.last_words();
         let why = match self.end.borrow().clone() {
             Some(End::NotStarted) => {
                 let remedy =

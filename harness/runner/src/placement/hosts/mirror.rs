@@ -76,7 +76,8 @@ impl Tail {
         let mut bytes = vec![0; length.saturating_sub(start).min(CHUNK) as usize];
         file.read_exact_at(&mut bytes, start)?;
         let offset = self.written + (start - self.read);
-        (self.read, self.written) = (start + bytes.len() as u64, offset + bytes.len() as u64);
+        self.read = start + bytes.len() as u64;
+        self.written = offset + bytes.len() as u64;
         Ok(Some(Chunk { name: name.to_owned(), offset, bytes: Bytes(bytes) }))
     }
 }
@@ -126,9 +127,10 @@ mod tests {
     #[test]
     fn a_log_elsewhere_is_copied_from_the_start_of_the_run_and_over_a_truncation() {
         let [host, elsewhere, run] = [(); 3].map(|()| tempfile::tempdir().unwrap());
-        let (mut tails, mut mirror) =
-            (Tails::new(host.path().to_owned()), Mirror::new(run.path().to_owned()));
-        let (log, long) = (elsewhere.path().join("server.txt"), "x".repeat(CHUNK as usize + 1));
+        let mut tails = Tails::new(host.path().to_owned());
+        let mut mirror = Mirror::new(run.path().to_owned());
+        let log = elsewhere.path().join("server.txt");
+        let long = "x".repeat(CHUNK as usize + 1);
         fs::write(&log, "old ").unwrap();
         fs::write(host.path().join("faults.json"), "{}").unwrap();
         tails.follow_log(&log);

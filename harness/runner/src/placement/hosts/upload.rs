@@ -28,8 +28,8 @@ pub(super) async fn send(connection: &Connection, uploads: &[Upload]) -> Result<
         if metadata.is_dir() {
             rest.extend(upload.entries().map_err(unreadable)?);
         } else if metadata.is_file() {
-            let (file, mode) =
-                (File::open(&upload.source).map_err(unreadable)?, metadata.permissions().mode());
+            let file = File::open(&upload.source).map_err(unreadable)?;
+            let mode = metadata.permissions().mode();
             // The last part may be empty, so an empty file is created too.
             for _ in 0..=metadata.len() / CHUNK {
                 let mut bytes = Vec::new();

@@ -79,7 +79,8 @@ impl CommandedLinks {
 
     /// Heals the links that no current fault cuts. It tries all of them before it returns the first error.
     async fn heal_unused(&self, cuts: &Cuts) -> io::Result<()> {
-        let (mut links, mut healed) = (lock(&self.shell.undone).cut.clone(), Ok(()));
+        let mut links = lock(&self.shell.undone).cut.clone();
+        let mut healed = Ok(());
         links.retain(|link| !cuts.current.values().any(|links| links.contains(link)));
         for link in links {
             let done = self.shell.demand(link.to, &self.commands(link)?.heal).await;

@@ -150,7 +150,8 @@ impl Shell {
 
     /// Starts a command that is never waited for and never killed, because it may be the user's server itself.
     fn launch(&self, node: NodeId, words: &[String]) -> io::Result<Child> {
-        let (output, mut command) = (log::open(&self.log(node), 1)?, Command::new("/bin/sh"));
+        let output = log::open(&self.log(node), 1)?;
+        let mut command = Command::new("/bin/sh");
         command
             .args(["-c", r#"exec "$@""#, "sh"])
             .args(words)
@@ -218,7 +219,8 @@ impl RunningSystem {
 
     /// Runs the command that starts a node, and returns whether the port has opened.
     async fn bring_back(&self, node: NodeId, address: SocketAddr, start: &[String]) -> io::Result<bool> {
-        let (mut command, begun) = (self.shell.launch(node, start)?, Instant::now());
+        let mut command = self.shell.launch(node, start)?;
+        let begun = Instant::now();
         while connect(address).await.is_err() {
             match command.try_wait()? {
                 Some(status) if status.success() => return Ok(self.becomes(address, true).await),
@@ -294,7 +296,8 @@ impl RunningSystem {
         let failed = |why: String| PlacementError::Failed { place: name.clone(), why };
         let (stop, _) =
             stop_and_start.as_ref().ok_or_else(|| failed("there is no command `stop`".to_owned()))?;
-        let (_turn, begun) = (self.turns[&node].lock().await, Instant::now());
+        let _turn = self.turns[&node].lock().await;
+        let begun = Instant::now();
         let serving = self.serving().await;
         if !serving.contains(&node) {
             return Err(PlacementError::NotRunning { node, exit: Some(stopped()) });

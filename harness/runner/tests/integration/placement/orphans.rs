@@ -115,7 +115,8 @@ fn no_process_survives_if_the_controller_and_its_guards_are_killed_together() {
     let pid = controller.id().cast_signed();
     let named = |name| descendants(pid).into_iter().filter(|pid| has_name(*pid, name)).collect::<Vec<_>>();
     eventually("three nodes and three daemons run", || named("sleep").len() == 6);
-    let (all, victims) = (descendants(pid), [named("ordalia-guard"), vec![pid]].concat());
+    let all = descendants(pid);
+    let victims = [named("ordalia-guard"), vec![pid]].concat();
     // They are stopped first, so that none can react to the end of another.
     for signal in [Signal::SIGSTOP, Signal::SIGKILL] {
         victims.iter().for_each(|victim| kill(Pid::from_raw(*victim), signal).unwrap());
@@ -127,7 +128,8 @@ fn no_process_survives_if_the_controller_and_its_guards_are_killed_together() {
 #[needs("namespaces")]
 #[tokio::test]
 async fn in_a_pid_namespace_faults_have_their_evidence_and_ids_differ() {
-    let (root, [n1, n2]) = (tempfile::tempdir().unwrap(), [1, 2].map(NodeId::new));
+    let root = tempfile::tempdir().unwrap();
+    let [n1, n2] = [1, 2].map(NodeId::new);
     let mut cluster = Cluster::new([n1, n2].map(|node| isolated(root.path(), node)).into());
     cluster.start_all().await;
     let [guard, other] = [n1, n2].map(|node| numbers_in_log(&cluster, node, 1)[0]);

@@ -39,7 +39,8 @@ fn no_port_is_reserved_twice() {
 #[tokio::test]
 async fn a_node_keeps_its_port_and_connections_are_refused_while_it_is_down() {
     let root = tempfile::tempdir().unwrap();
-    let (node, port) = (NodeId::new(1), reserve_port().unwrap());
+    let node = NodeId::new(1);
+    let port = reserve_port().unwrap();
     let spec = LaunchSpec {
         program: std::env::current_exe().unwrap(),
         args: ["--exact", "placement::ports::listening_node", "--ignored"].map(str::to_owned).to_vec(),

@@ -85,7 +85,8 @@ async fn messages_that_were_read_before_the_cut_are_blocked_too() {
 async fn a_cut_takes_effect_before_set_rule_returns() {
     let mut net = test_network().await;
     let connection = net.connect().await;
-    let (mut sender, mut receiver) = (connection.sender, connection.receiver);
+    let mut sender = connection.sender;
+    let mut receiver = connection.receiver;
     let flood = tokio::spawn(async move { while sender.write_all(b"flood\n").await.is_ok() {} });
     let sink = tokio::spawn(async move { tokio::io::copy(&mut receiver, &mut tokio::io::sink()).await });
     let mut last = 0;

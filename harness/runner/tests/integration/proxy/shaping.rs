@@ -174,7 +174,8 @@ async fn connections_share_the_bandwidth_of_their_link() {
     let net = test_network().await;
     net.set(Rule { bandwidth: Some(1_000_000), ..Rule::pass() });
     let begun = Instant::now();
-    let (one, two) = (net.connect().await, net.connect().await);
+    let one = net.connect().await;
+    let two = net.connect().await;
     // Some 49 KB each.
     let (one, two) = tokio::join!(one.numbers(10_000), two.numbers(10_000));
     assert_eq!(one, two);
@@ -188,7 +189,8 @@ async fn memory_is_limited_without_losing_data() {
     let mut net = test_network().await;
     let connection = net.connect().await;
     net.set(Rule { delay: FOREVER, ..Rule::pass() });
-    let (mut sender, mut receiver) = (connection.sender, connection.receiver);
+    let mut sender = connection.sender;
+    let mut receiver = connection.receiver;
     let text = "x".repeat(1023) + "\n";
     let flood = tokio::spawn(async move {
         for _ in 0..TOTAL / text.len() {
@@ -209,7 +211,8 @@ async fn memory_is_limited_without_losing_data() {
 async fn a_slow_receiver_slows_its_sender() {
     let mut net = test_network().await;
     let connection = net.connect().await;
-    let (mut sender, mut receiver) = (connection.sender, connection.receiver);
+    let mut sender = connection.sender;
+    let mut receiver = connection.receiver;
     let flood = tokio::spawn(async move {
         for _ in 0..640 {
             sender.write_all(&[b'\n'; 64 << 10]).await.unwrap();

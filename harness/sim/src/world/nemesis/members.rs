@@ -76,7 +76,8 @@ impl World<'_> {
             return;
         }
         administrator.number += 1;
-        let (number, members) = (administrator.number, all.iter().copied().filter(|id| !absent.contains(id)));
+        let number = administrator.number;
+        let members = all.iter().copied().filter(|id| !absent.contains(id));
         let request = Body::of(&Reconfigure { number, members: members.collect() });
         // Nodes that are members and stay members are most likely to know the leader.
         all.sort_by_key(|id| (administrator.outside.contains(id), absent.contains(id)));
@@ -99,7 +100,8 @@ impl World<'_> {
         let Some(turn) = open.turns.iter().position(|id| self.nodes[id.index()].is_up()) else { return };
         let node = open.turns[turn];
         open.turns.rotate_left(turn + 1);
-        let (request, call) = (self.program.read_request(&open.request), self.clients.next_number());
+        let request = self.program.read_request(&open.request);
+        let call = self.clients.next_number();
         self.digest.add([11, self.now_ns, u64::from(node.number()), number]);
         self.deliver_request(node, ticket(ADMINISTRATOR, call), request);
     }

@@ -191,7 +191,8 @@ impl World<'_> {
             record.effects.push(FaultEffect::LosesUnsyncedData);
         }
         self.note_trigger(&record);
-        let (fault, phase) = (record.fault, record.phase);
+        let fault = record.fault;
+        let phase = record.phase;
         self.digest.add([8, self.now_ns, fault, phase as u64]);
         self.tracer
             .note(self.now_ns, || Happened::Fault { fault, text: format!("{}: {phase:?}", record.label) });

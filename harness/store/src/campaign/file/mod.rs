@@ -115,8 +115,10 @@ impl<'i> File<'_, 'i> {
 
     fn plan(&self) -> Result<Plan, FileError> {
         let name = self.name()?;
-        let (jobs, real_jobs) = (self.parallel("jobs")?, self.parallel("real-jobs")?.unwrap_or(1));
-        let (budget, stop_early) = (self.budget()?, self.stop_early()?);
+        let jobs = self.parallel("jobs")?;
+        let real_jobs = self.parallel("real-jobs")?.unwrap_or(1);
+        let budget = self.budget()?;
+        let stop_early = self.stop_early()?;
         let slurm = self.table.get("slurm").map(|table| scheduled::slurm(&self.reader, table)).transpose()?;
         let kubernetes = self.table.get("kubernetes");
         let kubernetes = kubernetes.map(|table| scheduled::kubernetes(&self.reader, table)).transpose()?;

@@ -74,7 +74,8 @@ impl Setting {
             Setting::Rate(rate) => plan.rate = Some(rate),
             Setting::Seeds(seeds) => plan.seeds = seeds.into_iter().collect(),
             Setting::Schedule(file, checksum) => {
-                (plan.schedule, plan.schedule_checksum) = (Some(file), Some(checksum));
+                plan.schedule = Some(file);
+                plan.schedule_checksum = Some(checksum);
             }
             Setting::Switch(on) if key == Key::Draw => plan.draw = on,
             Setting::Switch(on) => plan.beyond_assumptions = on,

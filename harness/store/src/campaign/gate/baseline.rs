@@ -135,7 +135,8 @@ impl Baseline {
         let baseline: Self = read_json(&ConfinedPath::new(path), "a baseline")?;
         for (cell, known) in baseline.known() {
             if known.reason.trim().is_empty() {
-                let (cell, checker) = (cell.to_owned(), known.checker.clone());
+                let cell = cell.to_owned();
+                let checker = known.checker.clone();
                 return Err(BaselineError::Reason { path: path.to_owned(), cell, checker });
             }
         }
@@ -150,7 +151,9 @@ impl Baseline {
         if self.plan == plan {
             return Ok(());
         }
-        let (campaign, found, plan) = (self.campaign.clone(), self.plan.clone(), plan.to_owned());
+        let campaign = self.campaign.clone();
+        let found = self.plan.clone();
+        let plan = plan.to_owned();
         Err(BaselineError::Plan { path: path.to_owned(), campaign, found, plan })
     }
 

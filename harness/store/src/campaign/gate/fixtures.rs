@@ -82,7 +82,8 @@ pub fn summary(cells: Vec<Cell>, runs: Vec<Run>) -> Summary {
 pub fn new_violation(cell: &str, checker: &str, why: &str) -> Concern {
     let repeat = "ordalia sim raft-kv --seed 7".to_owned();
     let first = First { seed: 7, why: why.to_owned(), repeat, directory: None };
-    let (checker, verdict) = (checker.to_owned(), Verdict::Invalid);
+    let checker = checker.to_owned();
+    let verdict = Verdict::Invalid;
     let finding = Finding { checker, verdict, seeds: vec![7], count: 1, first };
     Concern::NewFinding { cell: cell.to_owned(), target: "kv".to_owned(), finding, kind: None, runs: 3 }
 }

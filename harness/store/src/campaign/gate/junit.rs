@@ -49,7 +49,8 @@ fn case(xml: &mut String, report: &GateReport, cell: &str, concerns: &[&Concern]
     xml.push_str(">\n");
     for concern in concerns {
         let words = Words::of(concern);
-        let (title, why) = (escaped(&words.title), escaped(&words.why));
+        let title = escaped(&words.title);
+        let why = escaped(&words.why);
         if let Concern::NotRun { .. } = concern {
             let _ = writeln!(xml, "      <skipped message=\"{why}\"/>");
             continue;

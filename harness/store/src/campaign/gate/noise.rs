@@ -96,7 +96,8 @@ fn deviation<'a>(metric: Metric, seeds: impl Iterator<Item = &'a [f64]>, at: usi
 /// Compares a metric of simulated runs with the baseline. The same values give the same result.
 pub fn simulated(metric: Metric, baseline: &BySeed, now: &BySeed) -> Change {
     let firsts = |by_seed: &BySeed| by_seed.values().filter_map(|values| values.first().copied()).collect();
-    let (befores, nows): (Vec<f64>, Vec<f64>) = (firsts(baseline), firsts(now));
+    let befores: Vec<f64> = firsts(baseline);
+    let nows: Vec<f64> = firsts(now);
     if befores.len().min(nows.len()) < FEWEST_SIMULATED {
         return Change::Unknown("simulated runs need at least 8 seeds on both sides");
     }
@@ -104,7 +105,8 @@ pub fn simulated(metric: Metric, baseline: &BySeed, now: &BySeed) -> Change {
         return Change::Unknown("no seed has a value");
     };
     let mut rng = ChaCha8Rng::seed_from_u64(befores.len() as u64);
-    let (sorted_befores, sorted_nows) = (sorted(&befores), sorted(&nows));
+    let sorted_befores = sorted(&befores);
+    let sorted_nows = sorted(&nows);
     let mut resampled: Vec<f64> = (0..RESAMPLES)
         .map(|_| {
             metric.worsening(

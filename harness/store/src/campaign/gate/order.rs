@@ -43,7 +43,8 @@ mod tests {
         let mut baseline = baseline();
         baseline.cells.entry("quiet".into()).or_default().ran = 30;
         let loud = baseline.cells.entry("loud".into()).or_default();
-        (loud.ran, loud.failed) = (30, 20);
+        loud.ran = 30;
+        loud.failed = 20;
         let order: Vec<(usize, u64)> =
             order(&plan, &baseline).iter().map(|job| (job.cell, job.seed)).collect();
         assert_eq!(order, [(2, 1), (0, 1), (2, 2), (2, 3), (0, 2), (0, 3), (1, 1), (1, 2)]);

@@ -124,9 +124,11 @@ pub(super) fn conditions(names: &[String], entries: &[Entry]) -> Result<Conditio
     };
     for entry in entries {
         for (what, of) in SETTINGS {
-            let (expected, found) = (of(&first.info), of(&entry.info));
+            let expected = of(&first.info);
+            let found = of(&entry.info);
             if expected != found {
-                let (first_run, second_run) = (first.directory.clone(), entry.directory.clone());
+                let first_run = first.directory.clone();
+                let second_run = entry.directory.clone();
                 return Err(Unlike::Setting { what, first: expected, first_run, second: found, second_run });
             }
         }
@@ -170,7 +172,8 @@ fn same_faults(entries: &[Entry], seed: u64) -> Result<(), Unlike> {
     let Some(first) = of_seed.next() else { return Ok(()) };
     let other = of_seed.find(|entry| entry.schedule.faults != first.schedule.faults);
     other.map_or(Ok(()), |other| {
-        let (one, two) = (&first.schedule.faults, &other.schedule.faults);
+        let one = &first.schedule.faults;
+        let two = &other.schedule.faults;
         let at = one.iter().zip(two).position(|(one, two)| one != two).unwrap_or(one.len().min(two.len()));
         let describe = |faults: &[ordalia_nemesis::TimedFault]| {
             faults.get(at).map_or("nothing".to_owned(), |fault| {

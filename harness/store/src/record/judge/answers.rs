@@ -32,7 +32,8 @@ impl Malformed {
             Some(op) => {
                 let mut fitted = 0_u64;
                 history.each(&mut |other| fitted += u64::from(other.f == op.f && other.is_answered()));
-                let (all, f) = (many(self.count, "malformed answer"), &op.f);
+                let all = many(self.count, "malformed answer");
+                let f = &op.f;
                 let counts =
                     format!("the run has {all}, and {} to a {f} that fitted", many(fitted, "answer"));
                 judgement.broken(MALFORMED_ANSWER, message!("{}; {counts}", describe(&op)));
@@ -51,7 +52,8 @@ impl Malformed {
 
 /// The first malformed answer for which the system is to blame.
 fn first_without_doubt(history: &dyn OperationSource) -> Option<Operation> {
-    let (fits, mut first) = (fits(history), None);
+    let fits = fits(history);
+    let mut first = None;
     history.each(&mut |op| {
         let is_proven = || fits.doubt(&op.f, op.key.as_ref(), op.invoked_ns).is_none();
         if first.is_none() && op.has_error(MALFORMED_ANSWER) && is_proven() {

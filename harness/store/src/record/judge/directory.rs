@@ -64,7 +64,8 @@ pub fn judge_directory(
     let is_torn = history.is_torn() || merged.torn_history;
     let run = Replayed { info: &info, schedule: &schedule, faults: &faults, history: &history, is_torn };
 
-    let (mut judgements, mut evidence) = (BTreeMap::new(), Vec::new());
+    let mut judgements = BTreeMap::new();
+    let mut evidence = Vec::new();
     for checker in checkers {
         let (judgement, files) = check(checker.as_ref(), &history, budget);
         if let Some(why) = checker.failure() {
@@ -149,7 +150,8 @@ mod tests {
     #[test]
     fn the_general_checkers_judge_a_long_history_as_a_short_one_without_loading_it() {
         let directory = tempfile::tempdir().unwrap();
-        let (short, long) = (stored(&directory, 8), stored(&directory, 7));
+        let short = stored(&directory, 8);
+        let long = stored(&directory, 7);
         let stats = Stats::default().observing(&["write"], |_| true);
         for checker in [&stats as &dyn Checker, &Availability::default(), &Recovery::default()] {
             let judged = |history| check(checker, history, &Budget::default()).0.of_property(checker.name());
@@ -193,8 +195,8 @@ mod tests {
         }
 
         fn finish(self: Box<Self>, reread: &Reread<'_>) -> (Judgement, Vec<EvidenceFile>) {
-            let (mut judgement, events) =
-                (Judgement::new(Verdict::Valid), reread(&[Some("a".into())]).unwrap().events);
+            let mut judgement = Judgement::new(Verdict::Valid);
+            let events = reread(&[Some("a".into())]).unwrap().events;
             judgement.detail("told", self.told.join(" "));
             judgement.detail("reread", Vec::from_iter(events.iter().map(|event| event.index)));
             (judgement, Vec::new())
@@ -204,7 +206,8 @@ mod tests {
     #[test]
     fn a_long_history_is_loaded_only_for_a_checker_that_is_not_online() {
         let directory = tempfile::tempdir().unwrap();
-        let (history, budget) = (stored(&directory, 0), Budget::default());
+        let history = stored(&directory, 0);
+        let budget = Budget::default();
         let (judgement, _) = check(&Notes { is_online: true, ..Notes::default() }, &history, &budget);
         assert_eq!(judgement.details["told"], "+0 +2 -2 -0 +7 -7");
         assert_eq!(judgement.details["reread"], json!([0, 1, 5, 6, 7]));

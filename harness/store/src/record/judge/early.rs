@@ -66,7 +66,8 @@ mod tests {
 
     #[test]
     fn a_run_that_failed_fast_is_not_blamed_for_being_short() {
-        let (invalid, unknown) = (Verdict::Invalid, Verdict::Unknown);
+        let invalid = Verdict::Invalid;
+        let unknown = Verdict::Unknown;
         let stored = [("safe", invalid), ("stats", invalid), ("faults", unknown), ("run", Verdict::Valid)];
         let verdict = judged(true, &stored);
         assert_eq!(Vec::from_iter(verdict.checkers.keys()), ["run", "safe"]);

@@ -89,7 +89,8 @@ fn judge_heal(heal: &HealInfo, limit_ms: u64, judgement: &mut Judgement) {
 /// keys work.
 fn judge_final_reads(final_phase: &FinalPhase, judgement: &mut Judgement) {
     let Some((last, times)) = final_phase.failed_read() else { return };
-    let (key, times) = (of_key(last.key.as_ref()), many(*times, "attempt"));
+    let key = of_key(last.key.as_ref());
+    let times = many(*times, "attempt");
     let error = last.error.as_ref().map_or("no answer", |error| &error.kind);
     let why = message!(
         "{}a final read failed in {times}, so the data may be lost; the last was {}: {error}",
@@ -161,8 +162,8 @@ mod tests {
             serde_json::from_value(event).unwrap()
         });
         let phases = vec![Phase { name: Phase::FINAL.to_owned(), start_ns: 2, end_ns: 100 }];
-        let (info, mut judgement) =
-            (RunInfo { phases, ..RunInfo::default() }, Judgement::new(Verdict::Valid));
+        let info = RunInfo { phases, ..RunInfo::default() };
+        let mut judgement = Judgement::new(Verdict::Valid);
         let mut final_phase = FinalPhase::of(&info);
         History::new(events.collect()).unwrap().each(&mut |one| final_phase.add(one));
         judge_final_reads(&final_phase, &mut judgement);

@@ -57,7 +57,8 @@ fn conclude(
         );
     }
     let mut verdict = TestVerdict::compose(judgements);
-    let (mut malformed, mut final_phase) = (answers::Malformed::default(), FinalPhase::of(run.info));
+    let mut malformed = answers::Malformed::default();
+    let mut final_phase = FinalPhase::of(run.info);
     let mut client_errors = clients::ClientErrors::default();
     run.history.each(&mut |one| {
         client_errors.add(one);
@@ -185,11 +186,12 @@ mod tests {
             let info = RunInfo { traffic: Some(traffic), ..RunInfo::default() };
             let schedule =
                 format!(r#"{{"version":1,"nodes":2,"faults":[{{"id":0,"at_ms":1,"for_ms":1,{fault}}}]}}"#);
-            let (schedule, history) =
-                (serde_json::from_str(&schedule).unwrap(), History::new(Vec::new()).unwrap());
+            let schedule = serde_json::from_str(&schedule).unwrap();
+            let history = History::new(Vec::new()).unwrap();
             let run =
                 Replayed { info: &info, schedule: &schedule, faults: &[], history: &history, is_torn: false };
-            let (mut stats, mut faults) = (Judgement::new(Verdict::Valid), Judgement::new(Verdict::Valid));
+            let mut stats = Judgement::new(Verdict::Valid);
+            let mut faults = Judgement::new(Verdict::Valid);
             stats.detail(if has_state { "writes" } else { "count" }, 1);
             judge_traffic(&run, &TestVerdict::compose([("stats".to_owned(), stats)].into()), &mut faults);
             Vec::from_iter(faults.findings.into_iter().map(|finding| (finding.valid, finding.kind)))

@@ -143,18 +143,20 @@ fn sent_to(node: &ProbedNode, kind: Option<&str>) -> impl Fn(&Operation) -> bool
 fn failures(attempts: &Attempts, probed: &Probed) -> Message {
     let error =
         attempts.last_error.as_ref().map(|error| shorten(&one_line(&error.to_string()), ERROR_LENGTH));
-    let (count, error) =
-        (many(attempts.failed(), "attempt"), error.map(|text| format!(" ({text})")).unwrap_or_default());
+    let count = many(attempts.failed(), "attempt");
+    let error = error.map(|text| format!(" ({text})")).unwrap_or_default();
     message!("{count} in {} failed{error}", span(probed.took_ns))
 }
 
 /// Cites the last of the chosen operations of clients that succeeded, and the next one, which did not. `None` if none
 /// succeeded.
 fn last_success(history: &dyn OperationSource, is_chosen: impl Fn(&Operation) -> bool) -> Option<Message> {
-    let (mut last, mut next) = (None, None);
+    let mut last = None;
+    let mut next = None;
     history.each_of_clients(&mut |one| {
         if one.outcome == Outcome::Ok && is_chosen(one) {
-            (last, next) = (Some(one.clone()), None);
+            last = Some(one.clone());
+            next = None;
         } else if next.is_none() && is_chosen(one) {
             next = Some(one.clone());
         }

@@ -109,7 +109,8 @@ impl<'a> StatusJudge<'a> {
         // Unless a pause explains its silence, somebody else may be restarting it.
         let is_absent = status.is_none() && seen.paused_until.is_none_or(|end| end < seen.sampled);
         if is_absent || self.may_have_restarted(node, &seen, pid, time) {
-            (seen.term, seen.commit_index) = (None, None);
+            seen.term = None;
+            seen.commit_index = None;
             seen.forgotten_term = seen.may_have_lost_data.then_some(self.highest_term);
         }
         let is_leader = status.as_ref().is_some_and(Status::is_leader);
@@ -133,7 +134,8 @@ impl<'a> StatusJudge<'a> {
             seen.commit_index = Some(Since { value, time });
         }
         if has_answered {
-            (seen.answered, seen.pid) = (seen.sampled, pid);
+            seen.answered = seen.sampled;
+            seen.pid = pid;
         }
         seen.sampled = time;
         self.nodes.insert(node, seen);
@@ -141,7 +143,8 @@ impl<'a> StatusJudge<'a> {
 
     fn add_term(&mut self, node: NodeId, seen: &mut Seen, now: Since) {
         self.terms += 1;
-        (self.highest_term, seen.has_term) = (self.highest_term.max(now.value), true);
+        self.highest_term = self.highest_term.max(now.value);
+        seen.has_term = true;
         // A node that has not read its disk yet may say 0.
         let before = seen.term.or(seen.durable_term.filter(|_| now.value > 0));
         self.demand_rise(("term-fell", "term"), node, before, now);
@@ -156,7 +159,8 @@ impl<'a> StatusJudge<'a> {
     fn add_leader(&mut self, leader: NodeId, term: u64, time: u64) {
         let (first, then) = *self.leaders.entry(term).or_insert((leader, time));
         if first != leader {
-            let (one, other) = (node(&first.to_string()), node(&leader.to_string()));
+            let one = node(&first.to_string());
+            let other = node(&leader.to_string());
             self.broken(
                 "two-leaders",
                 message!(
@@ -172,7 +176,8 @@ impl<'a> StatusJudge<'a> {
 
     fn demand_rise(&mut self, (kind, what): (&str, &str), own: NodeId, before: Option<Since>, now: Since) {
         if let Some(Since { value, time }) = before.filter(|before| before.value > now.value) {
-            let (own, lower) = (node(&own.to_string()), now.value);
+            let own = node(&own.to_string());
+            let lower = now.value;
             self.broken(
                 kind,
                 message!(
@@ -247,12 +252,14 @@ impl<'a> StatusJudge<'a> {
     }
 
     fn compare_states(&mut self) {
-        let (mut first, mut compared) = (BTreeMap::<&str, &StateHash>::new(), 0);
+        let mut first = BTreeMap::<&str, &StateHash>::new();
+        let mut compared = 0;
         for other in &self.info.states {
             let one = *first.entry(&other.index).or_insert(other);
             compared += u64::from(one.node != other.node);
             if one.node != other.node && one.hash != other.hash {
-                let ([a, b], index) = ([one, other].map(|state| node(&state.node.to_string())), &one.index);
+                let [a, b] = [one, other].map(|state| node(&state.node.to_string()));
+                let index = &one.index;
                 let why = message!(
                     "at index {index} the state of {} has the hash {}, but that of {} has {}",
                     a,

@@ -76,7 +76,8 @@ pub fn merge_node_events(
     if info.merged.is_some() {
         return Ok(info.merged);
     }
-    let (mut merged, mut stored_events) = (MergedNodeEvents::default(), Vec::new());
+    let mut merged = MergedNodeEvents::default();
+    let mut stored_events = Vec::new();
     for node in nodes(directory)? {
         let incarnations =
             read_incarnations(&directory.node_events(node), info.load_start_ns, &mut merged.torn)?;
@@ -111,9 +112,11 @@ pub fn merge_node_events(
 /// Replaces the events of nodes in a history by these, which are in order of time. At equal times they come first. Returns
 /// whether the last line of the history was cut off.
 fn insert(history: &ConfinedPath, of_nodes: Vec<Event>) -> Result<bool, RecordError> {
-    let (mut of_nodes, mut read) = (of_nodes.into_iter().peekable(), Ok(false));
+    let mut of_nodes = of_nodes.into_iter().peekable();
+    let mut read = Ok(false);
     let written = write_whole(history, |writer| {
-        let (mut index, mut written) = (0, Ok(()));
+        let mut index = 0;
+        let mut written = Ok(());
         let mut write = |event: Event| {
             if written.is_ok() {
                 written = jsonl::write_event(writer, &Event { index, ..event });
@@ -221,7 +224,8 @@ fn with_ends(
 /// When faults began to kill a node, in order.
 fn kills(directory: &RunDirectory, node: NodeId) -> Result<Vec<u64>, RecordError> {
     let records = read_fault_records(&directory.faults())?;
-    let (name, faults) = (node.to_string(), FaultRecord::windows(&records));
+    let name = node.to_string();
+    let faults = FaultRecord::windows(&records);
     let kills = faults.iter().filter(|fault| fault.kills_at_start() && fault.nodes.contains(&name));
     Ok(kills.map(|fault| fault.start_ns).collect())
 }

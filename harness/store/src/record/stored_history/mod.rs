@@ -85,7 +85,8 @@ impl StoredHistory {
     /// # Errors
     /// Fails if the file cannot be read, or is not a history.
     pub fn open_with_limit(file: &ConfinedPath, most_loaded: usize) -> Result<Self, ReadError> {
-        let (mut survey, mut first) = (Survey::default(), Some(Vec::new()));
+        let mut survey = Survey::default();
+        let mut first = Some(Vec::new());
         let recorded = stream_history(file, &mut |mut block| match &mut first {
             Some(events) if events.len() + block.len() <= most_loaded => events.append(&mut block),
             _ => first.take().into_iter().flatten().chain(block).for_each(|event| survey.add(&event)),
@@ -144,7 +145,8 @@ impl StoredHistory {
     /// Reads the file again, and visits each event with what it has done to the operations. Returns the operations without a
     /// completion, each with its position.
     pub(crate) fn replay(&self, visit: &mut dyn FnMut(Event, Paired<'_>)) -> Vec<(usize, Operation)> {
-        let (mut pairing, mut visited) = (Pairing::default(), 0);
+        let mut pairing = Pairing::default();
+        let mut visited = 0;
         let read = stream_history(&self.file, &mut |block| {
             for event in block {
                 if event.index == visited

@@ -35,7 +35,8 @@ fn visited(history: &StoredHistory) -> Vec<Operation> {
 
 #[test]
 fn a_pass_has_the_order_of_invocation_and_does_not_wait_for_stragglers() {
-    let (slow, endless) = (2, 3);
+    let slow = 2;
+    let endless = 3;
     let first = [(slow, EventType::Invoke), (endless, EventType::Invoke)].into_iter();
     let steps = first.chain(overlapping(MOST_WAITING / 2)).chain([(slow, EventType::Ok)]);
     let events = events(steps.chain(overlapping(2)));
@@ -43,7 +44,8 @@ fn a_pass_has_the_order_of_invocation_and_does_not_wait_for_stragglers() {
     assert_eq!(visited(&history), pair(&events).unwrap());
     assert_eq!(history.operation_count(), MOST_WAITING + 6);
 
-    let (mut order, mut first_visit) = (InvocationOrder::new(&history.stragglers), None);
+    let mut order = InvocationOrder::new(&history.stragglers);
+    let mut first_visit = None;
     history.replay(&mut |event, paired| {
         order.add(paired, &mut |_| first_visit = first_visit.or(Some(event.index)))
     });

@@ -111,7 +111,8 @@ impl Finder<'_> {
     }
 
     fn negation(&mut self, expr: &Expr, inner: &Expr, constants: &[bool]) {
-        let (text, without) = (self.text(expr), self.text(inner));
+        let text = self.text(expr);
+        let without = self.text(inner);
         // The operand may be a reference, so it cannot replace the whole.
         self.edit(expr.span().byte_range(), text, &without, [&format!("({ACTIVE} != ("), "))"]);
         if let Expr::Paren(inner) = inner {

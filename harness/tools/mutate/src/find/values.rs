@@ -140,7 +140,8 @@ impl Finder<'_> {
                     "max" => "min",
                     _ => return,
                 };
-                let (receiver, argument) = (self.text(&call.receiver), self.text(&call.args));
+                let receiver = self.text(&call.receiver);
+                let argument = self.text(&call.args);
                 self.replace(expr, &format!("{receiver}.{other}({argument})"));
             }
             _ => {}

@@ -162,7 +162,8 @@ mod tests {
 
     #[test]
     fn the_stale_value_is_written_once_and_read_much_later() {
-        let (kind, values) = (Kind::CasRegister, Some(5));
+        let kind = Kind::CasRegister;
+        let values = Some(5);
         let shape = Shape { kind, operations: 2_000, clients: 20, crashed: 10, values, stale: true, seed: 3 };
         let mut out = Vec::new();
         run(&shape, &mut out).unwrap();
@@ -170,8 +171,8 @@ mod tests {
         let at = |part: &str| {
             Vec::from_iter((0..).zip(text.lines()).filter(|it| it.1.contains(part)).map(|it| it.0))
         };
-        let (written, read): (Vec<u64>, _) =
-            (at(r#""ok","f":"write","value":0}"#), at(r#""read","value":0}"#));
+        let written: Vec<u64> = at(r#""ok","f":"write","value":0}"#);
+        let read = at(r#""read","value":0}"#);
         assert_eq!((at("invoke").len(), text.lines().count(), written.len()), (2_000, 4_000, 1));
         assert!(read.last().unwrap() - written[0] > 2 * STALENESS);
         assert!((150..250).contains(&at("timeout").len()));

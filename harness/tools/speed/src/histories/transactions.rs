@@ -47,12 +47,15 @@ impl Lists {
     /// Executes a random transaction of one to four steps. Returns its steps as they are invoked and as they complete.
     fn transaction(&mut self) -> [String; 2] {
         let Format { quotes: [open, close], comma, null, .. } = self.format;
-        let [mut invoked, mut completed] = [String::new(), String::new()];
+        let mut invoked = String::new();
+        let mut completed = String::new();
         for step in 0..self.rng.random_range(1..=4) {
             let before = if step == 0 { "" } else { comma };
             let (key, length, text) = &mut self.lists[self.rng.random_range(0..KEYS)];
             if *length == APPENDS {
-                (*key, *length, *text) = (*key + KEYS, 0, String::new());
+                *key = *key + KEYS;
+                *length = 0;
+                *text = String::new();
             }
             // Writing to a string cannot fail.
             if self.rng.random_bool(0.5) {
@@ -78,7 +81,8 @@ pub(super) fn list_append(count: u64, format: Format, out: &mut dyn Write) -> io
     let [time, process, kind, f, value] = ["time", "process", "type", "f", "value"].map(field);
     let [first, invoke, ok, txn] = ["index", "invoke", "ok", "txn"].map(|name| format.name(name));
     let mut pending: [Option<String>; PROCESSES] = Default::default();
-    let (mut index, mut invoked) = (0, 0);
+    let mut index = 0;
+    let mut invoked = 0;
     while index < 2 * count {
         let client = lists.rng.random_range(0..PROCESSES);
         let (outcome, steps) = match pending[client].take() {
@@ -99,11 +103,13 @@ pub(super) fn list_append(count: u64, format: Format, out: &mut dyn Write) -> io
 
 /// Writes transactions of one to eight reads and writes in the format of Plume. Each key begins with 0.
 pub(super) fn registers(count: u64, out: &mut dyn Write) -> io::Result<()> {
-    let (mut rng, mut values) = (ChaCha8Rng::seed_from_u64(1), vec![0_u64; REGISTERS]);
+    let mut rng = ChaCha8Rng::seed_from_u64(1);
+    let mut values = vec![0_u64; REGISTERS];
     for transaction in 0..count {
         let session = rng.random_range(0..PROCESSES);
         for _ in 0..rng.random_range(1..=8) {
-            let (key, is_write) = (rng.random_range(0..REGISTERS), rng.random_bool(0.5));
+            let key = rng.random_range(0..REGISTERS);
+            let is_write = rng.random_bool(0.5);
             values[key] += u64::from(is_write);
             writeln!(
                 out,

@@ -81,7 +81,8 @@ impl Table {
             heads.push(program.name());
             heads.extend((at > 0).then_some("ratio"));
         }
-        let (rule, lines) = ("---|".repeat(heads.len()), self.lines.join("\n"));
+        let rule = "---|".repeat(heads.len());
+        let lines = self.lines.join("\n");
         Ok(format!("{text}\n| {} |\n|{rule}\n{lines}\n", heads.join(" | ")))
     }
 
@@ -97,8 +98,8 @@ impl Table {
         let mut ratios = Vec::from_iter(decided.iter().map(|(own, peer)| peer.cpu.div_duration_f64(own.cpu)));
         ratios.sort_by(f64::total_cmp);
         if let (1.., [least, ..]) = (program, &ratios[..]) {
-            let (both, median) =
-                (decided.iter().filter(|(own, _)| own.is_decided()).count(), ratios[ratios.len() / 2]);
+            let both = decided.iter().filter(|(own, _)| own.is_decided()).count();
+            let median = ratios[ratios.len() / 2];
             text += &format!(
                 "\n  Ordalia decided {both} of these. The lowest ratio is {least:.2}, and the median {median:.1}."
             );

@@ -276,7 +276,9 @@ impl CausalBroadcast {
     }
 
     fn read(&self) -> ReplicaAnswer {
-        let (mut messages, mut elements, mut sum) = (Vec::new(), Vec::new(), None);
+        let mut messages = Vec::new();
+        let mut elements = Vec::new();
+        let mut sum = None;
         for Stamped { update, .. } in &self.delivered {
             match update {
                 ReplicaRequest::Broadcast { message } => messages.push(message.clone()),

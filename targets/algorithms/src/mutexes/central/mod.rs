@@ -276,7 +276,8 @@ impl CentralMutex {
 
     fn join(&mut self, coordinator: NodeId, epoch: u64, env: &mut Env, out: &mut Effects<Self>) {
         if epoch > self.epoch {
-            (self.epoch, self.joined) = (epoch, Some(coordinator));
+            self.epoch = epoch;
+            self.joined = Some(coordinator);
             out.persist(epoch);
         } else if (self.epoch, self.joined) != (epoch, Some(coordinator)) {
             return self.send(coordinator, Message::Call(self.epoch, Call::Refused), env, out);

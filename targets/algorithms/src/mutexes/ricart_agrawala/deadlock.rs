@@ -109,7 +109,8 @@ pub(super) const ONE_VICTIM: InvariantInfo = InvariantInfo {
 };
 
 pub(super) fn invariants() -> Invariant<RicartAgrawala> {
-    let (mut deadlocked, mut latest) = (BTreeSet::new(), BTreeSet::new());
+    let mut deadlocked = BTreeSet::new();
+    let mut latest = BTreeSet::new();
     Invariant::together(&[NO_PHANTOM, ONE_VICTIM], move |cluster: &dyn Cluster<RicartAgrawala>, changed| {
         let Some(node) = cluster.node(changed) else { return Ok(()) };
         if node.blocked().next().is_some() {

@@ -149,7 +149,8 @@ fn a_multi_is_atomic() {
 #[test]
 fn ephemeral_nodes_are_removed_with_their_session() {
     let mut tree = Tree::default();
-    let (first, second) = (open(&mut tree), open(&mut tree));
+    let first = open(&mut tree);
+    let second = open(&mut tree);
     for (path, session) in [("/x", first), ("/y", second), ("/z", first)] {
         apply(&mut tree, Action::Write(create(path, CreateMode::Ephemeral), by(session))).unwrap();
     }
@@ -178,7 +179,8 @@ fn the_planted_leak_keeps_ephemeral_nodes_of_earlier_terms() {
 #[test]
 fn a_one_shot_watch_fires_once_and_a_persistent_one_each_time() {
     let mut tree = Tree::default();
-    let (once, always) = (open(&mut tree), open(&mut tree));
+    let once = open(&mut tree);
+    let always = open(&mut tree);
     let absent = watch(&mut tree, once, "/a", View::Data, WatchMode::Once);
     assert_eq!(code(absent), ErrorCode::KeyDoesNotExist, "only exists can watch a missing node");
     watch(&mut tree, once, "/a", View::Existence, WatchMode::Once).unwrap();

@@ -105,7 +105,8 @@ proptest! {
 
     #[test]
     fn the_tree_agrees_with_its_specification(steps in proptest::collection::vec(step(), 1..60)) {
-        let (mut tree, mut specification) = (Tree::default(), Specification::default());
+        let mut tree = Tree::default();
+        let mut specification = Specification::default();
         let mut opened = Vec::new();
         for step in steps {
             let Step::Command(mut action) = step else {

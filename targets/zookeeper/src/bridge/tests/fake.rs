@@ -86,7 +86,9 @@ async fn frame(stream: &mut TcpStream) -> std::io::Result<Vec<u8>> {
 impl State {
     fn welcome(&mut self, hello: &[u8]) -> Vec<u8> {
         let mut reader = Reader(hello);
-        let (_protocol, seen, timeout) = (reader.int(), reader.long().unwrap(), reader.int().unwrap());
+        let _protocol = reader.int();
+        let seen = reader.long().unwrap();
+        let timeout = reader.int().unwrap();
         assert!(seen <= self.zxid, "the client has seen a transaction that does not exist");
         let requested = reader.long().unwrap();
         let id = if requested == 0 { 0x100 + self.next() } else { requested };
@@ -110,7 +112,8 @@ impl State {
         let created = NodeStat { czxid: zxid, version: -1, ..NodeStat::default() };
         let (now, stat) = self.nodes.entry(path.to_owned()).or_insert((Vec::new(), created));
         *now = data.as_bytes().to_vec();
-        (stat.mzxid, stat.version) = (zxid, stat.version + 1);
+        stat.mzxid = zxid;
+        stat.version = stat.version + 1;
     }
 
     /// Ends a session.
@@ -123,7 +126,8 @@ impl State {
     /// The reply; `None` if the connection breaks.
     fn answer(&mut self, session: i64, request: &[u8]) -> Option<Vec<u8>> {
         let mut reader = Reader(request);
-        let (xid, op) = (reader.int().unwrap(), reader.int().unwrap());
+        let xid = reader.int().unwrap();
+        let op = reader.int().unwrap();
         let reply = |zxid: i64, code: i32| {
             let mut writer = Writer::default();
             writer.int(xid).long(zxid).int(code);
@@ -181,11 +185,14 @@ impl State {
         if delivery == Delivery::Lost {
             return None;
         }
-        let (before, zxid) = (self.nodes.clone(), self.next());
-        let (mut parts, mut codes) = (Writer::default(), Vec::new());
+        let before = self.nodes.clone();
+        let zxid = self.next();
+        let mut parts = Writer::default();
+        let mut codes = Vec::new();
         loop {
-            let (kind, is_last, _code) =
-                (reader.int().unwrap(), reader.flag().unwrap(), reader.int().unwrap());
+            let kind = reader.int().unwrap();
+            let is_last = reader.flag().unwrap();
+            let _code = reader.int().unwrap();
             if is_last {
                 break;
             }
@@ -246,7 +253,8 @@ impl State {
             2 => drop(self.nodes.remove(&path)),
             5 => {
                 *now = data;
-                (stat.mzxid, stat.version) = (zxid, stat.version + 1);
+                stat.mzxid = zxid;
+                stat.version = stat.version + 1;
                 write_stat(parts, stat);
             }
             _ => {}

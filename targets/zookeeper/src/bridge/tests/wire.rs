@@ -28,7 +28,8 @@ impl TestBridge {
         let mut places = Vec::new();
         for (node, port) in NodeId::all(2).into_iter().zip(&ports) {
             let server = fake.server().await;
-            let (peers, token) = (peers.clone(), TOKEN.to_owned());
+            let peers = peers.clone();
+            let token = TOKEN.to_owned();
             places.push(EndpointPlace { node, listen: port.addr, server, peers, token });
         }
         Self { fake, ports, _bridge: Bridge::start(&places, true).unwrap() }
@@ -113,7 +114,8 @@ async fn the_client_gets_an_event_when_its_session_expires() {
     let (sender, mut received) = tokio::sync::mpsc::unbounded_channel();
     for _ in 0..2 {
         let (stream, _) = listener.accept().await.unwrap();
-        let (sender, mut stream) = (sender.clone(), Client { stream: BufReader::new(stream), last: 0 });
+        let sender = sender.clone();
+        let mut stream = Client { stream: BufReader::new(stream), last: 0 };
         // Wait for a ping, so that the link is known to work.
         stream.receive().await;
         tokio::spawn(async move {

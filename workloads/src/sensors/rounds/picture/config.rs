@@ -53,7 +53,8 @@ pub(super) fn draw(
 /// A tick, or a cross if the value was refused.
 fn tick(frame: &Frame, rounds: &Rounds, change: &Change, y: f64) -> Markup {
     let x = frame.x(change.at_ns as f64);
-    let (sensor, at) = (format::shorten(rounds.name(change.sensor), 40), format::time(change.at_ns));
+    let sensor = format::shorten(rounds.name(change.sensor), 40);
+    let at = format::time(change.at_ns);
     html! {
         @if change.accepted {
             path d=(format!("M{} {}v11", px(x), px(y + 3.0))) stroke=(palette::PINK.hex()) stroke-width="1.5" {

@@ -32,7 +32,8 @@ struct Track {
 
 impl Track {
     fn new(frame: &Frame, layout: &Layout, position: usize) -> Self {
-        let (top, height) = (frame.top() + layout.lanes + position as f64 * layout.lane, layout.lane);
+        let top = frame.top() + layout.lanes + position as f64 * layout.lane;
+        let height = layout.lane;
         let (above, beneath) = match height {
             h if h >= 22.0 => (6.0, 3.0),
             h if h >= 10.0 => (3.0, 1.5),
@@ -124,7 +125,8 @@ fn bars(
     let (y, height) = track.of(activity);
     let own = || lane.bars.iter().filter(|bar| bar.activity == activity && wanted(bar.ending));
     let extent = |bar: &Bar| {
-        let (left, right) = (frame.x(bar.start_ns as f64), frame.x(bar.end_ns as f64));
+        let left = frame.x(bar.start_ns as f64);
+        let right = frame.x(bar.end_ns as f64);
         (left, (right - left).max(0.6))
     };
     if titled {
@@ -165,7 +167,8 @@ fn tooltip(lane: &Lane<'_>, bar: &Bar) -> String {
 
 /// The tooltip of a lane whose bars have none.
 fn lane_tooltip(lane: &Lane<'_>) -> String {
-    let (first, last) = (lane.passes.first(), lane.passes.last());
+    let first = lane.passes.first();
+    let last = lane.passes.last();
     let span = match (first, last) {
         (Some(first), Some(last)) => format!(", from {} to {}", first.round, last.round),
         _ => String::new(),
@@ -223,7 +226,8 @@ fn pass_tooltip(lane: &Lane<'_>, pass: &Pass) -> String {
 /// The number of the round before each pass: above the low bar, or on the high bar if the low one is too short.
 fn numbers(frame: &Frame, lane: &Lane<'_>, track: &Track) -> Markup {
     let size = SMALL - 1.0;
-    let (mut at, mut taken) = (0, LEFT);
+    let mut at = 0;
+    let mut taken = LEFT;
     let mut placed = Vec::new();
     for pass in &lane.passes {
         let x = frame.x(pass.at_ns as f64);
@@ -246,7 +250,8 @@ fn numbers(frame: &Frame, lane: &Lane<'_>, track: &Track) -> Markup {
         } else if begun - need >= taken {
             placed.push((begun - 3.0, palette::ON_DARK, number));
         }
-        (at, taken) = (waiting.unwrap_or(at), x + 2.0);
+        at = waiting.unwrap_or(at);
+        taken = x + 2.0;
     }
     let y = |ink: Ink| match ink == palette::TEXT && track.height >= 22.0 {
         true => track.bar + 9.5,
@@ -265,7 +270,8 @@ fn absences(frame: &Frame, lane: &Lane<'_>, track: &Track) -> Markup {
     let width = if track.height >= 10.0 { 2.0 } else { 1.2 };
     html! {
         @for absence in &lane.absences {
-            @let (left, right) = (px(frame.x(absence.start_ns as f64)), px(frame.x(absence.end_ns as f64)));
+            @let left = px(frame.x(absence.start_ns as f64));
+            @let right = px(frame.x(absence.end_ns as f64));
             @let (ink, dashes) = match absence.kind {
                 AbsenceKind::Down => (palette::KILL, "1.5 3"),
                 AbsenceKind::NoSession => (palette::ORANGE, "5 3"),
@@ -298,7 +304,8 @@ fn absence_tooltip(lane: &Lane<'_>, absence: &Absence) -> String {
 fn marked(frame: &Frame, rounds: &Rounds, lane: &Lane<'_>, track: &Track) -> Markup {
     html! {
         @for bar in lane.bars.iter().filter(|bar| rounds.marks.names(bar.round, lane.name)) {
-            @let (left, right) = (frame.x(bar.start_ns as f64), frame.x(bar.end_ns as f64));
+            @let left = frame.x(bar.start_ns as f64);
+            @let right = frame.x(bar.end_ns as f64);
             rect x=(px(left)) y=(px(track.bar - 1.0)) width=(px((right - left).max(2.0))) height=(px(track.bar_height + 2.0)) rx="2" {}
         }
     }

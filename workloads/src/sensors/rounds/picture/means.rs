@@ -84,7 +84,8 @@ impl<'a> Panel<'a> {
             (strip_label(top + 14.0, "mean"))
             g class="true-mean" fill="none" stroke=(palette::VIOLET.hex()) stroke-width="1.6" {
                 @for (release, mean) in &self.counted {
-                    @let (x, y) = (frame.x(release.start_ns as f64), self.y(frame, *mean));
+                    @let x = frame.x(release.start_ns as f64);
+                    @let y = self.y(frame, *mean);
                     path d=(format!("M{} {}h12", px(x - 6.0), px(y))) {
                         title { "round " (release.round) ": the mean of " (release.values.len()) " released values is " (decimal(*mean)) }
                     }
@@ -98,7 +99,8 @@ impl<'a> Panel<'a> {
 
     /// A recorded mean. If it is wrong, a line connects it to the correct one.
     fn record(&self, frame: &Frame, one: &Compared<'_>) -> Markup {
-        let (x, y) = (frame.x(one.record.at_ns as f64), self.y(frame, one.record.mean));
+        let x = frame.x(one.record.at_ns as f64);
+        let y = self.y(frame, one.record.mean);
         let (ink, r) = appearance(one.agreement);
         html! {
             @if let Agreement::Differs(mean) = one.agreement {
@@ -113,7 +115,8 @@ impl<'a> Panel<'a> {
         html! {
             g class="attempt" fill="none" stroke-width="1.5" {
                 @for attempt in &scene.attempts {
-                    @let (x, y) = (frame.x(attempt.end_ns as f64), self.y(frame, attempt.mean));
+                    @let x = frame.x(attempt.end_ns as f64);
+                    @let y = self.y(frame, attempt.mean);
                     @let failed = attempt.ending == Ending::Failed;
                     @let (path, ink) = if failed { (cross(x, y, 3.5), palette::FAIL) } else { (triangle(x, y, 4.5), palette::INFO) };
                     path d=(path) stroke=(ink.hex()) { title { (attempt_tooltip(rounds, attempt)) } }
@@ -180,7 +183,9 @@ fn tooltip(one: &Compared<'_>) -> String {
         Agreement::NothingReleased => "this round has no release".to_owned(),
         Agreement::Repetition => "a repetition, which was not recorded again".to_owned(),
     };
-    let (round, mean, at) = (record.round, decimal(record.mean), format::time(record.at_ns));
+    let round = record.round;
+    let mean = decimal(record.mean);
+    let at = format::time(record.at_ns);
     format!("round {round}: {sender}{epoch} posted {mean} at {at}; {how}")
 }
 

@@ -71,7 +71,8 @@ pub(super) fn leaders(
         g class="leader" {
             @for (leadership, row) in scene.leaderships.iter().zip(&rows.rows) {
                 @let y = frame.top() + 1.0 + *row as f64 * LEADER_ROW;
-                @let (left, right) = (frame.x(leadership.start_ns as f64), frame.x(leadership.end_ns as f64));
+                @let left = frame.x(leadership.start_ns as f64);
+                @let right = frame.x(leadership.end_ns as f64);
                 @let width = (right - left).max(1.5);
                 rect x=(px(left)) y=(px(y)) width=(px(width)) height=(px(LEADER_ROW - 3.0)) rx="2" fill=(palette::LEADER.hex())
                     stroke=(palette::SURFACE.hex()) {
@@ -84,7 +85,8 @@ pub(super) fn leaders(
             @for leadership in &scene.leaderships {
                 @if let Some(position) = scene.position(leadership.sensor) {
                     @let y = leadership_line(frame, layout, position);
-                    @let (left, right) = (frame.x(leadership.start_ns as f64), frame.x(leadership.end_ns as f64).max(LEFT + 1.0));
+                    @let left = frame.x(leadership.start_ns as f64);
+                    @let right = frame.x(leadership.end_ns as f64).max(LEFT + 1.0);
                     path d=(format!("M{} {}H{}", px(left), px(y), px(right))) { title { (leadership_tooltip(rounds, leadership)) } }
                 }
             }
@@ -114,7 +116,8 @@ fn leadership_tooltip(rounds: &Rounds, leadership: &Leadership) -> String {
 
 /// A vertical line for each release, with the number of the round at the top.
 pub(super) fn release_lines(frame: &Frame, layout: &Layout, rounds: &Rounds, scene: &Scene<'_>) -> Markup {
-    let (top, bottom) = (frame.top() + layout.lanes - 3.0, frame.top() + layout.lanes_end);
+    let top = frame.top() + layout.lanes - 3.0;
+    let bottom = frame.top() + layout.lanes_end;
     html! {
         (strip_label(frame.top() + layout.released + 11.0, "released"))
         g class="release" stroke=(palette::VIOLET.hex()) {
@@ -194,8 +197,11 @@ fn release_tooltip(rounds: &Rounds, release: &Release) -> String {
         _ => "outcome unknown".to_owned(),
     };
     let mean = release.mean().map(|mean| format!(", mean {}", decimal(mean))).unwrap_or_default();
-    let (round, epoch, at) = (release.round, release.epoch, format::time(release.start_ns));
-    let (values, expected) = (release.values.len(), release.expected);
+    let round = release.round;
+    let epoch = release.epoch;
+    let at = format::time(release.start_ns);
+    let values = release.values.len();
+    let expected = release.expected;
     format!(
         "round {round} released by {name} in epoch {epoch} at {at}, {how}; {values} of {expected} expected values{mean}"
     )
@@ -203,12 +209,14 @@ fn release_tooltip(rounds: &Rounds, release: &Release) -> String {
 
 /// A band behind each round with a violation.
 pub(super) fn marked_rounds(frame: &Frame, layout: &Layout, rounds: &Rounds, view: &View) -> Markup {
-    let (top, bottom) = (frame.top() + layout.released, frame.top() + layout.lanes_end);
+    let top = frame.top() + layout.released;
+    let bottom = frame.top() + layout.lanes_end;
     html! {
         g class="marked-round" fill=(palette::BAD.hex()) fill-opacity="0.13" {
             @for (round, mark) in &rounds.marks.rounds {
                 @if let Some(span) = rounds.spans.get(round).filter(|span| view.holds(span.start_ns, span.end_ns)) {
-                    @let (left, right) = (frame.x(span.start_ns as f64), frame.x(span.end_ns as f64));
+                    @let left = frame.x(span.start_ns as f64);
+                    @let right = frame.x(span.end_ns as f64);
                     rect x=(px(left)) y=(px(top)) width=(px((right - left).max(3.0))) height=(px(bottom - top)) {
                         title { "round " (round) ": " (format::shorten(&mark.properties.iter().map(String::as_str).collect::<Vec<_>>().join(", "), 120)) }
                     }

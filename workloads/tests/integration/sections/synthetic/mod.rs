@@ -32,7 +32,11 @@ impl HistoryBuilder {
         error: Option<&str>,
     ) {
         let error = error.map(OpError::new);
-        let (index, time, key, node, intended) = (0, at * MS, None, None, None);
+        let index = 0;
+        let time = at * MS;
+        let key = None;
+        let node = None;
+        let intended = None;
         self.events.push(Event {
             index,
             time,

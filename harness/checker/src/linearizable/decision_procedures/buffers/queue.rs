@@ -79,7 +79,8 @@ struct Side {
 
 impl Side {
     fn new(spans: impl Iterator<Item = (u64, u64)>, count: usize) -> Self {
-        let (mut from, mut by) = (Vec::with_capacity(count), Vec::with_capacity(count));
+        let mut from = Vec::with_capacity(count);
+        let mut by = Vec::with_capacity(count);
         for (at, span) in spans.enumerate() {
             from.push((span.0, at as u32));
             by.push((span.1, at as u32));
@@ -134,7 +135,8 @@ fn order(pairs: &Pairs, moments: &[u64], arrangement: &[u32]) -> Vec<usize> {
     let mut order = Vec::with_capacity(2 * arrangement.len());
     let mut takes: VecDeque<(u64, u32)> = VecDeque::new();
     // The earliest times for the next put and the next take.
-    let (mut put_time, mut take_time) = (0, 0);
+    let mut put_time = 0;
+    let mut take_time = 0;
     for at in arrangement {
         let Some(pair) = pairs.pairs.get(*at as usize) else {
             let empty = *at as usize - pairs.pairs.len();
@@ -165,7 +167,8 @@ fn refuse(history: &BufferHistory<'_>, pairs: &Pairs) -> Decision {
     let Some((one, other)) = inversion(&pairs.pairs) else {
         return Decision::Abstain("no two values prove the violation");
     };
-    let (one, other) = (&pairs.pairs[one], &pairs.pairs[other]);
+    let one = &pairs.pairs[one];
+    let other = &pairs.pairs[other];
     let is_certain = |pair: &Pair| pair.is_taken() && !pair.is_taken_unknown(pairs);
     if pairs.crashed_takes && !(is_certain(one) && is_certain(other)) {
         return Decision::Abstain("a crashed operation may have removed a value");

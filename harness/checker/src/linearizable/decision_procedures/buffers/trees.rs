@@ -23,15 +23,19 @@ impl Greatest {
 
     /// The position and value of the maximum in `start..end`; `None` if there are no numbers.
     pub(super) fn greatest(&self, start: usize, end: usize) -> Option<(usize, u64)> {
-        let (mut left, mut right) = (self.leaves + start, self.leaves + end.min(self.leaves));
-        let (mut best, mut most) = (0, 0);
+        let mut left = self.leaves + start;
+        let mut right = self.leaves + end.min(self.leaves);
+        let mut best = 0;
+        let mut most = 0;
         while left < right {
             for (take, node) in [(left % 2 == 1, left), (right % 2 == 1, right - 1)] {
                 if take && self.nodes[node] > most {
-                    (best, most) = (node, self.nodes[node]);
+                    best = node;
+                    most = self.nodes[node];
                 }
             }
-            (left, right) = (left.div_ceil(2), right / 2);
+            left = left.div_ceil(2);
+            right = right / 2;
         }
         if most == 0 {
             return None;
@@ -67,7 +71,8 @@ impl Coverage {
         if start >= end {
             return;
         }
-        let (mut left, mut right) = (self.leaves + start, self.leaves + end);
+        let mut left = self.leaves + start;
+        let mut right = self.leaves + end;
         while left < right {
             if left % 2 == 1 {
                 self.apply(left, change);
@@ -77,7 +82,8 @@ impl Coverage {
                 right -= 1;
                 self.apply(right, change);
             }
-            (left, right) = (left / 2, right / 2);
+            left = left / 2;
+            right = right / 2;
         }
         self.gather(self.leaves + start);
         self.gather(self.leaves + end - 1);
@@ -121,7 +127,8 @@ impl Coverage {
         if node >= self.leaves {
             return Some(low);
         }
-        let (middle, above) = (low.midpoint(high), above + self.added[node]);
+        let middle = low.midpoint(high);
+        let above = above + self.added[node];
         self.search(2 * node, low, middle, within, above)
             .or_else(|| self.search(2 * node + 1, middle, high, within, above))
     }

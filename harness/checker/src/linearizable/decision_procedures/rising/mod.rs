@@ -35,7 +35,8 @@ fn follow<M: Model>(
     let mut reservation = tracker.reservation();
     reservation.charge(task.calls.len().saturating_mul(BYTES_PER_CALL))?;
     let ends = task.calls.iter().map(|call| call.complete.filter(|_| is_needed(&call.op)));
-    let (state, schedule) = (task.init.clone(), Schedule::new(ends.collect(), updates));
+    let state = task.init.clone();
+    let schedule = Schedule::new(ends.collect(), updates);
     let mut pass =
         Pass { model, task, state, schedule, invoked: 0, waiting: Vec::new(), crashed: Vec::new() };
     for (at, update) in updates.iter().map(|update| Some(*update)).chain([None]).enumerate() {
@@ -60,7 +61,8 @@ struct Schedule {
 
 impl Schedule {
     fn new(ends: Vec<Option<u64>>, updates: &[usize]) -> Self {
-        let (is_placed, mut is_update) = (vec![false; ends.len()], vec![false; ends.len()]);
+        let is_placed = vec![false; ends.len()];
+        let mut is_update = vec![false; ends.len()];
         updates.iter().for_each(|update| is_update[*update] = true);
         let mut ends: Vec<_> =
             ends.into_iter().enumerate().filter_map(|(call, end)| Some((end?, call))).collect();

@@ -40,7 +40,8 @@ impl DecisionProcedure<RevisionRegister> for RevisionOrder {
         task: &Task<RevisionRegister>,
         tracker: &BudgetTracker,
     ) -> Result<Decision, Limit> {
-        let (calls, marks) = (&task.calls, marks(&task.calls));
+        let calls = &task.calls;
+        let marks = marks(&task.calls);
         if contradict(&marks, calls) {
             return Ok(illegal(calls.len()));
         }
@@ -90,7 +91,8 @@ fn contradict(marks: &[Mark], calls: &[Call<RevisionOp>]) -> bool {
         calls[mark.call].complete < Some(begun)
     };
     let clash = |pair: &[Mark]| {
-        let (first, second) = (pair[0], pair[1]);
+        let first = pair[0];
+        let second = pair[1];
         let is_same = first.revision == second.revision;
         let is_versioned_cas = matches!(calls[first.call].op, RevisionOp::Cas(_, _, Some(_)));
         is_same && first.role == second.role && first.role != Role::Reads

@@ -58,7 +58,9 @@ fn has_early_refusal(calls: &[Call<LeaseOp>]) -> bool {
 
 /// The completed acquires and releases in their only possible order. `None` if a call may use the lease of a crashed acquire.
 fn updates(calls: &[Call<LeaseOp>]) -> Option<Vec<usize>> {
-    let (mut last_tokens, mut uncertain, mut updates) = (HashMap::default(), HashSet::default(), Vec::new());
+    let mut last_tokens = HashMap::default();
+    let mut uncertain = HashSet::default();
+    let mut updates = Vec::new();
     for call in calls.iter().filter(|call| call.complete.is_none()) {
         if let LeaseOp::Acquire(_, Some(token)) = call.op {
             uncertain.insert(token);

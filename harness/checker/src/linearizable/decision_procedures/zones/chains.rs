@@ -135,15 +135,18 @@ impl Chains {
             let cluster = &list[at as usize];
             walked[at as usize] = true;
             // The calls of a cluster come after its write, and after all clusters before it in the chain.
-            let (after, earlier) = (zone.last_begin, last);
+            let after = zone.last_begin;
+            let earlier = last;
             if cluster.first_end < after.max(cluster.write_begin) {
-                let (begin, end) = ((earlier, Side::Begin, after), (at, Side::End, cluster.first_end));
+                let begin = (earlier, Side::Begin, after);
+                let end = (at, Side::End, cluster.first_end);
                 let clash = if after > cluster.write_begin { &[end, begin][..] } else { &[end] };
                 Failure::of(clash).keep_if_earlier(first);
             }
             zone.first_end = zone.first_end.min(cluster.first_end);
             if cluster.last_begin > zone.last_begin {
-                (zone.last_begin, last) = (cluster.last_begin, at);
+                zone.last_begin = cluster.last_begin;
+                last = at;
             }
             at = self.next[at as usize];
         }

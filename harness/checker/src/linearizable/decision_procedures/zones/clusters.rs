@@ -88,7 +88,8 @@ impl Clusters {
             if at % CALLS_PER_CLOCK_CHECK == 0 {
                 tracker.check_time()?;
             }
-            let (begin, end) = (clock.begin(call), clock.end(call));
+            let begin = clock.begin(call);
+            let end = clock.end(call);
             clusters.of_call[at] = match call.op {
                 RegisterOp::Write(value) => clusters.write(value, begin, end, reservation)?,
                 RegisterOp::Cas(from, to) if from != to => {
@@ -183,7 +184,8 @@ impl Clusters {
         let cluster = &mut self.list[at as usize];
         let after = position + cluster.calls;
         let written = u32::from(!matches!(cluster.write_begin, 0 | NEVER));
-        (cluster.calls, cluster.last_begin) = (position, position + written);
+        cluster.calls = position;
+        cluster.last_begin = position + written;
         after
     }
 

@@ -92,7 +92,8 @@ impl UnionFind {
         reservation.charge(count * size_of::<u32>())?;
         let mut joined = Self((0..count as u32).collect());
         for link in links {
-            let (from, to) = (joined.shorten(link.from), joined.shorten(link.to));
+            let from = joined.shorten(link.from);
+            let to = joined.shorten(link.to);
             joined.0[from as usize] = to;
         }
         for at in 0..count as u32 {

@@ -61,7 +61,8 @@ fn refusals(calls: &[Call<RegisterOp>], clock: Clock, order: &[usize]) -> Vec<Re
         .filter(|(_, call)| matches!(call.op, RegisterOp::Refused(..)) && call.complete.is_some());
     refused
         .map(|(at, call)| {
-            let (begin, end) = (clock.begin(call), clock.end(call));
+            let begin = clock.begin(call);
+            let end = clock.end(call);
             let from = first_end.partition_point(|other| *other < begin);
             let to = last_begin.partition_point(|other| *other <= end);
             Refusal { call: at, positions: from..=to, end }

@@ -79,7 +79,8 @@ impl Search<'_> {
 
     /// The unplaced observers that complete next.
     fn next_observers(&self, appends: &Appends) -> Vec<usize> {
-        let (cells, order) = (self.cells, &self.order);
+        let cells = self.cells;
+        let order = &self.order;
         let now = order.pending().first().map_or(u64::MAX, |first| cells.deadline(*first));
         let later =
             &appends.observers[appends.observers.partition_point(|call| cells.deadline(*call) < now)..];
@@ -90,8 +91,8 @@ impl Search<'_> {
 
     /// Calls that build the string of an observer in time, in their order.
     fn plan(&mut self, observer: usize, means: Means, appends: &Appends) -> Option<Vec<usize>> {
-        let (mut value, end) =
-            (*self.cells.calls[observer].op.needs().first()?, self.cells.deadline(observer));
+        let mut value = *self.cells.calls[observer].op.needs().first()?;
+        let end = self.cells.deadline(observer);
         // What the calls must produce, the last first.
         let mut wanted = Vec::new();
         loop {
@@ -116,7 +117,9 @@ impl Search<'_> {
 
     /// Chooses a call for each wanted value or piece, from the last entry to the first, each as early as possible.
     fn assign(&mut self, wanted: &[u32], end: u64, means: Means) -> Option<Vec<usize>> {
-        let (cells, mut plan, mut time) = (self.cells, Vec::new(), 0);
+        let cells = self.cells;
+        let mut plan = Vec::new();
+        let mut time = 0;
         for value in wanted.iter().rev() {
             self.order.steps += 4 + self.order.pending().len() / 2;
             let fits = |call: &usize| {

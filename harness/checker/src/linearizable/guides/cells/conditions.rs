@@ -85,11 +85,14 @@ fn unmatched(cells: &Cells, windows: &[Window]) -> Option<u64> {
     let value = windows.first()?.value;
     let mut sources = cells.sources[value as usize].iter().peekable();
     let mut unused = BinaryHeap::from_iter(cells.is_initial(value).then_some(Reverse(None)));
-    let (mut unreplaced, mut last_deadline, mut matched_until) = (unused.len(), None, None);
+    let mut unreplaced = unused.len();
+    let mut last_deadline = None;
+    let mut matched_until = None;
     for &Window { start, end, replaces, .. } in windows {
         while let Some(source) = sources.next_if(|at| cells.calls[**at].invoke <= end) {
             let deadline = Some(cells.deadline(*source));
-            (unreplaced, last_deadline) = (unreplaced + 1, deadline.max(last_deadline));
+            unreplaced = unreplaced + 1;
+            last_deadline = deadline.max(last_deadline);
             unused.push(Reverse(deadline));
         }
         let is_apart = matched_until.is_none() || start > matched_until;

@@ -101,7 +101,8 @@ pub(super) fn order_with_appends(
     cells.completed = cells.by_completion();
     let observers =
         cells.completed.iter().copied().filter(|at| !cells.calls[*at].op.needs().is_empty()).collect();
-    let (results, last_piece) = (HashMap::default(), vec![None; width as usize]);
+    let results = HashMap::default();
+    let last_piece = vec![None; width as usize];
     let mut appends = Appends { results, unobserved: width - 1, last_piece, observers };
     for (before, piece, after) in ways {
         appends.results.insert((before, piece), after);
@@ -147,7 +148,8 @@ impl Cells {
         let count = initial.len() * width as usize;
         let entries =
             calls.iter().enumerate().filter_map(|(at, call)| Some((call.op.produces()? as usize, at)));
-        let (sources, observers) = (Lists::of(count, entries), Lists::of(count, std::iter::empty()));
+        let sources = Lists::of(count, entries);
+        let observers = Lists::of(count, std::iter::empty());
         Self { calls, initial, width, sources, observers, completed: Vec::new() }
     }
 

@@ -30,9 +30,12 @@ pub(super) struct Order<'a> {
 
 impl<'a> Order<'a> {
     pub(super) fn new(cells: &'a Cells) -> Self {
-        let (held, count) = (cells.initial.clone(), cells.calls.len());
-        let (is_placed, watched) = (vec![false; count], vec![0; count]);
-        let (placed, pending) = (Vec::new(), Vec::new());
+        let held = cells.initial.clone();
+        let count = cells.calls.len();
+        let is_placed = vec![false; count];
+        let watched = vec![0; count];
+        let placed = Vec::new();
+        let pending = Vec::new();
         let mut order = Self { cells, held, placed, is_placed, invoked: 0, pending, watched, steps: 0 };
         order.invoke();
         order
@@ -67,7 +70,8 @@ impl<'a> Order<'a> {
     /// A value that the call needs and that is not held.
     pub(super) fn unmet(&mut self, call: usize) -> Option<u32> {
         let needs = self.cells.calls[call].op.needs();
-        let (first, count) = (self.watched[call] as usize, needs.len());
+        let first = self.watched[call] as usize;
+        let count = needs.len();
         let unmet = (first..count)
             .chain(0..first)
             .enumerate()

@@ -71,7 +71,9 @@ impl<'a> Search<'a> {
         let crashed = cells.calls.iter().enumerate().filter(|(_, call)| call.complete.is_none());
         let sources = crashed.filter_map(|(at, call)| Some((call.op.produces()? as usize, at)));
         let crashed = Lists::of(values + 1, sources.flat_map(|(value, at)| [(value, at), (values, at)]));
-        let (order, marks, waiting) = (Order::new(cells), Vec::new(), Vec::new());
+        let order = Order::new(cells);
+        let marks = Vec::new();
+        let waiting = Vec::new();
         Self {
             cells,
             appends,
@@ -102,7 +104,8 @@ impl<'a> Search<'a> {
     /// Places the pending call that completes first, or goes back.
     fn advance(&mut self, first: usize) {
         if self.cells.deadline(first) > self.furthest {
-            (self.repairs, self.restarts) = (0, 0);
+            self.repairs = 0;
+            self.restarts = 0;
         }
         if self.deviates() {
             let other = self.below(self.order.pending().len());
@@ -192,7 +195,8 @@ impl<'a> Search<'a> {
 
     /// Places a pending swap that is legal now, if a write is about to overwrite its result anyway.
     fn try_swap_before(&mut self, call: usize, value: u32) -> bool {
-        let (calls, held) = (&self.cells.calls, self.order.instead_of(value));
+        let calls = &self.cells.calls;
+        let held = self.order.instead_of(value);
         let is_legal = |other: &&usize| matches!(calls[**other].op, Access::Swap(from, _) if from == held);
         let swap = self.order.pending().iter().find(is_legal).copied();
         matches!(calls[call].op, Access::Write(_))
@@ -230,9 +234,11 @@ impl<'a> Search<'a> {
 
     /// The next observer of the value that a call would replace by this one, if no source can bring that value back in time.
     fn starved(&self, call: usize, value: u32) -> Option<usize> {
-        let (cells, order) = (self.cells, &self.order);
+        let cells = self.cells;
+        let order = &self.order;
         let held = Some(order.instead_of(value)).filter(|held| *held != value)?;
-        let (observers, sources) = (&cells.observers[held as usize], &cells.sources[held as usize]);
+        let observers = &cells.observers[held as usize];
+        let sources = &cells.sources[held as usize];
         let now = cells.deadline(*order.pending().first()?);
         let later = &observers[observers.partition_point(|observer| cells.deadline(*observer) < now)..];
         let observer = *later.iter().find(|observer| **observer != call && !order.is_placed(**observer))?;

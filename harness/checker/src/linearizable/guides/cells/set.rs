@@ -71,8 +71,8 @@ impl Elements {
         coming.iter().for_each(|element| lifetimes[element.number() as usize].first = Some(0));
         for call in &task.calls {
             let (SetOp::Add(element) | SetOp::Remove(element)) = call.op else { continue };
-            let (lifetime, end) =
-                (&mut lifetimes[element.number() as usize], call.complete.unwrap_or(u64::MAX));
+            let lifetime = &mut lifetimes[element.number() as usize];
+            let end = call.complete.unwrap_or(u64::MAX);
             if matches!(call.op, SetOp::Add(_)) {
                 coming.extend(lifetime.first.is_none().then_some(element));
                 let first = lifetime.first.or(Some(call.invoke));

@@ -72,7 +72,8 @@ impl Eq for Name {}
 /// Hashes only the length and both ends, because a long string has many prefixes.
 impl Hash for Name {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
-        let (bytes, end) = (self.bytes(), self.bytes().len().min(64));
+        let bytes = self.bytes();
+        let end = self.bytes().len().min(64);
         match self {
             Self::Prefix(..) => (bytes.len(), &bytes[..end], &bytes[bytes.len() - end..]).hash(hasher),
             Self::Other(id) => id.hash(hasher),

@@ -122,7 +122,8 @@ impl Pass<'_> {
         self.effort.spend(4 * candidates.len())?;
         candidates.sort_by_key(|candidate| candidate.cost);
         let mut seen: HashMap<(Unpaired, Unpaired), Vec<Rc<[u32]>>> = HashMap::default();
-        let (mut beam, mut bytes) = (Vec::new(), size_of_val(&*candidates));
+        let mut beam = Vec::new();
+        let mut bytes = size_of_val(&*candidates);
         for Candidate { cost, parent, pair } in candidates {
             if beam.len() == self.width {
                 self.has_dropped = true;
@@ -154,7 +155,8 @@ impl Pass<'_> {
     fn order(&self, end: &Node) -> Vec<usize> {
         let path = Vec::from_iter(std::iter::successors(end.last, |at| self.log[*at].0));
         let mut timed: Vec<(u64, u32)> = Vec::new();
-        let (mut put_time, mut take_time) = (0, 0);
+        let mut put_time = 0;
+        let mut take_time = 0;
         let mut place = |span: &Span| {
             if !matches!(span.op, BufferOp::Put(_)) {
                 take_time = span.from.max(take_time).max(put_time);

@@ -23,7 +23,8 @@ struct Balance {
 
 impl Balance {
     fn change(&mut self, value: usize, by: i64) {
-        let (before, limit) = (self.excess[value], self.spare[value].max(0));
+        let before = self.excess[value];
+        let limit = self.spare[value].max(0);
         self.excess[value] += by;
         self.uncovered += (before + by).max(0) - before.max(0);
         self.overdrawn += i64::from(before + by > limit) - i64::from(before > limit);

@@ -179,7 +179,8 @@ impl<'a> Successors<'a> {
     }
 
     pub(super) fn list(&mut self, prefix: &Prefix, found: &mut dyn FnMut(Pair)) {
-        let (queue, deadline) = (self.queue, prefix.deadline(self.queue));
+        let queue = self.queue;
+        let deadline = prefix.deadline(self.queue);
         let puts = || prefix.puts.spans(&queue.puts).filter(|(_, put)| put.from <= deadline);
         for (at, put) in puts() {
             self.choice(put).put.get_or_insert(at);
@@ -199,7 +200,8 @@ impl<'a> Successors<'a> {
     }
 
     fn with_completed_takes(&mut self, prefix: &Prefix, found: &mut dyn FnMut(Pair)) {
-        let (queue, put_deadline) = (self.queue, prefix.puts.deadline(&self.queue.puts));
+        let queue = self.queue;
+        let put_deadline = prefix.puts.deadline(&self.queue.puts);
         let empties = prefix.takes.spans(&queue.takes).filter(|(_, take)| take.op == BufferOp::Empty);
         let next_empty =
             empties.fold(self.next_empty[prefix.takes.next as usize], |first, it| first.min(it.1.from));
@@ -211,8 +213,8 @@ impl<'a> Successors<'a> {
             }
             let is_harmless = take.by < next_empty || take.from <= put_deadline.max(prefix.latest_take);
             choice.tried = Some(if is_harmless { 0 } else { take.from });
-            let (completed, deadline) =
-                (choice.put.map(Part::Completed), put_deadline.min(prefix.deadline(queue)));
+            let completed = choice.put.map(Part::Completed);
+            let deadline = put_deadline.min(prefix.deadline(queue));
             if let Some(put) = completed.or_else(|| self.crashed(prefix, BufferOp::Put(value), deadline)) {
                 found(Pair { put, take: Part::Completed(at) });
             }

@@ -129,10 +129,11 @@ fn fill(txns: &mut [Txn], position: usize, visit: &mut dyn FnMut(&[Txn])) {
 
 /// A history of a database in which a transaction misses each of the last commits with some chance. With 0 it is legal.
 pub fn random(rng: &mut impl Rng, count: u64, keys: &[u64], chance: f64) -> Vec<Txn> {
-    let (mut txns, spread): (Vec<Txn>, u64) = (Vec::new(), *[8, 25, 100].choose(rng).unwrap());
+    let mut txns: Vec<Txn> = Vec::new();
+    let spread: u64 = *[8, 25, 100].choose(rng).unwrap();
     for at in 0..count {
-        let (start, end) =
-            (100 + 10 * at - rng.random_range(1..spread), 100 + 10 * at + rng.random_range(1..spread));
+        let start = 100 + 10 * at - rng.random_range(1..spread);
+        let end = 100 + 10 * at + rng.random_range(1..spread);
         let process = (rng.random_range(0..2)..)
             .find(|process| txns.iter().all(|txn| txn.process != *process || txn.end < start))
             .unwrap();
@@ -169,7 +170,8 @@ pub fn stamp(rng: &mut impl Rng, txns: &mut [Txn]) {
 
 /// Changes one result or outcome.
 pub fn mutate(rng: &mut impl Rng, txns: &mut [Txn]) {
-    let (before, txn) = (txns.to_vec(), &mut txns[rng.random_range(0..txns.len())]);
+    let before = txns.to_vec();
+    let txn = &mut txns[rng.random_range(0..txns.len())];
     let at = rng.random_range(0..txn.ops.len());
     let Op::Read(key, seen) = &mut txn.ops[at] else { return txn.outcome = EventType::Fail };
     let values: Vec<Option<u64>> =

@@ -51,7 +51,8 @@ fn expect(events: &[Event], holding: &[Level]) {
 fn prove(events: &[Event], level: Level) -> Option<Certificate> {
     let history = Builder::of(events).unwrap();
     let analysis = Analysis::of(&history, level, &Budget::default());
-    let (verdict, certificate) = (analysis.judgement().valid, analysis.certificate());
+    let verdict = analysis.judgement().valid;
+    let certificate = analysis.certificate();
     assert_eq!(
         certificate.as_ref().map_or(Ok(Verdict::Unknown), |own| own.verify(&history, level)),
         Ok(verdict),
@@ -88,13 +89,11 @@ fn forge(certificate: Option<Certificate>, events: &[Event], level: Level, holdi
 fn sample(histories: u64, has_timestamps: bool) {
     let mut answers = BTreeSet::new();
     for mut rng in (0..histories).map(ChaCha8Rng::seed_from_u64) {
-        let (count, keys, chance) = (
-            rng.random_range(2..=5),
-            KEYS.choose(&mut rng).unwrap(),
-            *[0.0, 0.3, 0.6].choose(&mut rng).unwrap(),
-        );
-        let (mut txns, level) =
-            (random(&mut rng, count, keys, chance), Level::ALL.choose(&mut rng).unwrap().1);
+        let count = rng.random_range(2..=5);
+        let keys = KEYS.choose(&mut rng).unwrap();
+        let chance = *[0.0, 0.3, 0.6].choose(&mut rng).unwrap();
+        let mut txns = random(&mut rng, count, keys, chance);
+        let level = Level::ALL.choose(&mut rng).unwrap().1;
         if has_timestamps {
             stamp(&mut rng, &mut txns);
         }

@@ -79,7 +79,8 @@ impl Execution<'_> {
     }
 
     fn precedes(&self, one: usize, other: usize, order: Order) -> bool {
-        let (one, other) = (&self.all[one], &self.all[other]);
+        let one = &self.all[one];
+        let other = &self.all[other];
         one.outcome == EventType::Ok
             && one.end < other.start
             && (order == Order::RealTime || order == Order::Session && one.process == other.process)
@@ -120,15 +121,18 @@ impl Execution<'_> {
     /// The reads of a transaction without its own writes, each with its last value; whether it saw its own writes; and
     /// whether it saw one before it made it.
     fn external(&self, txn: usize) -> (Vec<Read>, bool, bool) {
-        let (ops, mut reads, mut sees_own, mut foresees) = (&self.all[txn].ops, Vec::new(), true, false);
+        let ops = &self.all[txn].ops;
+        let mut reads = Vec::new();
+        let mut sees_own = true;
+        let mut foresees = false;
         for (at, op) in ops.iter().enumerate().filter(|_| self.all[txn].outcome == EventType::Ok) {
             let Op::Read(key, seen) = op else { continue };
             let own: Vec<u64> = ops[..at].iter().filter_map(|op| op.value_for(*key)).collect();
             match seen.strip_suffix(own.as_slice()).map(|others| others.last().copied()) {
                 _ if !is_list(*key) && !own.is_empty() => sees_own &= seen.last() == own.last(),
                 Some(last) if last.and_then(|last| writer(self.all, last)) != Some(txn) => {
-                    let (from, row) =
-                        (last.and_then(|last| writer(self.all, last)), self.all[txn].rows.get(&at).copied());
+                    let from = last.and_then(|last| writer(self.all, last));
+                    let row = self.all[txn].rows.get(&at).copied();
                     reads.push(Read { key: *key, last, from, row })
                 }
                 Some(_) => foresees = true,

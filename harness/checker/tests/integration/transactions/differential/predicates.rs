@@ -32,7 +32,8 @@ struct World {
 impl World {
     /// Turns some writes of a random history into deletions, and some reads into predicate reads.
     fn random(rng: &mut impl Rng) -> Self {
-        let (count, chance) = (rng.random_range(2..=4), *[0.0, 0.3, 0.6].choose(rng).unwrap());
+        let count = rng.random_range(2..=4);
+        let chance = *[0.0, 0.3, 0.6].choose(rng).unwrap();
         let mut world = Self {
             txns: random(rng, count, &KEYS, chance),
             has_init: [rng.random(), rng.random()],
@@ -64,7 +65,8 @@ impl World {
             let last = writers.filter_map(|txn| txn.written(key).last()).rev().nth(usize::from(!is_fresh));
             let seen = if key == known { seen.to_vec() } else { Vec::from_iter(last) };
             let query = self.predicates.len() - 1;
-            let (is_returned, txn) = (self.matches(Some(query), key, &seen), &mut self.txns[at]);
+            let is_returned = self.matches(Some(query), key, &seen);
+            let txn = &mut self.txns[at];
             txn.rows.insert(txn.ops.len(), (query, is_returned));
             txn.ops.push(Op::Read(key, seen));
         }
@@ -147,7 +149,8 @@ impl World {
 fn sample(histories: u64) {
     let mut answers = BTreeSet::new();
     for mut rng in (0..histories).map(ChaCha8Rng::seed_from_u64) {
-        let (mut world, level) = (World::random(&mut rng), Level::ALL.choose(&mut rng).unwrap().1);
+        let mut world = World::random(&mut rng);
+        let level = Level::ALL.choose(&mut rng).unwrap().1;
         let Some(holding) = world.holding() else { continue };
         expect(&world.events(), &holding);
         let certificate = prove(&world.events(), level);

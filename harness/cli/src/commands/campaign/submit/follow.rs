@@ -34,7 +34,8 @@ impl<S: Scheduler> Follower<'_, S> {
     /// Unless it fails, no job is active afterwards.
     pub fn run(&self, plain: bool) -> anyhow::Result<bool> {
         let (mut activity, mut missing) = self.poll()?;
-        let (view, begun) = (View::new(&format!("campaign on {}", S::NAME), plain), Instant::now());
+        let view = View::new(&format!("campaign on {}", S::NAME), plain);
+        let begun = Instant::now();
         let mut submitted = Vec::new();
         while !missing.is_empty() {
             match activity {
@@ -56,7 +57,8 @@ impl<S: Scheduler> Follower<'_, S> {
                 Activity::Active(states) => {
                     let states: Vec<String> =
                         states.iter().map(|(state, count)| format!("{count} {state}")).collect();
-                    let (all, left) = (u64::from(self.shards), missing.len() as u64);
+                    let all = u64::from(self.shards);
+                    let left = missing.len() as u64;
                     view.count(Tally { now: states.join(", "), ..Tally::of(all - left, all, "shard") });
                 }
                 Activity::Stuck(why) => {
@@ -74,7 +76,8 @@ impl<S: Scheduler> Follower<'_, S> {
     /// The activity, and the numbers of the shards that have not finished. In the other order, a shard that finishes in between
     /// would seem to have failed.
     fn poll(&self) -> anyhow::Result<(Activity, Vec<u32>)> {
-        let (activity, finished) = (self.scheduler.activity()?, self.set.finished()?);
+        let activity = self.scheduler.activity()?;
+        let finished = self.set.finished()?;
         Ok((activity, (1..=self.shards).filter(|number| !finished.contains(number)).collect()))
     }
 

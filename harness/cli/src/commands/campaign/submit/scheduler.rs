@@ -28,7 +28,8 @@ pub struct Job {
 impl Job {
     /// The line of a shell script that becomes the worker. `variable` has the number of its shard.
     pub fn worker(&self, program: &str, file: &str, variable: &str) -> String {
-        let (command, Self { shards, flags, .. }) = (Command::new([program, "campaign", file]), self);
+        let command = Command::new([program, "campaign", file]);
+        let Self { shards, flags, .. } = self;
         format!("exec {command} --shard \"${variable}/{shards}\" {flags}")
     }
 }

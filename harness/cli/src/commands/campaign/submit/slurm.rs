@@ -21,7 +21,8 @@ pub struct Slurm<'a> {
 
 impl<'a> Slurm<'a> {
     pub fn new(job: Job, settings: &'a SlurmSettings, file: &Path) -> Result<Self, Failure> {
-        let (program, directory) = (std::env::current_exe()?, std::env::current_dir()?);
+        let program = std::env::current_exe()?;
+        let directory = std::env::current_dir()?;
         let worker = job.worker(text_of(&program)?, text_of(file)?, "SLURM_ARRAY_TASK_ID");
         let commands = format!("{} || exit\n{worker}\n", Command::new(["cd", text_of(&directory)?]));
         Ok(Self { job, settings, commands })

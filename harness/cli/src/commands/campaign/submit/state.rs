@@ -53,12 +53,14 @@ impl State {
         let found = if fresh { None } else { directories(&all)?.iter().rev().find_map(unfinished) };
         let is_resumed = found.is_some();
         let stored = found.unwrap_or_else(|| {
-            let (scheduler, results) = (scheduler.to_owned(), results.to_owned());
+            let scheduler = scheduler.to_owned();
+            let results = results.to_owned();
             Stored { submission: definition.submission(), scheduler, results, finished: false }
         });
         let directory = all.join(definition.directory(Some(&stored.submission))).join(SUBMITTER);
         directory.create_dir_all().map_err(RecordError::at(&directory))?;
-        let (lock, file) = (DirectoryLock::new(directory.path())?, directory.join(FILE));
+        let lock = DirectoryLock::new(directory.path())?;
+        let file = directory.join(FILE);
         write_json(&file, &stored)?;
         Ok(Self { file, stored, is_resumed, _lock: lock })
     }

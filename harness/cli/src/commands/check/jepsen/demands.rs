@@ -26,7 +26,8 @@ impl Demands {
             operations.briefs().filter(|(process, ..)| process.is_client() && self != Self::default())
         {
             let (ok, all) = kinds.entry(f).or_default();
-            (*ok, *all) = (*ok + u64::from(outcome == Outcome::Ok), *all + 1);
+            *ok = *ok + u64::from(outcome == Outcome::Ok);
+            *all = *all + 1;
         }
         let mut stats = Judgement::new(Verdict::Valid);
         for (f, (_, all)) in kinds.iter().filter(|(f, (ok, _))| *ok == 0 && !NEVER_OK.contains(f)) {
@@ -38,7 +39,9 @@ impl Demands {
         }
         let (ok, all) = kinds.values().fold((0, 0), |sum, kind| (sum.0 + kind.0, sum.1 + kind.1));
         if let Some(share) = self.availability.filter(|share| all > 0 && (ok as f64 / all as f64) < *share) {
-            let (ok, all, share) = (count(ok), many(all, "operation"), percent(share));
+            let ok = count(ok);
+            let all = many(all, "operation");
+            let share = percent(share);
             let mut availability = Judgement::new(Verdict::Valid);
             availability.broken(
                 "unavailable",

@@ -42,7 +42,8 @@ pub fn history_file(path: &Path) -> Result<PathBuf, Failure> {
     if let Ok(target) = directory.read_link()
         && !directory.exists()
     {
-        let (link, target) = (directory.display(), target.display());
+        let link = directory.display();
+        let target = target.display();
         return Err(Failure::usage(format!("{link} is a link to {target}, which does not exist")));
     }
     if ["history.jsonl", "run.json"].iter().any(|ours| directory.join(ours).exists()) {
@@ -66,7 +67,8 @@ pub fn history_file(path: &Path) -> Result<PathBuf, Failure> {
 fn lacks_final_polls(file: &Path) -> bool {
     const END_BYTES: u64 = 1 << 16;
     let read_end = || -> std::io::Result<Vec<u8>> {
-        let (mut file, mut bytes) = (File::open(file)?, Vec::new());
+        let mut file = File::open(file)?;
+        let mut bytes = Vec::new();
         let start = file.metadata()?.len().saturating_sub(END_BYTES);
         file.seek(SeekFrom::Start(start))?;
         file.read_to_end(&mut bytes)?;

@@ -58,7 +58,8 @@ impl Machine {
     }
 
     fn end(&mut self, now: Duration) {
-        (self.paused, self.busy_until) = (false, now);
+        self.paused = false;
+        self.busy_until = now;
     }
 
     /// When it has something to do next.

@@ -216,7 +216,8 @@ fn the_median_of_several_rounds_counts() {
 
 #[test]
 fn a_violation_in_a_further_round_fails() {
-    let (once, again) = (all(None), all(Some(("linearizable", Verdict::Invalid))));
+    let once = all(None);
+    let again = all(Some(("linearizable", Verdict::Invalid)));
     let found = compare(&once, &[again.clone(), again], &baseline(), None);
     assert!(matches!(&found.concerns[..], [Concern::NewFinding { .. }]), "{found:?}");
 }

@@ -16,7 +16,8 @@ fn the_summary_says_what_is_wrong_where_and_how_to_repeat_it() {
     };
     found.concerns.push(new_violation("sim raft-kv · register", "linearizable", "key k9: <b>stale</b> read"));
     let worsening = Worsening { before: 0.95, now: 0.8, allowed: 0.03 };
-    let (cell, metric) = ("real raft-kv".to_owned(), Metric::Answered);
+    let cell = "real raft-kv".to_owned();
+    let metric = Metric::Answered;
     found.concerns.push(Concern::Worse { cell, metric, worsening });
     assert_eq!(markdown(&found), include_str!("two_regressions.md"));
 }

@@ -32,7 +32,8 @@ impl Normal {
 
 #[test]
 fn noise_in_real_runs_passes_and_twice_the_latency_fails() {
-    let (mut alarms, mut found) = (0, 0);
+    let mut alarms = 0;
+    let mut found = 0;
     for round in 0..500 {
         let mut normal = Normal::new(round);
         let baseline = normal.seeds(5, 1.0, 15.0);
@@ -47,7 +48,8 @@ fn noise_in_real_runs_passes_and_twice_the_latency_fails() {
 
 #[test]
 fn other_random_numbers_in_simulated_runs_pass_and_a_worse_median_fails() {
-    let (mut alarms, mut found) = (0, 0);
+    let mut alarms = 0;
+    let mut found = 0;
     for round in 0..6 {
         let mut normal = Normal::new(round);
         let baseline = normal.sample(30, 1000.0, 300.0);

@@ -128,7 +128,8 @@ impl<'a> Evidence<'a> {
     }
 
     fn probe(&self) -> Option<Interval> {
-        let (start_ns, took_ns) = (self.end_ns(), self.info.probe.as_ref()?.took_ns);
+        let start_ns = self.end_ns();
+        let took_ns = self.info.probe.as_ref()?.took_ns;
         Some(Interval { start_ns, end_ns: start_ns.saturating_add(took_ns) })
     }
 
@@ -215,7 +216,8 @@ impl<'a> Evidence<'a> {
         let (kind, message) = match cause {
             Cause::Stall => {
                 let end_ns = self.probe().map_or(self.end_ns(), |probe| probe.end_ns);
-                let (stalled, all) = (span(self.stalled_ns(Interval { start_ns: 0, end_ns })), span(end_ns));
+                let stalled = span(self.stalled_ns(Interval { start_ns: 0, end_ns }));
+                let all = span(end_ns);
                 let advice = "so the timing of the system cannot be judged; use an idle machine, fewer nodes or a lower rate";
                 (
                     "controller-stalled",

@@ -58,7 +58,8 @@ fn review(
     evidence: &Evidence<'_>,
     basis: impl Fn(&Finding) -> Option<Basis>,
 ) {
-    let (mut causes, mut has_hint) = (Vec::new(), false);
+    let mut causes = Vec::new();
+    let mut has_hint = false;
     judgement.findings.retain_mut(|finding| {
         let Some(basis) = basis(finding) else { return true };
         let (cause, clients_gave_up) = explain(finding, basis, evidence);

@@ -14,8 +14,11 @@ fn reporting(reported: &[Reported]) -> RunInfo {
 
 /// A fault of n1 in the first half of a second.
 fn fault(effect: FaultEffect, second: u64) -> FaultWindow {
-    let (start_ns, nodes) = (second * SECOND + 1, vec!["n1".to_owned()]);
-    let (kind, label, end_ns) = (String::new(), String::new(), Some(start_ns + SECOND / 2));
+    let start_ns = second * SECOND + 1;
+    let nodes = vec!["n1".to_owned()];
+    let kind = String::new();
+    let label = String::new();
+    let end_ns = Some(start_ns + SECOND / 2);
     FaultWindow { fault: 0, kind, effects: vec![effect], label, nodes, start_ns, end_ns }
 }
 
@@ -67,10 +70,8 @@ fn a_running_node_never_goes_back() {
 
 #[test]
 fn a_restart_may_lose_the_commit_index_and_a_term_that_is_new() {
-    let (kill, lines) = (
-        |second| [fault(FaultEffect::EndsProcess, second)],
-        follower(&[(2, 5), (2, 5), (2, 5), (3, 5), (2, 0)]),
-    );
+    let kill = |second| [fault(FaultEffect::EndsProcess, second)];
+    let lines = follower(&[(2, 5), (2, 5), (2, 5), (3, 5), (2, 0)]);
     assert_eq!(kinds(&kill(4), &lines), "");
     assert_eq!(kinds(&kill(3), &lines), "", "the answer of the fourth sample may be from before the kill");
     assert_eq!(kinds(&kill(2), &lines), "term-fell commit-index-fell");
