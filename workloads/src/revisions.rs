@@ -138,7 +138,9 @@ impl Client {
 
 impl ClientGenerator for Client {
     fn next(&mut self, last: Option<&Event>) -> Option<Op> {
-        last.into_iter().for_each(|last| self.observe(last));
+        for last in last {
+            self.observe(last);
+        }
         if let Some(op) = last.and_then(|last| self.compaction(last)) {
             return Some(op);
         }

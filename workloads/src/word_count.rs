@@ -109,9 +109,9 @@ impl Checker for SequentialOutput {
 
 fn difference(job: &Operation) -> Option<Message> {
     let mut expected: BTreeMap<&str, u64> = BTreeMap::new();
-    texts(&job.input)
-        .flat_map(str::split_whitespace)
-        .for_each(|word| *expected.entry(word).or_default() += 1);
+    for word in texts(&job.input).flat_map(str::split_whitespace) {
+        *expected.entry(word).or_default() += 1;
+    }
     for line in job.output.as_array().into_iter().flatten() {
         match line[0].as_str().and_then(|word| expected.remove(word)) {
             Some(count) if line[1] == count => {}

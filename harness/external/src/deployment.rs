@@ -165,9 +165,9 @@ impl Deployment {
     pub fn remove_data_with_secrets(&self) {
         if self.file.client.password.is_some() || self.file.client.token.is_some() {
             // A node that never started has no data.
-            self.members
-                .values()
-                .for_each(|member| drop(fs::remove_dir_all(member.place.records.join("data"))));
+            for member in self.members.values() {
+                drop(fs::remove_dir_all(member.place.records.join("data")));
+            }
         }
     }
 

@@ -117,7 +117,9 @@ mod tests {
     fn the_first_writes_under_a_new_leader_are_read_from_the_old_one_first() {
         let mut aim = AimedReads::new(NodeId::all(3), Some(NodeId::new(3)));
         assert!(asked(&mut aim, Some(3)).is_empty() && asked(&mut aim, None).is_empty());
-        (0..WRITES).for_each(|_| assert_eq!(asked(&mut aim, Some(2)), [3, 1, 2]));
+        for _ in 0..WRITES {
+            assert_eq!(asked(&mut aim, Some(2)), [3, 1, 2]);
+        }
         assert!(asked(&mut aim, Some(2)).is_empty());
         assert_eq!(asked(&mut aim, Some(1)), [2, 1, 3]);
     }

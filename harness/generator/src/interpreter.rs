@@ -202,7 +202,9 @@ impl<'g> Interpreter<'g> {
         }
         let at = self.free.partition_point(|free| *free < thread);
         self.free.insert(at, thread);
-        self.aim.iter_mut().for_each(|aim| aim.note_end(thread));
+        for aim in self.aim.iter_mut() {
+            aim.note_end(thread);
+        }
         self.was_answered |= event.is_answer();
         if let Some(Source::Probe(probe)) = &mut self.source {
             probe.count(now_ns.saturating_sub(self.phase_start), thread, &event);

@@ -40,7 +40,9 @@ impl Routing {
     /// Lets all threads prefer one node from now on. With `None`, or a node that takes no clients, each prefers its own again.
     pub fn prefer(&mut self, node: Option<NodeId>) {
         self.common = self.nodes.iter().position(|other| Some(*other) == node);
-        self.threads.iter_mut().for_each(|route| route.offset = 0);
+        for route in self.threads.iter_mut() {
+            route.offset = 0;
+        }
     }
 
     /// The node for the next request of a thread.

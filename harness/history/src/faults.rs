@@ -96,7 +96,9 @@ struct Mark {
 /// event has this shape, they are read as those of Jepsen's nemesis.
 pub fn fault_windows(events: &[Event]) -> Vec<FaultWindow> {
     let mut windows = FaultWindows::default();
-    events.iter().for_each(|event| windows.add(event));
+    for event in events.iter() {
+        windows.add(event);
+    }
     windows.finish()
 }
 

@@ -53,7 +53,9 @@ pub(crate) fn windows(events: &[Event]) -> Vec<FaultWindow> {
             fault.ended_by.contains(&verb)
                 && (fault.subject == subject || verb == "heal" || fault.subject.is_empty() && verb != "start")
         };
-        open.extract_if(.., is_ended).for_each(|fault| windows[fault.at].end_ns = Some(step.1.time));
+        for fault in open.extract_if(.., is_ended) {
+            windows[fault.at].end_ns = Some(step.1.time);
+        }
         let is_heal = match verb {
             "start" => revivals.contains(&subject),
             _ => verb == "check" || LASTING.iter().any(|(_, ends)| ends.contains(&verb)),
@@ -66,8 +68,9 @@ pub(crate) fn windows(events: &[Event]) -> Vec<FaultWindow> {
             // A further partition or change of the clocks replaces the one before.
             let is_replaced = |fault: &mut Open<'_>| fault.subject == subject && fault.ended_by == *ended_by;
             if !window.has(FaultEffect::KeepsDown) && !window.has(FaultEffect::Pauses) {
-                open.extract_if(.., is_replaced)
-                    .for_each(|fault| windows[fault.at].end_ns = Some(step.0.time));
+                for fault in open.extract_if(.., is_replaced) {
+                    windows[fault.at].end_ns = Some(step.0.time);
+                }
             }
             window.end_ns = None;
             open.push(Open { at: windows.len(), subject, ended_by });

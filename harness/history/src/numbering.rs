@@ -54,7 +54,9 @@ impl Numbering {
     #[must_use]
     pub fn reordered(&self, indices: impl IntoIterator<Item = u64>) -> Self {
         let mut numbers = Lines::default();
-        (0..).zip(indices).for_each(|(new, old)| numbers.note(new, self.of(old)));
+        for (new, old) in (0..).zip(indices) {
+            numbers.note(new, self.of(old));
+        }
         Self { names: self.names.clone(), time_zero: self.time_zero.clone(), numbers, ..*self }
     }
 }

@@ -152,7 +152,9 @@ impl PairError {
             }
             PairError::NothingOpen { index, .. } | PairError::TimeBackwards { index, .. } => (index, None),
         };
-        open.into_iter().chain([index]).for_each(|index| *index = numbering.of(*index));
+        for index in open.into_iter().chain([index]) {
+            *index = numbering.of(*index);
+        }
         self
     }
 }

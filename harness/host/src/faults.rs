@@ -179,7 +179,9 @@ mod tests {
         let mut faults = Faults::in_file(Some(file.clone()));
         let clock = |jump_ms, drift_ppm| HostFault::Clock { jump_ms, drift_ppm };
         order(&file, &[clock(500, -500_000), clock(-70, 0)]);
-        [100, 200].into_iter().for_each(|ms| faults.update(at(ms)));
+        for ms in [100, 200] {
+            faults.update(at(ms));
+        }
         assert_eq!(
             (faults.shown(at(300)), faults.rest(at(300), at(702))),
             (at(700), Duration::from_millis(4))

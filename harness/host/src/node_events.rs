@@ -44,9 +44,9 @@ impl NodeEventLog {
             _ => None,
         });
         let Some(path) = self.path.clone() else {
-            events.for_each(
-                |event| tracing::info!(node = %self.node, slot = event.slot, f = event.f, "{:?}", event.kind),
-            );
+            for event in events {
+                tracing::info!(node = %self.node, slot = event.slot, f = event.f, "{:?}", event.kind);
+            }
             return Ok(());
         };
         self.append(&path, events).map_err(|source| HostError::NodeEvents { path, source })

@@ -36,13 +36,16 @@ fn exchange(value: &mut Value, one: &str, other: &str) {
     match value {
         Value::String(name) if name == one => other.clone_into(name),
         Value::String(name) if name == other => one.clone_into(name),
-        Value::Array(items) => items.iter_mut().for_each(|item| exchange(item, one, other)),
+        Value::Array(items) => {
+            for item in items.iter_mut() {
+                exchange(item, one, other);
+            }
+        }
         // A custom fault may have the name of a node.
         Value::Object(members) => {
-            members
-                .iter_mut()
-                .filter(|(key, _)| *key != "name")
-                .for_each(|(_, member)| exchange(member, one, other));
+            for (_, member) in members.iter_mut().filter(|(key, _)| *key != "name") {
+                exchange(member, one, other);
+            }
         }
         _ => {}
     }

@@ -95,7 +95,9 @@ impl Preset {
             };
         }
         let mut faults = script.faults;
-        faults.iter_mut().for_each(|timed| timed.scale(&|time_ms| scaled(time_ms, election_ms, ELECTION_MS)));
+        for timed in faults.iter_mut() {
+            timed.scale(&|time_ms| scaled(time_ms, election_ms, ELECTION_MS));
+        }
         faults
     }
 }

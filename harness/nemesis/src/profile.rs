@@ -150,9 +150,13 @@ impl Profile {
             }
         }
         profile.add_usual(|kind| names.contains(&kind.name()) || names.contains(&"all"), scope);
-        profile.all_kinds().into_iter().try_for_each(|kind| scope.check(kind))?;
+        for kind in profile.all_kinds() {
+            scope.check(kind)?;
+        }
         for (kind, variants) in &profile.kinds {
-            variants.iter().try_for_each(|variant| scope.check_variant(*kind, variant))?;
+            for variant in variants.iter() {
+                scope.check_variant(*kind, variant)?;
+            }
         }
         if profile.includes(FaultKind::Upgrade, "up") {
             scope.check_versions(Versions::Up)?;

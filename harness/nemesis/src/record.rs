@@ -62,7 +62,9 @@ impl FaultRecord {
     /// The faults of these records with their nodes, effects and times, as a history shows them.
     pub fn windows(records: &[Self]) -> Vec<FaultWindow> {
         let mut windows = FaultWindows::default();
-        records.iter().for_each(|record| windows.add(&record.event()));
+        for record in records.iter() {
+            windows.add(&record.event());
+        }
         windows.finish()
     }
 }

@@ -173,7 +173,9 @@ impl Scope {
     /// possible form.
     pub fn fit(&self, mut schedule: Schedule) -> Schedule {
         if self.support.is_coarse {
-            schedule.faults.iter_mut().for_each(|timed| coarse::fit(&mut timed.fault));
+            for timed in schedule.faults.iter_mut() {
+                coarse::fit(&mut timed.fault);
+            }
         }
         match self.crash_limit {
             Some(limit) => schedule.limited(limit),
@@ -186,7 +188,9 @@ impl Scope {
     /// # Errors
     /// Fails with the first fault that may not be used, and the reason.
     pub fn check_schedule<'a>(&self, schedule: &'a Schedule) -> Result<(), (&'a TimedFault, ScopeError)> {
-        schedule.faults.iter().try_for_each(|timed| self.check_fault(timed).map_err(|why| (timed, why)))?;
+        for timed in schedule.faults.iter() {
+            self.check_fault(timed).map_err(|why| (timed, why))?;
+        }
         let damaged = check_damage(schedule, self.support.damaged_nodes);
         damaged.map_err(|(timed, why)| (timed, ScopeError::Damage(why.to_string())))?;
         let over = schedule.exceeds(&self.assumes).filter(|_| !self.is_beyond);

@@ -40,7 +40,11 @@ fn remove(value: &mut Value, node: &Value) {
         Value::Array(items) => {
             items.retain(|item| item != node && item.as_array().is_none_or(|link| !link.contains(node)))
         }
-        Value::Object(members) => members.values_mut().for_each(|member| remove(member, node)),
+        Value::Object(members) => {
+            for member in members.values_mut() {
+                remove(member, node);
+            }
+        }
         _ => {}
     }
 }

@@ -118,7 +118,9 @@ impl Assertions {
 
     /// Adds the assertions of another node or run.
     pub fn merge(&mut self, others: &Self) {
-        others.iter().for_each(|(message, assertion)| self.add(message, assertion));
+        for (message, assertion) in others.iter() {
+            self.add(message, assertion);
+        }
     }
 
     /// Iterates over the assertions with their messages, sorted by message.
@@ -267,7 +269,9 @@ mod tests {
         env.record_assertions();
         pass(&mut env);
         let mut all = Assertions::declared(&["declared", "elected"]);
-        env.take_asserted().iter().for_each(|one| all.add(&one.message, one.assertion()));
+        for one in env.take_asserted().iter() {
+            all.add(&one.message, one.assertion());
+        }
         all.missing().map(|(message, what)| (message.to_owned(), what)).collect()
     }
 
@@ -281,8 +285,12 @@ mod tests {
         let expected = [("declared", "never reached"), ("the log is long", "never true")];
         assert_eq!(found, expected.map(|(message, what)| (message.to_owned(), what)));
         let found = missing(|env| {
-            ["declared", "elected"].into_iter().for_each(|point| env.reachable(point));
-            [false, true, false].into_iter().for_each(|long| env.sometimes("the log is long", long));
+            for point in ["declared", "elected"] {
+                env.reachable(point);
+            }
+            for long in [false, true, false] {
+                env.sometimes("the log is long", long);
+            }
         });
         assert!(found.is_empty(), "{found:?}");
     }

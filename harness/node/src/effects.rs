@@ -123,7 +123,9 @@ impl<E: Emits> Effects<E> {
     where
         E::Message: Clone,
     {
-        peers.iter().for_each(|peer| self.send(*peer, message.clone()));
+        for peer in peers.iter() {
+            self.send(*peer, message.clone());
+        }
     }
 
     /// Refuses a request; see [`Effect::Reply`].
@@ -256,7 +258,9 @@ impl<E: Emits> Effects<E> {
         for effect in self.take() {
             match effect {
                 Effect::Send { to, message } => {
-                    replace(to, message).into_iter().for_each(|other| self.send(to, other))
+                    for other in replace(to, message) {
+                        self.send(to, other);
+                    }
                 }
                 other => self.list.push(other),
             }

@@ -46,7 +46,9 @@ impl Excerpt {
             }
             at += 1;
         });
-        keys.iter_mut().for_each(|key| renumber(key, &positions));
+        for key in keys.iter_mut() {
+            renumber(key, &positions);
+        }
         Self { operations, keys: keys.len() }
     }
 }

@@ -131,7 +131,9 @@ mod tests {
     fn a_sample_belongs_to_the_window_of_its_start() {
         let at = |at_ns, latency_ns| Sample { at_ns, latency_ns };
         let mut windows = LatencyWindows::new(Basis::Invocation, 1_000, 4);
-        [at(0, 1), at(9, 3), at(10, 5), at(30, 9)].into_iter().for_each(|sample| windows.add_sample(sample));
+        for sample in [at(0, 1), at(9, 3), at(10, 5), at(30, 9)] {
+            windows.add_sample(sample);
+        }
         let tops: Vec<Option<u64>> = windows.quantiles()[..4].iter().map(|w| w.map(|w| w.max)).collect();
         assert_eq!(tops, [Some(3), Some(5), None, Some(9)]);
     }

@@ -71,7 +71,9 @@ impl Tally {
             *self.errors.entry((error.kind.clone(), crate::format::outcome(one.outcome))).or_default() += 1;
         }
         for (latencies, basis) in self.latencies.iter_mut().zip(Basis::ALL) {
-            ok_sample(one, basis).into_iter().for_each(|sample| latencies.add(sample.latency_ns));
+            for sample in ok_sample(one, basis) {
+                latencies.add(sample.latency_ns);
+            }
         }
     }
 
@@ -139,7 +141,9 @@ impl Statistics {
     fn add_of_client(&mut self, one: &Operation) {
         self.first_request_ns.get_or_insert(one.invoked_ns);
         self.clients.add(one);
-        self.windows.iter_mut().for_each(|windows| windows.add(one));
+        for windows in self.windows.iter_mut() {
+            windows.add(one);
+        }
         self.completions.add(one);
         self.points.add(one);
         let has_room = self.error_texts.len() < MOST_ERROR_TEXTS;

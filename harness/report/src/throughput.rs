@@ -90,7 +90,9 @@ mod tests {
             completed(100 * second, Outcome::Info),
         ];
         let mut completions = Completions::new(100 * second + second / 2);
-        operations.iter().for_each(|one| completions.add(one));
+        for one in operations.iter() {
+            completions.add(one);
+        }
         let rates = completions.rates();
         assert_eq!((rates[0].ok, rates[0].fail, rates[0].info), (1.0, 1.0, 0.0));
         assert_eq!((rates[100].ok, rates[100].info), (2.0, 2.0));

@@ -136,7 +136,9 @@ mod tests {
         let mut survived = [0; 4];
         for _ in 0..200 {
             let mut disk = Disk::default();
-            (1..=3).for_each(|record| disk.persist(record));
+            for record in 1..=3 {
+                disk.persist(record);
+            }
             disk.write_behind(4);
             disk.crash(true, &mut rng);
             let records = records(&disk);

@@ -304,7 +304,9 @@ impl State {
         {
             return Ok(decision);
         }
-        parts.into_iter().for_each(|(inode, offsets)| self.unsynced.sync_part(inode, &offsets));
+        for (inode, offsets) in parts {
+            self.unsynced.sync_part(inode, &offsets);
+        }
         Ok(CONTINUE)
     }
 

@@ -55,7 +55,9 @@ impl Job {
         let directory = directory().unwrap_or_default();
         if PARENT.get() != Some(&parent_id()) {
             // Nobody else would remove the files. They are named, because the variable might be set to anything.
-            [JOB, OUTPUT].iter().for_each(|name| drop(fs::remove_file(directory.join(name))));
+            for name in [JOB, OUTPUT].iter() {
+                drop(fs::remove_file(directory.join(name)));
+            }
             std::process::exit(fs::remove_dir(directory).is_err().into());
         }
         let file = directory.join(RESULT);

@@ -140,10 +140,9 @@ impl<L: Library> Node for Embedded<L> {
             Input::Timer(Tick) => {
                 out.set_timer(Tick, TICK);
                 self.library.tick(env);
-                self.clients
-                    .overdue(env.now(), out)
-                    .into_iter()
-                    .for_each(|command| self.library.propose(command));
+                for command in self.clients.overdue(env.now(), out) {
+                    self.library.propose(command);
+                }
             }
             Input::HttpReply { .. } => {}
         }

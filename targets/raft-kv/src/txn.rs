@@ -91,9 +91,9 @@ impl Proposer {
     pub fn begin(&mut self, steps: Vec<MicroOp>, state: &Values) -> Result<Proposal, Response> {
         let mut snapshot = current(&steps, state);
         if steps.iter().any(MicroOp::writes) {
-            self.dirty
-                .iter_mut()
-                .for_each(|dirty| *dirty = steps.iter().filter(|step| step.writes()).cloned().collect());
+            for dirty in self.dirty.iter_mut() {
+                *dirty = steps.iter().filter(|step| step.writes()).cloned().collect();
+            }
             return Ok(Proposal { steps, snapshot, validation: self.validation, dirty: Vec::new() });
         }
         let proposal = Proposal {

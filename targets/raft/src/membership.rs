@@ -175,11 +175,9 @@ impl<S: StateMachine> Raft<S> {
         let standings: Vec<Standing> =
             leader.peers.iter().map(|(peer, progress)| self.standing(leader, *peer, progress, now)).collect();
         let Role::Leader(leader) = &mut self.role else { return };
-        leader
-            .peers
-            .values_mut()
-            .zip(standings)
-            .for_each(|(progress, standing)| progress.standing = standing);
+        for (progress, standing) in leader.peers.values_mut().zip(standings) {
+            progress.standing = standing;
+        }
     }
 
     pub(crate) fn act(&mut self, action: Action, cx: &mut Cx<'_, S>) {

@@ -148,11 +148,19 @@ mod tests {
     fn all_drawn_values_are_accepted() {
         let parsed = |name, value: &str| assert!(parse_with(&[(name, value)]).is_ok(), "{name} {value}");
         for OptionInfo { name, draw, extremes, .. } in INFO {
-            extremes.iter().for_each(|value| parsed(*name, value));
+            for value in extremes.iter() {
+                parsed(*name, value);
+            }
             match draw {
-                Some(Draw::OneOf(values)) => values.iter().for_each(|value| parsed(*name, value)),
+                Some(Draw::OneOf(values)) => {
+                    for value in values.iter() {
+                        parsed(*name, value);
+                    }
+                }
                 Some(Draw::Uniform(least, most) | Draw::LogUniform(least, most)) => {
-                    [least, most].iter().for_each(|value| parsed(*name, &value.to_string()));
+                    for value in [least, most].iter() {
+                        parsed(*name, &value.to_string());
+                    }
                 }
                 None => {}
             }

@@ -179,7 +179,9 @@ fn written(operations: &[Operation]) -> HashMap<&Value, Vec<&str>> {
     let writes = requests
         .flat_map(|request| request["ops"].as_array().map_or(std::slice::from_ref(request), Vec::as_slice));
     let mut paths: HashMap<_, Vec<_>> = HashMap::new();
-    writes.for_each(|write| paths.entry(&write["value"]).or_default().extend(write["path"].as_str()));
+    for write in writes {
+        paths.entry(&write["value"]).or_default().extend(write["path"].as_str());
+    }
     paths
 }
 

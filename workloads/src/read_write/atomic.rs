@@ -37,7 +37,9 @@ impl OnlineAtomic {
 
 impl OnlineChecker for OnlineAtomic {
     fn invoked(&mut self, operation: &Operation) {
-        self.inner.iter_mut().for_each(|inner| inner.invoked(operation));
+        if let Some(inner) = &mut self.inner {
+            inner.invoked(operation);
+        }
     }
 
     fn completed(&mut self, operation: &Operation) {
@@ -50,7 +52,9 @@ impl OnlineChecker for OnlineAtomic {
                 _ => self.inner = None,
             }
         }
-        self.inner.iter_mut().for_each(|inner| inner.completed(operation));
+        if let Some(inner) = &mut self.inner {
+            inner.completed(operation);
+        }
     }
 
     fn status(&mut self) -> OnlineStatus {

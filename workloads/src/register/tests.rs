@@ -58,7 +58,9 @@ fn play(
             events.push(Event { time: now, ..event });
         }
     }
-    (0..).zip(&mut events).for_each(|(index, event)| event.index = index);
+    for (index, event) in (0..).zip(&mut events) {
+        event.index = index;
+    }
     events
 }
 

@@ -18,7 +18,9 @@ impl Outages {
         let mut crashes: BTreeMap<String, Vec<FaultWindow>> = BTreeMap::new();
         for fault in all.iter().filter(|fault| fault.has(FaultEffect::EndsProcess)) {
             let alone = FaultWindow { nodes: Vec::new(), ..fault.clone() };
-            fault.nodes.iter().for_each(|node| crashes.entry(node.clone()).or_default().push(alone.clone()));
+            for node in fault.nodes.iter() {
+                crashes.entry(node.clone()).or_default().push(alone.clone());
+            }
         }
         Self { all, crashes }
     }

@@ -64,7 +64,9 @@ struct Online<'a> {
 
 impl OnlineChecker for Online<'_> {
     fn invoked(&mut self, operation: &Operation) {
-        (self.translate)(operation).iter().for_each(|one| self.inner.invoked(one));
+        for one in (self.translate)(operation).iter() {
+            self.inner.invoked(one);
+        }
     }
 
     fn completed(&mut self, operation: &Operation) {
@@ -75,14 +77,18 @@ impl OnlineChecker for Online<'_> {
         // What the operation may have done, and has not, must be ended too.
         let undone = (self.translate)(&open).into_iter().skip(ended.len());
         ended.extend(undone.map(|one| Operation { outcome: Outcome::Fail, ..one }));
-        ended.iter().for_each(|one| self.inner.completed(one));
+        for one in ended.iter() {
+            self.inner.completed(one);
+        }
         self.surplus += ended.len() as i64 - 1;
     }
 
     fn status(&mut self) -> OnlineStatus {
         let mut status = self.inner.status();
         status.checked = status.checked.saturating_add_signed(-self.surplus);
-        status.violation.iter_mut().for_each(|finding| self.name.clone_into(&mut finding.property));
+        for finding in status.violation.iter_mut() {
+            self.name.clone_into(&mut finding.property);
+        }
         status
     }
 

@@ -78,7 +78,9 @@ impl Workload for Transactions {
     /// Reads every key, so that the last writes have an order too.
     fn final_phase(&self, invoked: u64) -> Box<dyn Generator> {
         let mut plan = Plan::new(self.0, &self.1);
-        (0..invoked).for_each(|_| drop(plan.transaction()));
+        for _ in 0..invoked {
+            drop(plan.transaction());
+        }
         let reads = |first| operation(&(first..first + FINAL_KEYS).map(read).collect::<Vec<_>>());
         Box::new(generators::ops((0..=plan.keys).step_by(FINAL_KEYS as usize).map(reads)))
     }

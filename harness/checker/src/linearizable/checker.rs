@@ -160,7 +160,9 @@ fn tally<S>(findings: &[Finding<S>], deciders: &[&'static str]) -> BTreeMap<&'st
     let mut tally = BTreeMap::new();
     let decided =
         findings.iter().zip(deciders).filter(|(finding, _)| !matches!(finding, Finding::Exhausted { .. }));
-    decided.for_each(|(_, name)| *tally.entry(*name).or_default() += 1);
+    for (_, name) in decided {
+        *tally.entry(*name).or_default() += 1;
+    }
     tally
 }
 

@@ -94,7 +94,9 @@ impl Values {
     /// The table that [`Self::into_list`] has made this list of.
     pub(super) fn of_list(list: &[Value]) -> Self {
         let mut values = Self::default();
-        list.iter().for_each(|value| _ = values.intern(value));
+        for value in list.iter() {
+            _ = values.intern(value);
+        }
         values
     }
 

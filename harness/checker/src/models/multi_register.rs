@@ -177,7 +177,9 @@ impl Reachable<Transaction> for EverWritten {
     }
 
     fn note(&mut self, op: &Transaction) {
-        op.iter().filter(|step| step.writes).for_each(|step| self.pairs.add(step.pair));
+        for step in op.iter().filter(|step| step.writes) {
+            self.pairs.add(step.pair);
+        }
     }
 }
 
@@ -255,7 +257,9 @@ impl Model for MultiRegister {
 
     fn renumber(&self, state: &Registers, new: &mut dyn FnMut(ValueId) -> ValueId) -> Option<Registers> {
         let mut registers = Vec::new();
-        state.iter().for_each(|(register, value)| write(&mut registers, new(*register), new(*value)));
+        for (register, value) in state.iter() {
+            write(&mut registers, new(*register), new(*value));
+        }
         Some(registers.into())
     }
 

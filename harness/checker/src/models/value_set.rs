@@ -23,7 +23,9 @@ impl ValueSet {
 impl FromIterator<ValueId> for ValueSet {
     fn from_iter<I: IntoIterator<Item = ValueId>>(values: I) -> Self {
         let mut set = Self::default();
-        values.into_iter().for_each(|value| set.add(value));
+        for value in values {
+            set.add(value);
+        }
         set
     }
 }

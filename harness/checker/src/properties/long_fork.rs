@@ -51,7 +51,7 @@ impl Checker for LongFork {
         for operation in seen.operations.iter() {
             match parts(operation) {
                 Ok((writes, reads)) => {
-                    writes.into_iter().for_each(|write| written.add(operation, write, &mut findings));
+                    for write in writes { written.add(operation, write, &mut findings); }
                     if reads.len() > 1 && operation.outcome == Outcome::Ok {
                         let group = reads.keys().cloned().collect();
                         groups.entry(group).or_default().push((operation, reads));
@@ -66,7 +66,9 @@ impl Checker for LongFork {
         let mut compared = 0;
         for reads in groups.values_mut() {
             compared += reads.len().saturating_sub(1);
-            reads.iter().for_each(|(read, seen)| written.expect(read, seen, &mut findings));
+            for (read, seen) in reads.iter() {
+                written.expect(read, seen, &mut findings);
+            }
             reads.sort_by_key(|(read, seen)| (count(seen), read.invoke_index));
             for pair in reads.windows(2) {
                 compare(&pair[0], &pair[1], &mut findings);

@@ -86,7 +86,9 @@ impl<'a> Queue<'a> {
                 let taken = operation.output.as_array();
                 let taken =
                     taken.ok_or_else(|| message!("drain with a list, found {}", show(&operation.output)))?;
-                taken.iter().for_each(|value| self.of(value).taken.push(operation));
+                for value in taken.iter() {
+                    self.of(value).taken.push(operation);
+                }
                 self.last_empty = Some(operation);
             }
             (other, _) => return Err(message!("enqueue, dequeue or drain, found {other:?}")),

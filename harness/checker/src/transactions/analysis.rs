@@ -66,7 +66,9 @@ impl<'h> Analysis<'h> {
         let (strong, weak): (Vec<Level>, Vec<Level>) =
             possible.partition(|level| level.0 >= Base::SnapshotIsolation);
         // Among the weak ones, the anomaly of the weakest says the most.
-        strong.into_iter().chain(weak.into_iter().rev()).for_each(|level| analysis.decide(level));
+        for level in strong.into_iter().chain(weak.into_iter().rev()) {
+            analysis.decide(level);
+        }
         analysis
     }
 

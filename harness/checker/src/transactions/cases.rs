@@ -148,7 +148,9 @@ impl Cases {
             let Some((read, versions)) = splits.last_mut() else { break Ok(()) };
             self.choose(*read, versions.next());
         };
-        splits.into_iter().for_each(|(read, _)| self.choose(read, None));
+        for (read, _) in splits {
+            self.choose(read, None);
+        }
         verified
     }
 
@@ -208,13 +210,17 @@ impl Cases {
         let needs_current = self.level.0 == Base::SnapshotIsolation || self.level.0 == Base::Serializable;
         let mut suspects = Vec::new();
         if outdated.is_none() || !needs_current {
-            guesses.iter().for_each(|guess| self.choose(guess.read, Some(guess.version)));
+            for guess in guesses.iter() {
+                self.choose(guess.read, Some(guess.version));
+            }
             let analysis = allowance.analyse(&self.history, self.level)?;
             let Some(finding) = analysis.violation(self.level) else {
                 return Ok(Outcome::Holds(self.reads.iter().map(|read| self.op(*read).version).collect()));
             };
             suspects = analysis.involved(finding);
-            guesses.iter().for_each(|guess| self.choose(guess.read, None));
+            for guess in guesses.iter() {
+                self.choose(guess.read, None);
+            }
         }
         let rank = |guess: &&Guess| (suspects.binary_search(&guess.read.txn).is_err(), guess.is_current);
         let guess = guesses.iter().min_by_key(rank).ok_or(TOO_MANY)?;
@@ -234,12 +240,9 @@ impl Cases {
         let mut guesses = Vec::new();
         for &txn in execution {
             if std::mem::replace(&mut has_started[txn as usize], true) {
-                analysis
-                    .facts
-                    .writes
-                    .get(txn)
-                    .iter()
-                    .for_each(|(key, version)| committed[*key as usize].push(*version));
+                for (key, version) in analysis.facts.writes.get(txn).iter() {
+                    committed[*key as usize].push(*version);
+                }
                 continue;
             }
             for (at, op) in history.ops.get(txn).iter().enumerate() {
@@ -328,7 +331,9 @@ impl Refutation {
         refutations.sort_by_key(|(version, _)| *version);
         let mut all = Self { nodes: vec![Node::Split(read.txn, read.at)], leaves: Vec::new() };
         for (version, Self { nodes, mut leaves }) in refutations {
-            leaves.iter_mut().for_each(|leaf| leaf.choices.push((read, version)));
+            for leaf in leaves.iter_mut() {
+                leaf.choices.push((read, version));
+            }
             all.nodes.extend(nodes);
             all.leaves.extend(leaves);
         }

@@ -144,8 +144,12 @@ impl Analysis<'_> {
             let txn = history.txn(txn);
             let invocation = txn.events[0].into();
             facts.operations.extend((!facts.operations.contains(&invocation)).then_some(invocation));
-            history.nodes[usize::from(txn.node)].iter().for_each(|node| facts.add_node(node));
-            txn.times.into_iter().for_each(|ns| facts.add_time(ns));
+            for node in history.nodes[usize::from(txn.node)].iter() {
+                facts.add_node(node);
+            }
+            if let Some(ns) = txn.times {
+                facts.add_time(ns);
+            }
         }
         message
     }

@@ -23,16 +23,18 @@ impl<T: Copy + Default> Groups<T> {
     /// Sorts pairs into so many lists, and keeps their order.
     pub fn of(count: usize, pairs: impl Iterator<Item = (Id, T)> + Clone) -> Self {
         let mut starts = vec![0_u32; count + 2];
-        pairs.clone().for_each(|(group, _)| starts[group as usize + 2] += 1);
+        for (group, _) in pairs.clone() {
+            starts[group as usize + 2] += 1;
+        }
         for at in 2..starts.len() {
             starts[at] += starts[at - 1];
         }
         let mut items = vec![T::default(); starts[count + 1] as usize];
-        pairs.for_each(|(group, item)| {
+        for (group, item) in pairs {
             let next = &mut starts[group as usize + 1];
             items[*next as usize] = item;
             *next += 1;
-        });
+        }
         starts.pop();
         Self { starts, items }
     }

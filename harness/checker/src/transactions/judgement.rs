@@ -71,7 +71,9 @@ impl Analysis<'_> {
             anomalies.entry(&finding.name).or_default().push(example);
         }
         let gave_up = self.gave_up.filter(|_| self.verdict(self.level) == Verdict::Unknown);
-        doubts.iter().map(String::as_str).chain(gave_up).for_each(|why| judgement.unknown("undecided", why));
+        for why in doubts.iter().map(String::as_str).chain(gave_up) {
+            judgement.unknown("undecided", why);
+        }
         let lacks_sessions = |level: Level| level.1 == Order::Session && !history.has_sessions;
         if lacks_sessions(self.level) {
             judgement.unknown(

@@ -160,10 +160,9 @@ impl<'a> Visibility<'a> {
             );
             by_key.sort_unstable();
             for pair in by_key.windows(2).filter(|pair| pair[0].0 == pair[1].0 && pair[0].2 != pair[1].2) {
-                facts
-                    .installer(pair[0].2)
-                    .into_iter()
-                    .for_each(|other| visit(Sight { reader, version: pair[1].2, other }));
+                for other in facts.installer(pair[0].2) {
+                    visit(Sight { reader, version: pair[1].2, other });
+                }
             }
             for (at, other) in (0..)
                 .zip(facts.reads.get(reader))
@@ -178,10 +177,9 @@ impl<'a> Visibility<'a> {
                     if self.level.0 == Base::ReadAtomic { 0 } else { next_step(facts.kinds(reader), at) };
                 let look = |key: Id| {
                     let first = by_key.get(by_key.partition_point(|read| (read.0, read.1) < (key, since)));
-                    first
-                        .filter(|read| read.0 == key)
-                        .into_iter()
-                        .for_each(|read| visit(Sight { reader, version: read.2, other }));
+                    for read in first.filter(|read| read.0 == key) {
+                        visit(Sight { reader, version: read.2, other });
+                    }
                 };
                 // To go through the shorter list gives the bound.
                 match writes.len() <= by_key.len() {
@@ -203,9 +201,9 @@ impl<'a> Visibility<'a> {
             (0..).zip(&self.facts.history.txns).filter(|(_, txn)| txn.outcome == ordalia_history::Outcome::Ok)
         {
             for &(key, version) in self.facts.reads.get(reader) {
-                last.get(&(txn.process, key))
-                    .into_iter()
-                    .for_each(|&other| visit(Sight { reader, version, other }));
+                for &other in last.get(&(txn.process, key)) {
+                    visit(Sight { reader, version, other });
+                }
             }
             last.extend(self.facts.writes.get(reader).iter().map(|(key, _)| ((txn.process, *key), reader)));
         }
@@ -304,10 +302,9 @@ impl Clocks {
                 for parent in parents(txn).rev() {
                     let session = self.sessions[parent as usize] as usize;
                     if clock[session] <= parent {
-                        clock
-                            .iter_mut()
-                            .zip(self.get(parent))
-                            .for_each(|(own, theirs)| *own = (*own).max(*theirs));
+                        for (own, theirs) in clock.iter_mut().zip(self.get(parent)) {
+                            *own = (*own).max(*theirs);
+                        }
                         clock[session] = parent + 1;
                     }
                 }
@@ -345,7 +342,9 @@ impl Clocks {
                 {
                     *visible = gallop(writers, *visible, past[*session]);
                     let last = writers[..*visible].last().filter(|(_, other)| *other >= known[*session]);
-                    last.into_iter().for_each(|&(_, other)| visit(Sight { reader, version, other }));
+                    for &(_, other) in last {
+                        visit(Sight { reader, version, other });
+                    }
                 }
             }
         }

@@ -112,7 +112,9 @@ fn with_a_time_limit_of_zero_every_key_is_unknown() {
 #[test]
 fn the_first_undecided_keys_are_named_and_the_others_counted() {
     let mut recorder = Recorder::default();
-    (0..25).for_each(|key| recorder.hard_key(&format!("k{key}"), key * 10, 2));
+    for key in 0..25 {
+        recorder.hard_key(&format!("k{key}"), key * 10, 2);
+    }
     let judgement = recorder.judged(Duration::ZERO, u64::MAX);
     assert_eq!(judgement.reasons().len(), 21);
     assert_eq!(judgement.reasons()[20], "5 more keys are undecided for the same reasons");

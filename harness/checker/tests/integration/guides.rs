@@ -91,7 +91,9 @@ fn compare_random<M: Model>(model: &M, make: Maker) -> Tally {
         let clients = rng.random_range(1..6);
         let count = rng.random_range(3..11);
         let mut operations = simulate(rng, make().as_mut(), clients, count, domain);
-        (0..round % 3).for_each(|_| flip(rng, &mut operations, make, domain));
+        for _ in 0..round % 3 {
+            flip(rng, &mut operations, make, domain);
+        }
         let mut task = task(model, &operations);
         // In a history that is cut, calls that have a result may be pending.
         for call in task.calls.iter_mut().filter(|_| round % 4 == 0) {
@@ -196,7 +198,9 @@ fn a_search_that_forgets_old_crashed_calls_orders_what_the_others_cannot() {
 
 /// An object after some operations.
 fn with(mut object: Box<dyn Object>, f: &str, inputs: &[i64]) -> Box<dyn Object> {
-    inputs.iter().for_each(|input| _ = object.answer(f, &json!(input)));
+    for input in inputs.iter() {
+        _ = object.answer(f, &json!(input));
+    }
     object
 }
 

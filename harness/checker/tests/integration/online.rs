@@ -121,7 +121,9 @@ fn random<M: Model>(model: M, make: Maker, rounds: u64) -> (&'static str, Tried)
         let clients = rng.random_range(1..5);
         let count = rng.random_range(2..24);
         let mut operations = simulate(rng, make().as_mut(), clients, count, domain);
-        (0..rng.random_range(0..3)).for_each(|_| flip(rng, &mut operations, make, domain));
+        for _ in 0..rng.random_range(0..3) {
+            flip(rng, &mut operations, make, domain);
+        }
         time_out(rng, &mut operations);
         assign_processes(&mut operations);
         let window = [1, 2, 4, 8, 16][rng.random_range(0..5)];

@@ -47,7 +47,9 @@ fn side_by_side(operations: &[Exchange]) -> History {
     let both = [EventType::Invoke, EventType::Ok];
     let mut events: Vec<Event> =
         both.iter().flat_map(|kind| operations.iter().enumerate().map(|one| event(one, *kind))).collect();
-    events.iter_mut().zip(0..).for_each(|(event, index)| event.index = index);
+    for (event, index) in events.iter_mut().zip(0..) {
+        event.index = index;
+    }
     History::new(events).unwrap()
 }
 
@@ -128,7 +130,9 @@ fn a_value_written_too_late_is_illegal_at_any_concurrency() {
         let process = Process::Client(1_000);
         events.push(Event { kind, value, process, f: "write".into(), ..events[0].clone() });
     }
-    events.iter_mut().zip(0..).for_each(|(event, index)| event.index = index);
+    for (event, index) in events.iter_mut().zip(0..) {
+        event.index = index;
+    }
     let checker = linearizability_checker("cas-register", None, "auto").unwrap();
     assert_eq!(checker.check(&History::new(events).unwrap(), &BUDGET).valid, Verdict::Invalid);
 }

@@ -222,7 +222,9 @@ fn random_histories_agree_with_brute_force() {
 #[test]
 #[ignore = "a soak of millions of histories"]
 fn random_histories_agree_with_brute_force_soak() {
-    (0..20).for_each(|seed| random_as_brute_force_decides(100_000, 100 + seed));
+    for seed in 0..20 {
+        random_as_brute_force_decides(100_000, 100 + seed);
+    }
 }
 
 #[test]
@@ -232,7 +234,9 @@ fn long_histories_agree_with_the_search() {
     for round in 0..60 {
         let shape = Shape { clients: 2 + round % 4, count: 30, domain: 1_000, crashes: 0.05 };
         let mut task = simulate(&mut rng, &shape);
-        (0..round % 3).for_each(|_| mutate(&mut rng, &mut task, 50));
+        for _ in 0..round % 3 {
+            mutate(&mut rng, &mut task, 50);
+        }
         let small = BudgetTracker::new(&Budget { time: Duration::MAX, memory_bytes: 1 << 20 });
         let legal = match Frontier.search(&model(), &task, &small) {
             Finding::Linearizable { .. } => true,

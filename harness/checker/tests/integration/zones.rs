@@ -243,7 +243,9 @@ fn random_histories_agree_with_brute_force() {
 #[test]
 #[ignore = "a soak of millions of histories"]
 fn random_histories_agree_with_brute_force_soak() {
-    (0..20).for_each(|seed| random_as_brute_force_decides(100_000, 100 + seed));
+    for seed in 0..20 {
+        random_as_brute_force_decides(100_000, 100 + seed);
+    }
 }
 
 #[test]

@@ -59,7 +59,9 @@ pub fn ask_before_judging(run: &RunDirectory, programs: &Programs, yes: bool) ->
         "{} was not made by you in this directory, or has changed since. It is judged by:",
         run.root().display()
     );
-    programs.judges().for_each(|program| note!("    {program} (in {})", program.directory.display()));
+    for program in programs.judges() {
+        note!("    {program} (in {})", program.directory.display());
+    }
     confirm(yes, "if you trust these commands")
 }
 
@@ -91,7 +93,9 @@ fn show_target_file(catalog: &Catalog, name: &str) -> Result<(), Failure> {
         )));
     }
     note!("with the commands in {}:", file.display());
-    read_text(file)?.lines().filter(|line| !line.trim().is_empty()).for_each(|line| note!("    {line}"));
+    for line in read_text(file)?.lines().filter(|line| !line.trim().is_empty()) {
+        note!("    {line}");
+    }
     Ok(())
 }
 

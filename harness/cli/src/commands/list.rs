@@ -18,7 +18,9 @@ use crate::streams::stdout;
 
 /// Prints a list.
 pub fn list(catalog: &Catalog, args: &ListArgs) -> Outcome {
-    args.targets.iter().try_for_each(|name| catalog.startable(name).map(drop))?;
+    for name in args.targets.iter() {
+        catalog.startable(name).map(drop)?;
+    }
     let rows = match args.what {
         Listing::Claims => return super::claims::claims(catalog, args),
         _ if args.claims != ClaimsArgs::default() => {

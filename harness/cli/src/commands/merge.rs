@@ -46,7 +46,9 @@ pub fn merge(catalog: &Catalog, args: &MergeArgs) -> Outcome {
                     compare::conclude(&comparison, &directory, args.json)
                 }
                 MergedComparison::Nothing { verdict, gaps } => {
-                    gaps.iter().for_each(|gap| note!("incomplete: {gap}"));
+                    for gap in gaps.iter() {
+                        note!("incomplete: {gap}");
+                    }
                     match args.json {
                         true => crate::streams::print_json(
                             &serde_json::json!({ "verdict": verdict, "gaps": gaps }),

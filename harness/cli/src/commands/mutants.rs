@@ -53,7 +53,9 @@ fn print(rows: &[Row], json: bool) -> anyhow::Result<()> {
     let header = ["bug", "seeds", "median", "seconds", "found", "by"].map(ToOwned::to_owned);
     write!(out, "{}", table([header].into_iter().chain(rows.iter().map(cells)), &[2, 3]))?;
     for row in rows {
-        row.telling.iter().try_for_each(|telling| writeln!(out, "{}: found with {telling}", row.bug))?;
+        for telling in row.telling.iter() {
+            writeln!(out, "{}: found with {telling}", row.bug)?;
+        }
     }
     for row in rows {
         let Some((faults, operations)) = row.shrunk.as_ref().zip(row.shrunk_operations) else { continue };
@@ -64,7 +66,9 @@ fn print(rows: &[Row], json: bool) -> anyhow::Result<()> {
             many(operations, "operation"),
             many(faults.len(), "fault")
         )?;
-        faults.iter().try_for_each(|fault| writeln!(out, "  {fault}"))?;
+        for fault in faults.iter() {
+            writeln!(out, "  {fault}")?;
+        }
     }
     let found = rows.iter().filter(|row| row.rounds.iter().all(Option::is_some)).count();
     Ok(writeln!(out, "{} of {} found in every round", count(found as u64), many(rows.len(), "bug"))?)

@@ -73,7 +73,9 @@ fn print_dry_run(test: &RealTest) -> Outcome {
     let mut out = stdout();
     for Section { heading, lines } in sections {
         writeln!(out, "{heading}:{}", if lines.is_empty() { " none" } else { "" })?;
-        lines.iter().try_for_each(|line| writeln!(out, "  {line}"))?;
+        for line in lines.iter() {
+            writeln!(out, "  {line}")?;
+        }
     }
     writeln!(out, "Nothing was done. To do this: {}", test.settings().command)?;
     Ok(None)

@@ -112,9 +112,9 @@ impl Observer for Console {
 
     fn progress(&self, now: &Progress) {
         let before = std::mem::replace(&mut *lock(&self.last), now.clone());
-        crate::view::changes(&before, now)
-            .iter()
-            .for_each(|change| note!("{:6.1} s  {change}", now.elapsed.as_secs_f64()));
+        for change in crate::view::changes(&before, now).iter() {
+            note!("{:6.1} s  {change}", now.elapsed.as_secs_f64());
+        }
     }
 
     fn note(&self, text: &str) {

@@ -192,7 +192,9 @@ impl Operator {
             states.retain(|state| state.health == Health::Up && !lock(&self.cut_off).contains(&state.node));
             let voters: Vec<&NodeState> =
                 states.iter().filter(|state| self.electing.contains(&state.node)).collect();
-            voters.iter().for_each(|state| view.update(state.node, state.status.clone()));
+            for state in voters.iter() {
+                view.update(state.node, state.status.clone());
+            }
             let leader = view.leader().map(|(node, _)| node);
             if view.settled() || 2 * voters.len() <= self.electing.len() || begun.elapsed() > ELECTION {
                 return Ok((

@@ -197,7 +197,9 @@ impl Storage for S3 {
             let mut action = self.bucket.list_objects_v2(Some(&self.credentials));
             action.with_prefix(prefix.clone());
             action.with_delimiter("/");
-            token.into_iter().for_each(|token| action.with_continuation_token(token));
+            for token in token {
+                action.with_continuation_token(token);
+            }
             let body = self.send(key, || self.agent.get(action.sign(SIGNED_FOR).as_str()).call())?;
             let page = ListObjectsV2::parse_response(&String::from_utf8_lossy(&body)).map_err(|error| {
                 self.error(key, io::Error::other(format!("expected a list of objects: {error}")))

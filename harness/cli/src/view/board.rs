@@ -89,7 +89,9 @@ impl Board {
         let before = self.progress.replace(now.clone()).unwrap_or_default();
         self.readings.push_front([now.ops_per_s as u64, now.slowest.as_nanos() as u64]);
         self.readings.truncate(KEPT);
-        changes(&before, now).iter().for_each(|change| self.event(change));
+        for change in changes(&before, now).iter() {
+            self.event(change);
+        }
     }
 }
 

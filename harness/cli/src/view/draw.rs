@@ -52,8 +52,12 @@ fn parts(frame: &mut Frame<'_>, board: &Board) {
     let title = shorten(&board.title, usize::from(head.width).saturating_sub(phase.width() + 2));
     frame.render_widget(Line::from(title).bold(), head);
     frame.render_widget(phase.right_aligned(), head);
-    board.tally.iter().for_each(|counted| tally(frame, many, counted));
-    board.progress.iter().for_each(|now| run(frame, one, board, now));
+    for counted in board.tally.iter() {
+        tally(frame, many, counted);
+    }
+    for now in board.progress.iter() {
+        run(frame, one, board, now);
+    }
     if !board.events.is_empty() {
         let lines: Vec<Line<'_>> =
             board.events.iter().take(room).map(|text| shorten(text, events.width.into()).into()).collect();

@@ -133,9 +133,15 @@ fn stored_runs_with_the_same_faults_are_compared() {
 fn shape(value: &Value, path: &str, into: &mut BTreeSet<String>) {
     match value {
         Value::Object(members) => {
-            members.iter().for_each(|(name, member)| shape(member, &format!("{path}.{name}"), into));
+            for (name, member) in members.iter() {
+                shape(member, &format!("{path}.{name}"), into);
+            }
         }
-        Value::Array(elements) => elements.iter().for_each(|one| shape(one, &format!("{path}[]"), into)),
+        Value::Array(elements) => {
+            for one in elements.iter() {
+                shape(one, &format!("{path}[]"), into);
+            }
+        }
         // The value may be unknown in one run and known in another.
         Value::Null => {}
         Value::Bool(_) => drop(into.insert(format!("{path}: bool"))),

@@ -53,11 +53,15 @@ fn pointers(value: &Value, pointer: String, items: usize, found: &mut Vec<String
     let inner = |name: &str| format!("{pointer}/{}", name.replace('~', "~0").replace('/', "~1"));
     match value {
         Value::Object(members) => {
-            members.iter().for_each(|(name, value)| pointers(value, inner(name), items, found));
+            for (name, value) in members.iter() {
+                pointers(value, inner(name), items, found);
+            }
         }
         Value::Array(list) => {
             let list = list.iter().take(items).enumerate();
-            list.for_each(|(at, value)| pointers(value, inner(&at.to_string()), items, found));
+            for (at, value) in list {
+                pointers(value, inner(&at.to_string()), items, found);
+            }
         }
         _ => {}
     }

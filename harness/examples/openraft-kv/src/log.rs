@@ -79,14 +79,18 @@ pub struct Log {
 impl Log {
     pub fn open(path: &Path, bug: Option<Bug>) -> io::Result<Self> {
         let mut content = Content::default();
-        disk::read(path)?.into_iter().for_each(|change| content.apply(change));
+        for change in disk::read(path)? {
+            content.apply(change);
+        }
         let journal = content.compact(path)?;
         Ok(Self { reader: Reader(Arc::new(Mutex::new(content))), journal, appends: 0, bug })
     }
 
     fn write(&mut self, changes: Vec<Change>, syncs: bool) -> io::Result<()> {
         self.journal.append(&changes)?;
-        changes.into_iter().for_each(|change| self.reader.content().apply(change));
+        for change in changes {
+            self.reader.content().apply(change);
+        }
         if syncs { self.journal.sync() } else { Ok(()) }
     }
 }

@@ -43,7 +43,9 @@ impl Deployment {
             }
             sleep(INTERVAL).await;
         }
-        self.members.values().for_each(|member| member.access.is_accepted.store(true, Ordering::Relaxed));
+        for member in self.members.values() {
+            member.access.is_accepted.store(true, Ordering::Relaxed);
+        }
         Ok(())
     }
 

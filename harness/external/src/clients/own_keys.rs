@@ -77,11 +77,9 @@ impl Client for OwnKeys {
             };
             let mut fields: Map<String, Value> = answer.read().unwrap_or_default();
             for key in keys(&mut fields) {
-                renamed
-                    .iter()
-                    .find(|(sent, _)| sent == key)
-                    .into_iter()
-                    .for_each(|(_, chosen)| key.clone_from(chosen));
+                for (_, chosen) in renamed.iter().find(|(sent, _)| sent == key) {
+                    key.clone_from(chosen);
+                }
             }
             Reply::Answer(Body::of(&fields))
         })

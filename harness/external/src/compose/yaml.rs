@@ -126,7 +126,9 @@ impl<'t> Reader<'t> {
         }
         for other in merged {
             let Value::Object(other) = other else { return self.wrong("expected a mapping after <<") };
-            other.into_iter().for_each(|(key, value)| _ = own.entry(key).or_insert(value));
+            for (key, value) in other {
+                _ = own.entry(key).or_insert(value);
+            }
         }
         Ok(own.into())
     }

@@ -28,7 +28,9 @@ struct Check<'a> {
 /// Checks a description, and notes which placeholders its nodes are given.
 pub(super) fn all(file: &mut Description, root: &DeTable<'_>) -> Result<(), Mistake> {
     let mut entries = Vec::new();
-    root.iter().for_each(|(key, value)| gather(&[key.get_ref()], value, &mut entries));
+    for (key, value) in root.iter() {
+        gather(&[key.get_ref()], value, &mut entries);
+    }
     let given = entries
         .iter()
         .filter(|entry| matches!(entry.keys[..], ["node" | "roles", "command" | "env" | "files", ..]));
@@ -53,7 +55,9 @@ pub(super) fn all(file: &mut Description, root: &DeTable<'_>) -> Result<(), Mist
     check.credentials()?;
     check.requests()?;
     check.versions()?;
-    check.entries.iter().try_for_each(|entry| check.placeholders(entry))?;
+    for entry in check.entries.iter() {
+        check.placeholders(entry)?;
+    }
     check.faults()?;
     check.triggers()?;
     check.reports()?;
@@ -73,9 +77,15 @@ fn gather<'a>(keys: &[&'a str], value: &'a toml::Spanned<DeValue<'_>>, entries: 
     });
     match value.get_ref() {
         DeValue::Table(table) => {
-            table.iter().for_each(|(key, value)| gather(&[keys, &[key.get_ref()]].concat(), value, entries))
+            for (key, value) in table.iter() {
+                gather(&[keys, &[key.get_ref()]].concat(), value, entries);
+            }
         }
-        DeValue::Array(array) => array.iter().for_each(|value| gather(keys, value, entries)),
+        DeValue::Array(array) => {
+            for value in array.iter() {
+                gather(keys, value, entries);
+            }
+        }
         _ => {}
     }
 }

@@ -76,7 +76,9 @@ impl Channel {
         let channel = Self { name, child, stream, errors: Arc::default(), errors_ended, line };
         let errors = Arc::clone(&channel.errors);
         std::thread::Builder::new().spawn(move || {
-            stderr.into_iter().for_each(|stderr| keep_tail(stderr, &errors));
+            for stderr in stderr {
+                keep_tail(stderr, &errors);
+            }
             drop::<std::sync::mpsc::Sender<()>>(ended);
         })?;
         Ok(channel)

@@ -140,7 +140,9 @@ mod tests {
         let mut calls = Calls::default();
         let node = NodeId::new(1);
         let (awaited, mut reply) = calls.open("c0", node, "write");
-        (0..3 * REMEMBERED).for_each(|_| drop(calls.open("c1", node, "write")));
+        for _ in 0..3 * REMEMBERED {
+            drop(calls.open("c1", node, "write"));
+        }
         assert!(calls.remembered.len() <= 2 * REMEMBERED);
         let mut answer = |client, id: u64| {
             calls.answer((node, 1), client, &json!({"type": "write_ok", "in_reply_to": id}))

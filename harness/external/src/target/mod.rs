@@ -64,9 +64,13 @@ struct Keeper(Arc<Deployment>, Option<Arc<Hub>>);
 impl Drop for Keeper {
     fn drop(&mut self) {
         // A node that never started has no log.
-        self.0.members.values().for_each(|member| drop(member.keep_log()));
+        for member in self.0.members.values() {
+            drop(member.keep_log());
+        }
         self.0.remove_data_with_secrets();
-        self.1.iter().for_each(|hub| hub.close());
+        for hub in self.1.iter() {
+            hub.close();
+        }
     }
 }
 
@@ -154,7 +158,9 @@ impl External {
             upgrade.filter(|it| it.role.as_ref().is_none_or(|role| *role == member.role.name))
         {
             command = upgrade.command.clone().unwrap_or(command);
-            command.0.iter_mut().zip(&upgrade.program).for_each(|(old, new)| old.clone_from(new));
+            for (old, new) in command.0.iter_mut().zip(&upgrade.program) {
+                old.clone_from(new);
+            }
         }
         let membership = self.file.membership.as_ref().filter(|_| place.joined.is_some());
         command

@@ -56,7 +56,9 @@ impl Children {
     }
 
     pub(crate) fn update_all(&mut self, context: &Context<'_>, event: &Event) {
-        (0..self.len()).for_each(|child| self.update(child, context, event));
+        for child in 0..self.len() {
+            self.update(child, context, event);
+        }
     }
 }
 

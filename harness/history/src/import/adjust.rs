@@ -102,7 +102,9 @@ impl<'a> Effects<'a> {
             event.value = Value::Null;
         }
         if !self.renames.is_empty() && event.f == "txn" {
-            event.value.as_array_mut().into_iter().flatten().for_each(|step| self.rename_step(step));
+            for step in event.value.as_array_mut().into_iter().flatten() {
+                self.rename_step(step);
+            }
         }
         if self.import.coerce && event.key.as_mut().is_some_and(coerce) | coerce(&mut event.value) {
             self.has_coerced.set(true);
@@ -226,10 +228,9 @@ impl Recorded {
                 error: None,
                 ..event.clone()
             });
-            invocation
-                .into_iter()
-                .chain([event])
-                .for_each(|event| self.push(Event { index: self.events.len() as u64, ..event }, line));
+            for event in invocation.into_iter().chain([event]) {
+                self.push(Event { index: self.events.len() as u64, ..event }, line);
+            }
         }
         true
     }

@@ -242,7 +242,9 @@ impl<'a, 'i> Fields<'a, 'i> {
         let is_candidate =
             |(at, _): &mut (usize, Value)| self.columns.all[*at].role.is_some_and(|role| role.0 == field);
         let candidates: Vec<_> = self.others.extract_if(.., is_candidate).collect();
-        candidates.into_iter().for_each(|(at, value)| self.place(at, value));
+        for (at, value) in candidates {
+            self.place(at, value);
+        }
     }
 
     /// Uses the key. If the user has mapped several fields to it, it is the list of their values.

@@ -176,6 +176,8 @@ fn sort(order: &mut [u64], heads: &[Head], times: &[Time]) {
             *turn = if is_completion { i64::MAX } else { *turn };
         }
         turns.sort_by_key(|(turn, _)| *turn);
-        instant.iter_mut().zip(&turns).for_each(|(place, (_, at))| *place = *at);
+        for (place, (_, at)) in instant.iter_mut().zip(&turns) {
+            *place = *at;
+        }
     }
 }

@@ -302,7 +302,9 @@ fn pack(event: &Event, f: usize, node: Option<usize>, bytes: &mut Vec<u8>) -> us
     if let Some(OpError { kind, text }) = &event.error {
         put_text(bytes, kind);
         bytes.push(text.is_some().into());
-        text.iter().for_each(|text| put_text(bytes, text));
+        for text in text.iter() {
+            put_text(bytes, text);
+        }
     }
     weight
 }
@@ -352,7 +354,9 @@ mod tests {
     fn events_are_found_beyond_four_gibibytes() {
         let starts = [0, 7, 1 << 32, (1 << 32) + 5, (3 << 32) + 1];
         let mut block = Block::default();
-        starts.iter().for_each(|start| block.begin_event(*start));
+        for start in starts.iter() {
+            block.begin_event(*start);
+        }
         assert_eq!([0, 1, 2, 3, 4].map(|event| block.start(event)), starts);
     }
 }

@@ -119,7 +119,9 @@ impl PackedHistory {
     #[must_use]
     pub fn reordered(&self, order: &[u64]) -> Self {
         let mut new = vec![0; order.len()];
-        (0..).zip(order).for_each(|(now, before)| new[*before as usize] = now);
+        for (now, before) in (0..).zip(order) {
+            new[*before as usize] = now;
+        }
         let moved = |at: u32| if at == NONE { NONE } else { new[at as usize] };
         let mut operations: Vec<_> = self.operations.iter().map(|both| both.map(moved)).collect();
         operations.sort_unstable();

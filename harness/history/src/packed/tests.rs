@@ -57,7 +57,9 @@ fn events() -> impl Strategy<Value = Vec<Event>> {
 
 fn packed(events: &[Event]) -> PackedEvents {
     let mut packed = PackedEvents::default();
-    events.iter().for_each(|event| packed.push(event));
+    for event in events.iter() {
+        packed.push(event);
+    }
     packed
 }
 

@@ -129,7 +129,9 @@ impl<'a> Cursor<'a> {
             (STRING, into) => *into = self.text().into(),
             (ARRAY, Value::Array(items)) => {
                 items.resize(self.number() as usize, Value::Null);
-                items.iter_mut().for_each(|item| self.value(item));
+                for item in items.iter_mut() {
+                    self.value(item);
+                }
             }
             (ARRAY, into) => *into = Value::Array((0..self.number()).map(|_| self.new_value()).collect()),
             (OBJECT, into) => {
@@ -156,8 +158,16 @@ impl<'a> Cursor<'a> {
         match self.byte() {
             UNSIGNED | NEGATIVE | FLOAT => _ = self.number(),
             STRING => _ = self.bytes(),
-            ARRAY => (0..self.number()).for_each(|_| _ = self.skip_value()),
-            OBJECT => (0..self.number()).for_each(|_| _ = (self.bytes(), self.skip_value())),
+            ARRAY => {
+                for _ in 0..self.number() {
+                    _ = self.skip_value();
+                }
+            }
+            OBJECT => {
+                for _ in 0..self.number() {
+                    _ = (self.bytes(), self.skip_value());
+                }
+            }
             _ => {}
         }
         &all[..all.len() - self.0.len()]

@@ -53,7 +53,9 @@ impl Core {
         events.sort_by_key(|event| event.index);
         let header = self.header(&events);
         let mut events: Vec<Event> = std::iter::once(header).chain(events).collect();
-        events.iter_mut().zip(0..).for_each(|(event, index)| event.index = index);
+        for (event, index) in events.iter_mut().zip(0..) {
+            event.index = index;
+        }
         events
     }
 

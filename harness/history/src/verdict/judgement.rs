@@ -62,7 +62,9 @@ impl Judgement {
     /// Names the property in all findings.
     #[must_use]
     pub fn of_property(mut self, name: &str) -> Self {
-        self.findings.iter_mut().for_each(|finding| name.clone_into(&mut finding.property));
+        for finding in self.findings.iter_mut() {
+            name.clone_into(&mut finding.property);
+        }
         self
     }
 
@@ -185,7 +187,9 @@ mod tests {
     fn failures_with_a_common_kind_are_similar() {
         let failure = |kinds: &[&str]| {
             let mut judgement = Judgement::new(Verdict::Invalid);
-            kinds.iter().for_each(|kind| judgement.broken(kind, "why"));
+            for kind in kinds.iter() {
+                judgement.broken(kind, "why");
+            }
             judgement
         };
         assert!(failure(&["lost", "late"]).fails_like(&failure(&["late"])));

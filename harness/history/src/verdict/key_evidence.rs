@@ -200,7 +200,9 @@ mod tests {
         };
         let mut evidence =
             KeyEvidence::new(Accesses { writes: &[], shows_write: |_| false }, faults.to_vec());
-        txns.zip(0..).map(operation).for_each(|one| evidence.add(&one));
+        for one in txns.zip(0..).map(operation) {
+            evidence.add(&one);
+        }
         let mut judgement = Judgement::new(Verdict::Valid);
         evidence.judge(&mut judgement);
         judgement.findings.into_iter().map(|finding| finding.kind).collect()

@@ -138,7 +138,9 @@ mod tests {
         };
         let mut judgement = Judgement::new(Verdict::Valid);
         let mut evidence = ShapeEvidence::default();
-        positions.for_each(|at| evidence.add(&operation(at)));
+        for at in positions {
+            evidence.add(&operation(at));
+        }
         evidence.judge(&mut judgement);
         judgement.reasons()
     }

@@ -211,7 +211,9 @@ impl Stats {
         for reason in judged.filter_map(|(kind, count)| self.too_few(kind, count)) {
             judgement.unknown("too-few", reason);
         }
-        evidence.iter().for_each(|evidence| evidence.judge(source, &mut judgement));
+        for evidence in evidence.iter() {
+            evidence.judge(source, &mut judgement);
+        }
         judgement.detail("count", source.operation_count());
         judgement.detail("total", total);
         judgement.detail("by_f", by_kind);

@@ -90,7 +90,9 @@ fn through(
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join(name);
     let mut sink = Sink::create(&path).unwrap();
-    events.iter().for_each(|event| write(&mut sink, event).unwrap());
+    for event in events.iter() {
+        write(&mut sink, event).unwrap();
+    }
     sink.finish().unwrap();
     // The format of a history without events cannot be detected.
     let format = if events.is_empty() { Some(Format::Edn) } else { None };

@@ -207,8 +207,12 @@ impl Router {
 
     /// Writes all dispatched lines, as far as the sockets accept them now.
     pub(super) fn flush(&self) {
-        self.links.values().for_each(|link| link.flush());
-        self.unwritten.borrow_mut().drain(..).for_each(|connection| connection.flush());
+        for link in self.links.values() {
+            link.flush();
+        }
+        for connection in self.unwritten.borrow_mut().drain(..) {
+            connection.flush();
+        }
     }
 
     /// Removes a connection with its unanswered requests.

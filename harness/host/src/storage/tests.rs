@@ -226,7 +226,9 @@ struct Fragile {
 impl Fragile {
     fn names(&self) -> Names {
         let mut names = self.synced_names.clone();
-        self.changes.iter().for_each(|made| change(&mut names, made));
+        for made in self.changes.iter() {
+            change(&mut names, made);
+        }
         names
     }
 
@@ -252,7 +254,9 @@ impl Fragile {
         let left = kept.map(|(kept, synced_only)| {
             let mut left = Fragile { operations_left: usize::MAX, ..self.clone() };
             let changes = left.changes.drain(..).enumerate().filter(|(at, _)| kept & 1 << at != 0);
-            changes.for_each(|(_, made)| change(&mut left.synced_names, &made));
+            for (_, made) in changes {
+                change(&mut left.synced_names, &made);
+            }
             for inode in left.inodes.iter_mut().filter(|_| synced_only) {
                 inode.now = inode.synced.clone();
             }

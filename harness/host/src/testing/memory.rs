@@ -104,7 +104,9 @@ impl MemoryDisk {
         state.failure = Failure::None;
         if power {
             state.names = state.durable_names.clone();
-            state.inodes.iter_mut().for_each(|inode| inode.written = inode.synced.clone());
+            for inode in state.inodes.iter_mut() {
+                inode.written = inode.synced.clone();
+            }
         }
     }
 
@@ -112,7 +114,9 @@ impl MemoryDisk {
     pub(super) fn open(&self) {
         let state = &mut *lock(&self.state);
         state.durable_names = state.names.clone();
-        state.inodes.iter_mut().for_each(|inode| inode.synced = inode.written.clone());
+        for inode in state.inodes.iter_mut() {
+            inode.synced = inode.written.clone();
+        }
     }
 
     /// Flips a bit in the first half of the log, or of the snapshot if the log is empty.

@@ -36,7 +36,9 @@ pub(super) struct Episodes<'a> {
 impl<'a> Episodes<'a> {
     pub(super) fn new(seed: u64, subject: &'a Subject, duration_ms: u64, profile: &'a Profile) -> Self {
         let mut draw = Draw::new(subject, Rng::new(seed, 1));
-        profile.damaged_nodes.into_iter().for_each(|nodes| draw.limit_damage(nodes));
+        for nodes in profile.damaged_nodes {
+            draw.limit_damage(nodes);
+        }
         draw.custom.extend(profile.custom.iter().cloned());
         let nodes = u16::try_from(draw.nodes.len()).unwrap_or(u16::MAX);
         let table = FaultTable::new(profile, nodes, draw.has_leader);
@@ -176,7 +178,9 @@ impl<'a> Episodes<'a> {
             self.lasting_left = self.lasting_left.saturating_sub(1);
             if self.lasting_left == 0 {
                 let lasting = info.variants.iter().filter(|variant| variant.lasting);
-                lasting.for_each(|variant| self.table.exhaust(kind, variant.name));
+                for variant in lasting {
+                    self.table.exhaust(kind, variant.name);
+                }
             }
         }
         (info.draw)(row.variant, &mut self.draw)

@@ -27,8 +27,16 @@ pub(super) fn falsify(json: &[u8], behaviour: Behaviour) -> Option<String> {
 
 fn leaves<'a>(value: &'a mut Value, found: &mut Vec<&'a mut Value>) {
     match value {
-        Value::Array(items) => items.iter_mut().for_each(|item| leaves(item, found)),
-        Value::Object(fields) => fields.values_mut().for_each(|field| leaves(field, found)),
+        Value::Array(items) => {
+            for item in items.iter_mut() {
+                leaves(item, found);
+            }
+        }
+        Value::Object(fields) => {
+            for field in fields.values_mut() {
+                leaves(field, found);
+            }
+        }
         leaf if leaf.is_u64() || leaf.is_boolean() => found.push(leaf),
         _ => {}
     }

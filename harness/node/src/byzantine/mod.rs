@@ -106,7 +106,9 @@ impl Filter {
             })
         });
         let due = self.delayed.partition_point(|(at, ..)| *at <= env.now());
-        self.delayed.drain(..due).for_each(|(_, to, message)| effects.send(to, message));
+        for (_, to, message) in self.delayed.drain(..due) {
+            effects.send(to, message);
+        }
     }
 
     /// Falsifies a message without knowledge of its meaning.

@@ -109,7 +109,9 @@ impl Campaign<'_> {
     ) -> Result<Published, Failure> {
         let of_round = |(worked, round): (&Worked, u8)| Row::all(self.plan, worked, round);
         let mut rows: Vec<Row> = rounds.iter().zip(0..=u8::MAX).flat_map(of_round).collect();
-        rows.iter_mut().filter(|row| row.verdict == Verdict::Valid).for_each(|row| row.directory = None);
+        for row in rows.iter_mut().filter(|row| row.verdict == Verdict::Valid) {
+            row.directory = None;
+        }
         let later: usize = rounds.iter().skip(1).map(|worked| worked.done.len()).sum();
         let first = rounds.first();
         let outcome = Outcome {
@@ -195,7 +197,9 @@ fn summaries(plan: &Plan, record: &PlanRecord, merged: Merged<Totals, Row>) -> (
     };
     let again = later.chunk_by(|a, b| a.round == b.round).map(of_round).collect();
     let mut not_reached = NotReached::default();
-    attempts.iter().for_each(|attempt| not_reached.merge(&attempt.header.totals.not_reached));
+    for attempt in attempts.iter() {
+        not_reached.merge(&attempt.header.totals.not_reached);
+    }
     // An interrupted shard is a gap. The merged campaign itself cannot be resumed.
     let mut ends = attempts.iter().map(|attempt| &attempt.header.totals.ended);
     let early = ends.find(|ended| matches!(ended, Ended::Stopped(_) | Ended::OutOfTime));

@@ -84,7 +84,9 @@ impl<'a> Tester<'a> {
     ) -> Result<Verdicts, Failure> {
         let check = |seed| -> Result<_, Failure> {
             let (mut verdict, _) = tests.test(seed).check(&tests.plan().budget())?;
-            verdict.checkers.values_mut().for_each(|judgement| judgement.details.clear());
+            for judgement in verdict.checkers.values_mut() {
+                judgement.details.clear();
+            }
             Ok(verdict)
         };
         let mut verdicts = Verdicts::new();

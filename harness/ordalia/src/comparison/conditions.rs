@@ -35,9 +35,13 @@ impl Conditions {
         let own = sides.iter().map(|side| side.entry.nodes()).min().unwrap_or(1);
         let nodes = plan.nodes.or(given.as_ref().map(|schedule| schedule.nodes)).unwrap_or(own);
         plan.nodes = Some(nodes);
-        sides.iter().try_for_each(|side| resolve(catalog, &side.plan(&plan)).map(|_| ()))?;
+        for side in sides.iter() {
+            resolve(catalog, &side.plan(&plan)).map(|_| ())?;
+        }
         let groups = common_groups(sides, nodes, &mut notes);
-        given.iter().try_for_each(|schedule| check_all_sides(schedule, sides))?;
+        if let Some(schedule) = &given {
+            check_all_sides(schedule, sides)?;
+        }
         let profile = profile(&plan, sides, &mut notes)?;
         let direct = sides.iter().any(|side| !side.scope.possible.iter().any(|kind| kind.is_of_links()));
         // If one side cannot use proxies, no side does.

@@ -82,7 +82,9 @@ impl Directory {
         runs: &[((usize, u64), RunDirectory)],
     ) -> Result<(), Failure> {
         write_json(&self.json(), comparison)?;
-        runs.iter().try_for_each(|((side, seed), run)| self.link(*side, *seed, run))?;
+        for ((side, seed), run) in runs.iter() {
+            self.link(*side, *seed, run)?;
+        }
         Ok(ordalia_report::draw_comparison(comparison, runs, &self.page())?)
     }
 

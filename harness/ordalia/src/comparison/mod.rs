@@ -83,7 +83,9 @@ impl Sides<'_> {
     ) -> Result<(Comparison, Directory), Failure> {
         let (sides, notes) = side::sides(self, 2)?;
         let conditions = Conditions::of(self.catalog, self.plan.clone(), &sides, notes)?;
-        conditions.notes.iter().for_each(|note| observer.note(note));
+        for note in conditions.notes.iter() {
+            observer.note(note);
+        }
         let directory = Directory::create(self.results)?;
         let mut later = Command::new([self.catalog.program(), "compare"]);
         later.flag_if("--results", (self.results != Path::new("results")).then(|| self.results.display()));
@@ -97,7 +99,9 @@ impl Sides<'_> {
         let directories: Vec<RunDirectory> = runs.entries.iter().map(|(_, run)| run.clone()).collect();
         let comparison = runs.compare(&directory, self.results, Verdict::Valid)?;
         // All commands can read compressed histories.
-        directories.iter().try_for_each(|run| run.compress().map(drop))?;
+        for run in directories.iter() {
+            run.compress().map(drop)?;
+        }
         Ok((comparison, directory))
     }
 
@@ -144,7 +148,9 @@ impl Sides<'_> {
                 break;
             }
             if prefix.is_empty() {
-                of_seed.iter().try_for_each(|(entry, run)| directory.link(entry.side, seed, run))?;
+                for (entry, run) in of_seed.iter() {
+                    directory.link(entry.side, seed, run)?;
+                }
             }
             entries.append(&mut of_seed);
         }
@@ -157,7 +163,9 @@ impl Sides<'_> {
     /// The command that repeats the comparison.
     fn command(&self) -> Command {
         let mut command = Command::new([self.catalog.program(), "compare"]);
-        self.sides.iter().for_each(|side| command.word(side));
+        for side in self.sides.iter() {
+            command.word(side);
+        }
         let seeds = self.plan.seeds.range().unwrap_or_default();
         command.flag("--seeds", format!("{}..{}", seeds.start, seeds.end));
         self.plan.write_load(&mut command);

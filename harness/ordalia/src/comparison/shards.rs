@@ -73,7 +73,9 @@ impl Sides<'_> {
     ) -> Result<Published, Failure> {
         let (sides, notes) = side::sides(self, 2)?;
         let conditions = Conditions::of(self.catalog, self.plan.clone(), &sides, notes)?;
-        conditions.notes.iter().for_each(|note| observer.note(note));
+        for note in conditions.notes.iter() {
+            observer.note(note);
+        }
         let settings = ComparisonSettings {
             sides: sides.iter().map(|side| side.name.clone()).collect(),
             plan: TestPlan { seeds: Seeds::default(), ..conditions.plan.clone() },
@@ -98,7 +100,9 @@ impl Sides<'_> {
             observer,
             interrupted,
         )?;
-        runs.entries.iter().try_for_each(|(_, run)| run.compress().map(drop))?;
+        for (_, run) in runs.entries.iter() {
+            run.compress().map(drop)?;
+        }
         let pairs = pairs(runs.entries, &work);
         let outcome = Outcome {
             totals: runs.notes,

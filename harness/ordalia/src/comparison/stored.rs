@@ -23,7 +23,9 @@ pub fn stored(
     results: &Path,
 ) -> Result<(Comparison, Directory), Failure> {
     let mut command = Command::new([catalog.program(), "compare", "--runs"]);
-    runs.iter().for_each(|run| command.word(run.display()));
+    for run in runs.iter() {
+        command.word(run.display());
+    }
     let runs = read(runs, command.to_string())?;
     let directory = Directory::create(results)?;
     Ok((runs.compare(&directory, results, Verdict::Valid)?, directory))

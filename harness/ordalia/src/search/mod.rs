@@ -221,11 +221,9 @@ impl<'a> Search<'a> {
             Err(failure) if self.journal.tests.is_empty() => return Err(failure),
             Err(failure) => tested.why = Some(failure.to_string()),
             Ok((verdict, mut features)) => {
-                self.journal
-                    .tests
-                    .iter()
-                    .flat_map(|earlier| &earlier.new)
-                    .for_each(|known| _ = features.remove(known));
+                for known in self.journal.tests.iter().flat_map(|earlier| &earlier.new) {
+                    features.remove(known);
+                }
                 tested.why =
                     not_valid(&verdict).first().map(|worst| format!("{}: {}", worst.checker, worst.why));
                 (tested.effective, tested.triggers) = evidence(&ended.settings, &verdict);

@@ -54,10 +54,9 @@ impl Searched {
                 let sum = effective.entry(kind.clone()).or_default();
                 *sum = sum.saturating_add(*count);
             }
-            tested
-                .triggers
-                .iter()
-                .for_each(|(name, has_fired)| *triggers.entry(name).or_insert(false) |= has_fired);
+            for (name, has_fired) in tested.triggers.iter() {
+                *triggers.entry(name).or_insert(false) |= has_fired;
+            }
         }
         let with = |verdict| tests.iter().filter(move |tested| tested.verdict == verdict);
         let finding = with(Verdict::Invalid).next().cloned();

@@ -104,7 +104,9 @@ impl Definition {
     /// # Errors
     /// Fails if the storage cannot be reached, is full, or refuses the files.
     pub fn write(&self, set: &ShardSet) -> Result<(), RecordError> {
-        self.campaign_file.iter().try_for_each(|text| set.put(Self::CAMPAIGN_FILE, text.as_bytes()))?;
+        for text in self.campaign_file.iter() {
+            set.put(Self::CAMPAIGN_FILE, text.as_bytes())?;
+        }
         set.put(SETTINGS, &self.content)
     }
 

@@ -119,7 +119,9 @@ pub fn merge_sweep(
         .map_err(as_failure)?;
     note_attempts(&merged, note);
     let mut swept = settings.sweep(&tests, settings.seeds.clone(), 1).empty();
-    merged.tests.iter().for_each(|(_, result)| swept.add(result));
+    for (_, result) in merged.tests.iter() {
+        swept.add(result);
+    }
     for Totals { wall_s, assertions } in merged.attempts.iter().map(|attempt| &attempt.header.totals) {
         swept.wall_s = swept.wall_s.max(*wall_s);
         swept.assertions.merge(assertions);

@@ -86,7 +86,9 @@ impl Worker {
     /// Fails if the worker differs from its submitter, or if the storage or the work directory cannot be written.
     pub fn begin(assignment: &Assignment, definition: Definition, resumes: bool) -> Result<Self, Failure> {
         let Assignment { shard, destination, submission } = assignment;
-        submission.iter().try_for_each(|submission| definition.check(submission))?;
+        for submission in submission.iter() {
+            definition.check(submission)?;
+        }
         let name = definition.directory(submission.as_ref());
         let local = destination.local.clone();
         let set = ShardSet::new(&destination.storage, &name);
@@ -141,9 +143,9 @@ impl Worker {
                 self.set.address()
             ));
         }
-        left_out
-            .iter()
-            .for_each(|error| note(&format!("not uploaded, and kept in the work directory: {error}")));
+        for error in left_out.iter() {
+            note(&format!("not uploaded, and kept in the work directory: {error}"));
+        }
         if !(outcome.interrupted && outcome.is_resumable) {
             self.finish_work(left_out.is_empty(), note);
         }
@@ -231,7 +233,9 @@ impl Worker {
                 crate::store::remove(&local, &work.to_string_lossy(), None, None, "its shard was published")
                     .map(drop);
         }
-        finished.err().iter().for_each(|failure| note(&format!("the work directory is left: {failure}")));
+        for failure in finished.err().iter() {
+            note(&format!("the work directory is left: {failure}"));
+        }
     }
 }
 

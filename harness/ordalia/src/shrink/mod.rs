@@ -263,11 +263,9 @@ impl<'a> Shrink<'a> {
             root = directory.join(name);
         }
         experiment.smallest = smallest.run.as_ref().map(|name| format!("{DIRECTORY}/{name}"));
-        experiment
-            .faults
-            .iter_mut()
-            .zip(&smallest.test.faults)
-            .for_each(|(control, fault)| control.fault = fault.origin);
+        for (control, fault) in experiment.faults.iter_mut().zip(&smallest.test.faults) {
+            control.fault = fault.origin;
+        }
         self.write(self.run, &experiment)?;
         Ok((root, experiment))
     }

@@ -305,7 +305,9 @@ impl SimTests {
     #[cfg(feature = "real")]
     pub(super) fn with_at_most(mut self, nodes: u16) -> Self {
         if self.target.check_size(nodes, &self.swarm.plan.options).is_ok() {
-            self.swarm.sizes.iter_mut().for_each(|size| *size = nodes.min(*size));
+            for size in self.swarm.sizes.iter_mut() {
+                *size = nodes.min(*size);
+            }
         }
         self
     }
@@ -405,7 +407,9 @@ fn sizes(
     let fitting: Vec<u16> = usual.iter().copied().filter(fit).collect();
     if fitting.is_empty() {
         // Returns the error that says which sizes are possible.
-        usual.iter().try_for_each(|size| entry.check_size(*size, options))?;
+        for size in usual.iter() {
+            entry.check_size(*size, options)?;
+        }
     }
     Ok(fitting)
 }

@@ -29,7 +29,9 @@ impl Explanation<'_> {
 
     pub(super) fn leader_at(&self, ns: u64) -> Option<Leader> {
         let mut view = ClusterView::default();
-        self.statuses_at(ns).into_iter().for_each(|(node, status)| view.update(node, status.cloned()));
+        for (node, status) in self.statuses_at(ns) {
+            view.update(node, status.cloned());
+        }
         view.leader()
     }
 

@@ -80,7 +80,9 @@ impl<'a> Explanation<'a> {
         let finding = judgement.main_finding()?;
         let core = core(loaded, finding);
         let mut facts = finding.facts.clone();
-        core.iter().for_each(|one| facts.add_operation(one));
+        for one in core.iter() {
+            facts.add_operation(one);
+        }
         let Interval { start_ns, end_ns } =
             facts.interval.unwrap_or(Interval { start_ns: 0, end_ns: u64::MAX });
         let end_ns = end_ns.min(loaded.end_ns);

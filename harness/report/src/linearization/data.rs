@@ -101,7 +101,9 @@ impl Data {
         let mut texts = Texts::default();
         let drawn = drawn(page.visualization, page.operations);
         let mut counts: HashMap<&Option<Value>, usize> = HashMap::new();
-        page.operations.iter().for_each(|operation| *counts.entry(&operation.key).or_default() += 1);
+        for operation in page.operations.iter() {
+            *counts.entry(&operation.key).or_default() += 1;
+        }
         let count = |key: &KeyVisualization| counts.get(&key.key).copied().unwrap_or(0);
         let keys = page.visualization.keys.iter();
         let keys: Vec<Key> = keys.map(|key| Key::of(page, key, count(key), &drawn, &mut texts)).collect();

@@ -53,7 +53,9 @@ impl LinearizationPage<'_> {
 
     fn reason(&self, finding: &Finding) -> String {
         let mut finding = Finding { concurrency: self.names().concurrency, ..finding.clone() };
-        self.numbering.into_iter().for_each(|numbering| finding.renumber(numbering));
+        if let Some(numbering) = self.numbering {
+            finding.renumber(numbering);
+        }
         format::abridge(&finding.sentence(), 600)
     }
 

@@ -126,7 +126,9 @@ fn vectors(data: &Value) -> Vec<Vec<i64>> {
     let columns: Vec<Vec<i64>> = data["events"]["vector"].as_array().unwrap().iter().map(numbers).collect();
     let rows = lanes.iter().enumerate().map(|(at, lane)| {
         let row = &mut known[*lane as usize];
-        row.iter_mut().zip(&columns).for_each(|(sum, column)| *sum += column[at]);
+        for (sum, column) in row.iter_mut().zip(&columns) {
+            *sum += column[at];
+        }
         row.clone()
     });
     rows.collect()

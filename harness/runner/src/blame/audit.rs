@@ -67,13 +67,17 @@ impl<'a> Audit<'a> {
     pub(crate) fn end_load(&mut self) {
         self.is_load_over = true;
         let suspect = self.suspects.iter().find(|one| self.doubt(one).is_some());
-        suspect.into_iter().for_each(|one| self.abort(one));
+        for one in suspect {
+            self.abort(one);
+        }
     }
 
     /// Ends the run if a kind of request has never worked. Lesser doubts are left to the verdict.
     pub(crate) fn end_final_phase(&self) {
         let never_worked = self.suspects.iter().find(|one| self.doubt(one) == Some(Doubt::NeverFitted));
-        never_worked.into_iter().for_each(|one| self.abort(one));
+        for one in never_worked {
+            self.abort(one);
+        }
     }
 
     fn suspect(&mut self, job: &Job, error: &OpError) {
@@ -89,7 +93,9 @@ impl<'a> Audit<'a> {
         // Some systems deny requests until they have elected a leader.
         let is_hopeless = suspects.len() >= MOST_SUSPECTS && error.kind != ACCESS_DENIED;
         if is_hopeless && !self.is_load_over {
-            suspects.last().into_iter().for_each(|last| self.abort(last));
+            for last in suspects.last() {
+                self.abort(last);
+            }
         }
         suspects.truncate(MOST_SUSPECTS);
         self.suspects = suspects;

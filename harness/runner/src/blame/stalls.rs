@@ -76,7 +76,9 @@ mod tests {
     fn short_delays_are_ignored_and_consecutive_stalls_are_joined() {
         const MS: u64 = 1_000_000;
         let mut log = Log::default();
-        [0, 21, 80, 400, 700, 720, 5_000].into_iter().for_each(|ms| log.wake(ms * MS));
+        for ms in [0, 21, 80, 400, 700, 720, 5_000] {
+            log.wake(ms * MS);
+        }
         let stalls: Vec<_> =
             log.stalls.iter().map(|stall| (stall.start_ns / MS, stall.end_ns / MS)).collect();
         assert_eq!(stalls, [(100, 700), (740, 5_000)]);

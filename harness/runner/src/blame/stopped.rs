@@ -167,9 +167,9 @@ mod tests {
         let before = Instant::now();
         stopped.begin(ONE);
         let later = Instant::now() + GRACE;
-        [(ONE, before), (TWO, later), (ONE, later)]
-            .into_iter()
-            .for_each(|(node, sent)| answer(&stopped, node, sent));
+        for (node, sent) in [(ONE, before), (TWO, later), (ONE, later)] {
+            answer(&stopped, node, sent);
+        }
         assert_eq!(stopped.take(ONE), Answers { own: 1, unattributed: 0 });
         answer(&stopped, ONE, later);
         assert_eq!(stopped.take(ONE), Answers::default(), "it runs again");

@@ -55,13 +55,17 @@ impl<'a> Follower<'a> {
 
     pub(super) fn invoked(&mut self, operation: &Operation) {
         self.last_index = operation.invoke_index;
-        self.online.iter_mut().for_each(|online| online.invoked(operation));
+        if let Some(online) = &mut self.online {
+            online.invoked(operation);
+        }
     }
 
     pub(super) fn completed(&mut self, operation: &Operation) {
         self.completed += 1;
         self.last_index = operation.complete_index.unwrap_or(self.last_index);
-        self.online.iter_mut().for_each(|online| online.completed(operation));
+        if let Some(online) = &mut self.online {
+            online.completed(operation);
+        }
     }
 
     /// Lets the online checker decide all that it has seen.

@@ -100,10 +100,14 @@ fn feed(followers: &mut [Follower<'_>], tail: &mut Tail, pairing: &mut Pairing) 
         let Some((event, _)) = tail.next_event()? else { return Ok(true) };
         match pairing.push(&event).map_err(io::Error::other)? {
             Paired::Invoked(_, one) if one.is_client() => {
-                followers.iter_mut().for_each(|each| each.invoked(one))
+                for each in followers.iter_mut() {
+                    each.invoked(one);
+                }
             }
             Paired::Completed(_, one) if one.is_client() => {
-                followers.iter_mut().for_each(|each| each.completed(&one));
+                for each in followers.iter_mut() {
+                    each.completed(&one);
+                }
             }
             _ => {}
         }

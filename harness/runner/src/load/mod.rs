@@ -138,7 +138,9 @@ impl<'a> Load<'a> {
             self.routing.node_for(thread, self.recorder.now_ns(), self.workload.keeps_node(&op))
         });
         let invoked_ns = self.recorder.record(Event { node: Some(node.to_string().into()), ..event })?;
-        self.interpreter.aimed_reads().into_iter().for_each(|aim| aim.note_request(thread, node));
+        for aim in self.interpreter.aimed_reads() {
+            aim.note_request(thread, node);
+        }
         let request = self.workload.request(&op, process);
         self.clients.send(thread, Job { node, op, request, invoked_ns });
         Ok(())
@@ -164,7 +166,9 @@ impl<'a> Load<'a> {
         let latency_ns = now.saturating_sub(job.invoked_ns);
         self.audit.inspect(&job, &mut completion, now);
         self.timeouts.note(self.world, &job, served, latency_ns);
-        self.final_reads.iter_mut().for_each(|reads| reads.note(&job.op, completion.kind));
+        if let Some(reads) = &mut self.final_reads {
+            reads.note(&job.op, completion.kind);
+        }
         self.counts.borrow_mut().count(completion.kind, latency_ns);
         if completion.kind == EventType::Ok {
             self.note_acknowledged(thread, &job.op);
@@ -182,7 +186,9 @@ impl<'a> Load<'a> {
         let is_aimed = self.interpreter.aimed_reads().is_some();
         let Some(read) = is_aimed.then(|| self.workload.read_back(op)).flatten() else { return };
         let leader = self.leader();
-        self.interpreter.aimed_reads().into_iter().for_each(|aim| aim.note_write(thread, &read, leader));
+        for aim in self.interpreter.aimed_reads() {
+            aim.note_write(thread, &read, leader);
+        }
     }
 
     /// The leader at the last poll of the status.

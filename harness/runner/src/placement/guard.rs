@@ -140,9 +140,9 @@ fn close_files(first: i32) {
     // SAFETY: this process uses none of the files that were open before the fork.
     unsafe {
         if libc::syscall(libc::SYS_close_range, first, libc::c_uint::MAX, 0) != 0 {
-            (first..MOST_FILES).for_each(|file| {
+            for file in first..MOST_FILES {
                 libc::close(file);
-            });
+            }
         }
     }
 }

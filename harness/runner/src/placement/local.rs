@@ -247,7 +247,9 @@ impl Placement for Local {
 impl Drop for Local {
     fn drop(&mut self) {
         // Signal all of them first, so that they end at the same time. Dropping a process waits for its end.
-        self.processes().iter().for_each(|process| process.begin_kill());
+        for process in self.processes().iter() {
+            process.begin_kill();
+        }
     }
 }
 

@@ -126,7 +126,9 @@ impl Order {
             (Self::CheckData { data, foreign }, _) => check_data(&data, &foreign),
             (Self::ClearData { data, files }, _) => {
                 DataDirectory::open(&data).map_err(io::Error::other)?.remove(|_| true)?;
-                files.iter().try_for_each(|(name, text)| fs::write(data.join(name), text))?;
+                for (name, text) in files.iter() {
+                    fs::write(data.join(name), text)?;
+                }
                 supervised.inspect(|it| lock(&it.damages).clear());
                 Self::DeclareDurable.obey(supervised)
             }

@@ -78,7 +78,9 @@ fn serve(inbox: &mpsc::Receiver<Request>) {
     loop {
         let request = inbox.recv_timeout(TRIM_INTERVAL);
         // A log that cannot be capped is still a log.
-        caps.iter_mut().for_each(|(path, cap)| drop(cap.trim(path)));
+        for (path, cap) in caps.iter_mut() {
+            drop(cap.trim(path));
+        }
         match request {
             Ok(Request { command, log_file, pid_namespace, entrance, answer }) => {
                 let length = log_file.metadata().map_or(0, |log| log.len());
@@ -106,7 +108,9 @@ fn spawn(mut command: Command, with_namespace: bool, entrance: Option<Entrance>)
     let (pids, pid_pipe) = io::pipe()?;
     guard::put_before(&mut command, pid_pipe, with_namespace);
     // After the guard has forked, so that only the node is watched.
-    entrance.into_iter().for_each(|entrance| entrance.admit(&mut command));
+    if let Some(entrance) = entrance {
+        entrance.admit(&mut command);
+    }
     let guard = command.spawn();
     // This closes the controller's own end of the pipe.
     drop(command);

@@ -79,7 +79,9 @@ impl State {
     fn post(&mut self, path: &str, body: &Value) -> ServiceReply {
         let Self { service, rng, history } = self;
         let mut reply = service.post(history.time_ns(), path, body, &mut || rng.random());
-        reply.events.drain(..).for_each(|event| history.record(event));
+        for event in reply.events.drain(..) {
+            history.record(event);
+        }
         reply
     }
 }

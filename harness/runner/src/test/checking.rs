@@ -63,7 +63,9 @@ impl Test<'_> {
         let mut told = 0;
         while receiver.changed().await.is_ok() {
             let LiveCheck { violation, notes, .. } = receiver.borrow_and_update().clone();
-            notes[told..].iter().for_each(|note| self.observer.note(note));
+            for note in notes[told..].iter() {
+                self.observer.note(note);
+            }
             told = notes.len();
             if let Some(violation) = violation {
                 return Some(Finding { concurrency: Some(self.info.concurrency as u64), ..violation });

@@ -82,7 +82,9 @@ pub async fn run_test(
     let test = format!("{}.{}", info.target.name, info.workload);
     let directory = RunDirectory::create(&settings.results, &test, &time_stamp(), settings.seed())?;
     observer.directory(directory.root());
-    info.placed.iter().for_each(|placed| observer.note(&placed.to_string()));
+    for placed in info.placed.iter() {
+        observer.note(&placed.to_string());
+    }
     for note in target.info().site.notes() {
         observer.note(&note);
     }

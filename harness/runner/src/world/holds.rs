@@ -40,11 +40,15 @@ impl Holds {
 
     /// Lets nodes end by themselves until [`Self::end_excuse`]. Before that, the fault must start those that it has ended.
     pub(crate) fn excuse(&self, fault: u64, nodes: &[NodeId]) {
-        nodes.iter().for_each(|node| _ = self.change(*node, |hold| hold.excused_by.insert(fault)));
+        for node in nodes.iter() {
+            _ = self.change(*node, |hold| hold.excused_by.insert(fault));
+        }
     }
 
     pub(crate) fn end_excuse(&self, fault: u64, nodes: &[NodeId]) {
-        nodes.iter().for_each(|node| _ = self.change(*node, |hold| hold.excused_by.remove(&fault)));
+        for node in nodes.iter() {
+            _ = self.change(*node, |hold| hold.excused_by.remove(&fault));
+        }
     }
 
     /// Whether a fault excuses any kind of end. A failpoint may crash on purpose, and the cause may be a damaged file.

@@ -222,7 +222,9 @@ impl<'t> World<'t> {
     pub(crate) async fn start_node(&self, node: NodeId) -> Result<StartEvidence, PlacementError> {
         self.note_death(node).await;
         let mut launch = self.launch(node);
-        self.amendments.iter().for_each(|amend| amend(node, &mut launch));
+        for amend in self.amendments.iter() {
+            amend(node, &mut launch);
+        }
         self.network.amend(node, &mut launch);
         let (evidence, pipes) = self.placement.start(node, &launch).await?;
         self.deaths.note_start(node);

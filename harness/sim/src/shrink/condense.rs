@@ -70,7 +70,9 @@ fn earlier(test: &SimSettings, at: usize, percent: u64) -> Option<SimSettings> {
     let before_ms = at.checked_sub(1).map_or(0, |before| faults[before].at_ms);
     let gap_ms = faults[at].at_ms.checked_sub(before_ms).filter(|gap_ms| *gap_ms > SHORT_GAP_MS)?;
     let by_ms = gap_ms * percent / 100;
-    faults[at..].iter_mut().for_each(|fault| fault.at_ms -= by_ms);
+    for fault in faults[at..].iter_mut() {
+        fault.at_ms -= by_ms;
+    }
     let time_limit = test.time_limit.checked_sub(Duration::from_millis(by_ms))?;
     let smaller = SimSettings { time_limit, schedule: renumbered(&test.schedule, faults), ..test.clone() };
     smaller.check().is_ok().then_some(smaller)

@@ -253,7 +253,9 @@ mod tests {
     fn different_seeds_select_different_tests_and_the_same_seed_the_same() {
         let tests: Vec<SimSettings> = (0..50).map(|seed| free().test(seed)).collect();
         assert_eq!(tests, (0..50).map(|seed| free().test(seed)).collect::<Vec<_>>());
-        tests.iter().for_each(|test| assert_eq!(test.check(), Ok(())));
+        for test in tests.iter() {
+            assert_eq!(test.check(), Ok(()));
+        }
         let sizes: BTreeSet<u16> = tests.iter().map(|test| test.nodes).collect();
         assert_eq!(sizes, BTreeSet::from([3, 5, 7]));
         let kinds = |test: &SimSettings| -> BTreeSet<FaultKind> {

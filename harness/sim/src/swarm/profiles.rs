@@ -188,7 +188,9 @@ mod tests {
     #[test]
     fn most_seeds_have_a_profile_and_only_light_loads_have_extremes() {
         let tests = tests(&electing(TestPlan::default()));
-        tests.iter().for_each(|test| assert_eq!(test.check(), Ok(())));
+        for test in tests.iter() {
+            assert_eq!(test.check(), Ok(()));
+        }
         let count = |holds: fn(&SimSettings) -> bool| tests.iter().filter(|test| holds(test)).count();
         assert!(
             (100..150)

@@ -218,7 +218,9 @@ impl<N: Node> TestCluster<N> {
     /// Cuts a node off from all other nodes. Senders that are no nodes still reach it.
     pub fn isolate(&mut self, id: NodeId) {
         let others: Vec<NodeId> = self.machines.keys().copied().filter(|other| *other != id).collect();
-        others.into_iter().for_each(|other| self.cut(id, other));
+        for other in others {
+            self.cut(id, other);
+        }
     }
 
     /// Ends all cuts.

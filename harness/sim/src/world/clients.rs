@@ -98,11 +98,9 @@ impl<'a> World<'a> {
         let is_aimed = self.clients.interpreter.aimed_reads().is_some();
         let Some(read) = is_aimed.then(|| self.workload.read_back(op)).flatten() else { return };
         let leader = self.leader();
-        self.clients
-            .interpreter
-            .aimed_reads()
-            .into_iter()
-            .for_each(|aim| aim.note_write(thread, &read, leader));
+        for aim in self.clients.interpreter.aimed_reads() {
+            aim.note_write(thread, &read, leader);
+        }
     }
 
     /// Runs the probe to its end. It has time limits of its own.
@@ -153,7 +151,9 @@ impl<'a> World<'a> {
             node.unwrap_or_else(|| self.clients.routing.node_for(thread, now, self.workload.keeps_node(&op)));
         self.record(Event { node: Some(self.nodes[id.index()].name.clone()), ..event });
         self.clients.invoked += u64::from(node.is_none());
-        self.clients.interpreter.aimed_reads().into_iter().for_each(|aim| aim.note_request(thread, id));
+        for aim in self.clients.interpreter.aimed_reads() {
+            aim.note_request(thread, id);
+        }
         let request = self.workload.request(&op, process);
         let number = self.clients.next_number();
         self.digest.add([6, self.now_ns, thread as u64, number]);

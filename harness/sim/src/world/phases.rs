@@ -31,7 +31,9 @@ impl<'a> World<'a> {
     /// Runs the test.
     pub(crate) fn run(mut self) -> SimRun {
         let mut info = self.settings.info((self.topology.fault_model)(&self.settings.target.options).assumes);
-        NodeId::all(self.settings.nodes).into_iter().for_each(|node| self.start(node));
+        for node in NodeId::all(self.settings.nodes) {
+            self.start(node);
+        }
         self.wait_until(READY_LIMIT_NS, |world| world.is_ready());
         self.begin_load();
         self.schedule_faults();
@@ -108,7 +110,9 @@ impl<'a> World<'a> {
     fn begin_load(&mut self) {
         self.load_start_ns = self.now_ns;
         self.sent = MessageCounts::default();
-        self.history.iter_mut().for_each(|event| event.time = 0);
+        for event in self.history.iter_mut() {
+            event.time = 0;
+        }
     }
 
     /// Runs the phase that has begun until it is finished, the time limit is over, or `max_operations` were

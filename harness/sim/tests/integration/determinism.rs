@@ -97,7 +97,9 @@ impl Node for Nondeterministic {
         if let Input::Timer(timer) = input {
             out.set_timer(timer, Duration::from_millis(10));
             let peers: HashMap<NodeId, ()> = self.peers.iter().map(|peer| (*peer, ())).collect();
-            peers.keys().for_each(|peer| out.send(*peer, Message::Ping));
+            for peer in peers.keys() {
+                out.send(*peer, Message::Ping);
+            }
         }
     }
 

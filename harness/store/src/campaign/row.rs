@@ -93,7 +93,9 @@ impl Row {
     }
 
     fn without_text(mut self) -> Self {
-        self.not_valid.iter_mut().for_each(|found| found.why = String::new());
+        for found in self.not_valid.iter_mut() {
+            found.why = String::new();
+        }
         Self { repeat: String::new(), ..self }
     }
 
@@ -160,7 +162,9 @@ impl NotReached {
 
     /// Keeps the points that the runs of another shard have not reached either.
     pub fn merge(&mut self, other: &Self) {
-        other.0.iter().for_each(|(target, points)| self.add(target, points));
+        for (target, points) in other.0.iter() {
+            self.add(target, points);
+        }
     }
 
     fn add(&mut self, target: &str, points: &[String]) {

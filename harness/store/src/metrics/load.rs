@@ -58,9 +58,9 @@ impl Load {
             Outcome::Ok => {
                 self.ok += 1;
                 self.from_invocation.add(last_ns.saturating_sub(one.invoked_ns));
-                one.intended_ns
-                    .into_iter()
-                    .for_each(|at_ns| self.from_intended.add(last_ns.saturating_sub(at_ns)));
+                for at_ns in one.intended_ns {
+                    self.from_intended.add(last_ns.saturating_sub(at_ns));
+                }
             }
             Outcome::Fail => self.fail += 1,
             Outcome::Info => self.info += 1,

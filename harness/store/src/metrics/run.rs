@@ -102,7 +102,9 @@ pub fn metrics(run: &RunRecord<'_>) -> Metrics {
         all_ok += u64::from(one.outcome == Outcome::Ok);
     });
     let mut elections = Elections::new(run.info);
-    run.status.iter().for_each(|sample| elections.add(sample));
+    for sample in run.status.iter() {
+        elections.add(sample);
+    }
 
     let length_ns = load.length_ns();
     let latency = load.latency();

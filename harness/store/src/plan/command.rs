@@ -26,7 +26,9 @@ impl Command {
 
     /// Adds a flag if it has a value.
     pub fn flag_if(&mut self, flag: &str, value: Option<impl fmt::Display>) {
-        value.into_iter().for_each(|value| self.flag(flag, value));
+        if let Some(value) = value {
+            self.flag(flag, value);
+        }
     }
 }
 

@@ -93,8 +93,12 @@ impl TestPlan {
 
     /// Adds the options and bugs of the target, its executable and its hosts.
     pub(crate) fn write_target(&self, command: &mut crate::plan::Command) {
-        self.options.iter().for_each(|(name, value)| command.flag(&format!("--{name}"), value));
-        self.bugs.iter().for_each(|bug| command.flag(&format!("--{BUG}"), bug));
+        for (name, value) in self.options.iter() {
+            command.flag(&format!("--{name}"), value);
+        }
+        for bug in self.bugs.iter() {
+            command.flag(&format!("--{BUG}"), bug);
+        }
         let executable = self.executable.as_ref().map(|path| path.display());
         command.flag_if(&format!("--{EXECUTABLE}"), executable);
         command.flag_if(&format!("--{HOSTS}"), Some(self.hosts.join(",")).filter(|hosts| !hosts.is_empty()));

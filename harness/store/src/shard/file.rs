@@ -74,7 +74,9 @@ pub(super) fn encode(
     }
     let mut content = Vec::new();
     add(&mut content, header)?;
-    tests.iter().try_for_each(|test| add(&mut content, test))?;
+    for test in tests.iter() {
+        add(&mut content, test)?;
+    }
     let mut content = hide(content, secrets);
     let trailer = Trailer { checksum: checksum(&content) };
     add(&mut content, &trailer)?;

@@ -194,7 +194,9 @@ impl Names {
             }
             vacated.push(place(entry));
         }
-        returning.into_iter().try_for_each(|(waiting, home)| fs::rename(waiting, self.path(home)))?;
+        for (waiting, home) in returning {
+            fs::rename(waiting, self.path(home))?;
+        }
         fs::remove_dir(room)?;
         for (path, held) in
             vacated.iter().filter_map(|place| Some((self.path(*place), plan.tree.get(place)?)))

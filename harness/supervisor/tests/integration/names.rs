@@ -50,9 +50,9 @@ fn a_file_keeps_a_durable_name_or_the_one_that_it_has() {
     for (script, expected) in CASES {
         let machine = Machine::new();
         fs::create_dir(machine.path("d")).unwrap();
-        [("a", "a"), ("d/b", "b")]
-            .iter()
-            .for_each(|(name, text)| fs::write(machine.path(name), text).unwrap());
+        for (name, text) in [("a", "a"), ("d/b", "b")].iter() {
+            fs::write(machine.path(name), text).unwrap();
+        }
         machine.supervisor.declare_durable();
         machine.python(&format!("{PRELUDE}{script}"));
         machine.supervisor.lose_power(Loss::Everything, true, 0).unwrap();

@@ -102,10 +102,14 @@ fn main() -> Result<(), Box<dyn Error>> {
     let mut builder = Builder::default();
     if let [file] = file {
         let mut sink = Sink::create(file.as_ref())?;
-        events.try_for_each(|event| jsonl::write_event(&mut sink, &event))?;
+        for event in events {
+            jsonl::write_event(&mut sink, &event)?;
+        }
         return Ok(sink.finish()?);
     }
-    events.try_for_each(|event| builder.push(event))?;
+    for event in events {
+        builder.push(event)?;
+    }
     let history = builder.finish();
     let begun = Instant::now();
     let verdict = Analysis::of(&history, Level::STRICT, &Budget::default()).judgement().valid;

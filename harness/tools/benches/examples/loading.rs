@@ -67,7 +67,9 @@ fn read(path: &Path) -> Result<(), Box<dyn Error>> {
     println!("paired {} operations in {paired:.3?}", operations.len());
     println!("together {:.2} million events a second", rate(events.len(), read + paired));
     if let Ok(status) = std::fs::read_to_string("/proc/self/status") {
-        status.lines().filter(|line| line.starts_with("VmHWM")).for_each(|line| println!("{line}"));
+        for line in status.lines().filter(|line| line.starts_with("VmHWM")) {
+            println!("{line}");
+        }
     }
     Ok(())
 }

@@ -33,7 +33,9 @@ impl Cluster<'_> {
         if self.settings.schedule.leader.is_some() {
             self.faults = Faults::new(&self.settings.schedule.led_by(self.view().roles().leader));
         }
-        self.faults.nemesis.planned().for_each(|fault| self.advance_fault(fault, Input::Start));
+        for fault in self.faults.nemesis.planned() {
+            self.advance_fault(fault, Input::Start);
+        }
     }
 
     /// Ends all faults. No fault begins after that.
@@ -41,7 +43,9 @@ impl Cluster<'_> {
         // One that has just begun must last for a tick too.
         self.faults.alarms.clear();
         self.step()?;
-        self.faults.nemesis.planned().for_each(|fault| self.advance_fault(fault, Input::Stop));
+        for fault in self.faults.nemesis.planned() {
+            self.advance_fault(fault, Input::Stop);
+        }
         Ok(())
     }
 
@@ -49,7 +53,9 @@ impl Cluster<'_> {
     pub(super) fn wake_faults(&mut self) {
         let later = self.faults.alarms.split_off(&(self.log.load_ns() + 1));
         let due = std::mem::replace(&mut self.faults.alarms, later).into_values().flatten();
-        due.for_each(|(fault, alarm)| self.advance_fault(fault, Input::Alarm(alarm)));
+        for (fault, alarm) in due {
+            self.advance_fault(fault, Input::Alarm(alarm));
+        }
     }
 
     /// Passes an input to the nemesis, and does what it says until the fault must wait or is over.

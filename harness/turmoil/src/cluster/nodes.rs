@@ -107,7 +107,9 @@ impl Cluster<'_> {
         // The first panic of a node is the cause of its others, and of its return.
         let mut panics = take_panics();
         panics.dedup_by_key(|panic| panic.runtime);
-        panics.into_iter().rev().try_for_each(|panic| self.blame_panic(panic))?;
+        for panic in panics.into_iter().rev() {
+            self.blame_panic(panic)?;
+        }
         let ended =
             Vec::from_iter(self.hosts.iter().filter_map(|host| Some((host.id, host.shared.ending.take()?))));
         for (node, how) in ended {

@@ -65,7 +65,9 @@ impl<'a> Cluster<'a> {
     }
 
     fn start_all(&mut self) {
-        NodeId::all(self.settings.nodes).into_iter().for_each(|node| self.start(node));
+        for node in NodeId::all(self.settings.nodes) {
+            self.start(node);
+        }
     }
 
     fn load(&mut self) -> Result {

@@ -50,7 +50,9 @@ impl Statuses {
 
     /// Spawns a task for each node, on the current host.
     pub(super) fn poll<S: Service>(&self) {
-        self.0.borrow().keys().for_each(|node| sandbox::spawn(self.clone().poll_node::<S>(*node)));
+        for node in self.0.borrow().keys() {
+            sandbox::spawn(self.clone().poll_node::<S>(*node));
+        }
     }
 
     async fn poll_node<S: Service>(self, node: NodeId) {
@@ -85,7 +87,9 @@ async fn ask<S: Service>(node: NodeId, kept: &mut Option<S::Client>) -> turmoil:
 impl Cluster<'_> {
     pub(super) fn view(&self) -> ClusterView {
         let mut view = ClusterView::default();
-        self.statuses.0.borrow().iter().for_each(|(node, seen)| view.update(*node, seen.status.clone().ok()));
+        for (node, seen) in self.statuses.0.borrow().iter() {
+            view.update(*node, seen.status.clone().ok());
+        }
         view
     }
 

@@ -94,7 +94,9 @@ impl DataNode {
                 operation.file = Some(file);
                 operation.open = (0..).zip(nodes).collect();
                 operation.content.retain(|_, _| operation.is_write);
-                (0..blocks).for_each(|index| self.transfer(attempt, index, env, out));
+                for index in 0..blocks {
+                    self.transfer(attempt, index, env, out);
+                }
             }
             Message::Got(attempt, index, None) => self.transfer(attempt, index, env, out),
             Message::Got(attempt, index, data) => self.on_block(attempt, index, data, out),

@@ -279,7 +279,9 @@ impl ByzantineRegister {
         };
         out.set_timer(number, RETRY);
         let servers: Vec<NodeId> = self.nodes.sample(env.rng(), servers).copied().collect();
-        servers.into_iter().for_each(|server| self.send(server, message.clone(), env, out));
+        for server in servers {
+            self.send(server, message.clone(), env, out);
+        }
     }
 
     fn on_message(&mut self, from: NodeId, message: Message, env: &mut Env, out: &mut Out) {

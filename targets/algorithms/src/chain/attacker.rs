@@ -50,13 +50,17 @@ impl Attacker {
 
     pub fn mine(&mut self, env: &mut Env, out: &mut Out) {
         self.draw_lottery(env, out);
-        self.races.iter_mut().for_each(|behind| *behind -= 1);
+        for behind in self.races.iter_mut() {
+            *behind -= 1;
+        }
         self.end_races(out);
     }
 
     pub fn on_height(&mut self, height: u64, out: &mut Out) {
         for _ in self.height.replace(height).unwrap_or(height)..height {
-            self.races.iter_mut().for_each(|behind| *behind += 1);
+            for behind in self.races.iter_mut() {
+                *behind += 1;
+            }
             self.races.push(self.deficit);
         }
         self.end_races(out);
@@ -64,6 +68,8 @@ impl Attacker {
 
     fn end_races(&mut self, out: &mut Out) {
         let ended = self.races.extract_if(.., |behind| *behind == 0 || *behind > self.deficit + HOPELESS);
-        ended.for_each(|behind| out.node_event(NodeEvent::new(0, NodeEventKind::Ok, RACE, behind == 0)));
+        for behind in ended {
+            out.node_event(NodeEvent::new(0, NodeEventKind::Ok, RACE, behind == 0));
+        }
     }
 }

@@ -175,12 +175,18 @@ impl Node for Chain {
             match record {
                 Record::Paid(payment) => node.ledger.offer(payment),
                 Record::Block(block) => drop(node.ledger.add(block)),
-                Record::Voted(link) => node.finality.iter_mut().for_each(|finality| finality.recover(link)),
+                Record::Voted(link) => {
+                    if let Some(finality) = &mut node.finality {
+                        finality.recover(link);
+                    }
+                }
             }
         }
         node.ledger.choose(node.checkpoints().1);
         node.draw_lottery(env, out);
-        node.attacker.iter().for_each(|attacker| attacker.draw_lottery(env, out));
+        if let Some(attacker) = &node.attacker {
+            attacker.draw_lottery(env, out);
+        }
         out.set_timer(Timer::Tick, TICK);
         Ok(node)
     }
@@ -202,7 +208,9 @@ impl Node for Chain {
             Input::Message { from, message } => self.on_message(from, message, out),
             Input::Timer(Timer::Mined) => self.mine(env, out),
             Input::Timer(Timer::MinedSecretly) => {
-                self.attacker.iter_mut().for_each(|attacker| attacker.mine(env, out))
+                if let Some(attacker) = &mut self.attacker {
+                    attacker.mine(env, out);
+                }
             }
             Input::Timer(Timer::Tick) => {
                 out.set_timer(Timer::Tick, TICK);
@@ -273,22 +281,27 @@ impl Chain {
         match message {
             Message::Blocks(blocks) => {
                 // A block whose parent is unknown comes again after the next inventory.
-                blocks
-                    .into_iter()
-                    .filter(|block| self.ledger.add(block.clone()))
-                    .for_each(|block| out.persist(Record::Block(block)));
+                for block in blocks.into_iter().filter(|block| self.ledger.add(block.clone())) {
+                    out.persist(Record::Block(block));
+                }
                 return self.follow(out);
             }
             Message::GetBlocks(known) => out.send(from, Message::Blocks(self.ledger.blocks_after(&known))),
             Message::Inventory(tip, payments, checkpoints) => {
-                payments.into_iter().for_each(|payment| self.ledger.offer(payment));
-                self.finality.iter_mut().for_each(|finality| finality.adopt(checkpoints, &self.ledger));
+                for payment in payments {
+                    self.ledger.offer(payment);
+                }
+                if let Some(finality) = &mut self.finality {
+                    finality.adopt(checkpoints, &self.ledger);
+                }
                 if !self.ledger.knows(tip) {
                     out.send(from, Message::GetBlocks(self.ledger.locator()));
                 }
             }
             Message::Vote(link) => {
-                self.finality.iter_mut().for_each(|finality| finality.count(from, link, &self.ledger))
+                if let Some(finality) = &mut self.finality {
+                    finality.count(from, link, &self.ledger);
+                }
             }
         }
         if self.checkpoints() != before {
@@ -302,7 +315,9 @@ impl Chain {
         if given_up > 0 {
             out.node_event(NodeEvent::new(0, NodeEventKind::Ok, REORGANISE, given_up));
         }
-        self.attacker.iter_mut().for_each(|attacker| attacker.on_height(self.ledger.tip().0, out));
+        if let Some(attacker) = &mut self.attacker {
+            attacker.on_height(self.ledger.tip().0, out);
+        }
         if let Some(link) = self.finality.as_mut().and_then(|finality| finality.vote(&self.ledger)) {
             out.persist(Record::Voted(link));
             out.send_all(&self.peers, &Message::Vote(link));

@@ -301,7 +301,9 @@ impl Bully {
     }
 
     fn send_to_lower(&self, message: Message, out: &mut Effects<Self>) {
-        self.nodes.iter().filter(|node| **node < self.id).for_each(|node| out.send(*node, message));
+        for node in self.nodes.iter().filter(|node| **node < self.id) {
+            out.send(*node, message);
+        }
     }
 
     fn on_message(&mut self, from: NodeId, message: Message, env: &mut Env, out: &mut Effects<Self>) {

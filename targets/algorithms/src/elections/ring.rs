@@ -264,10 +264,9 @@ impl Ring {
             Timer::Lap if self.leads() => self.pass_token(self.id, self.lap + 1, out),
             Timer::Lap => {}
             Timer::Check => {
-                self.others
-                    .iter()
-                    .take(self.skipped + 1)
-                    .for_each(|node| out.send(*node, Message::AreYouThere));
+                for node in self.others.iter().take(self.skipped + 1) {
+                    out.send(*node, Message::AreYouThere);
+                }
                 out.set_timer(Timer::Check, CHECK);
             }
             Timer::Silence => self.skip(self.others.len().min(self.skipped + 1), out),

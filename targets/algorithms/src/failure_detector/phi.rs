@@ -91,7 +91,9 @@ mod tests {
     fn irregular_heartbeats_make_it_patient_and_it_keeps_its_promise() {
         let mut arrivals = Arrivals::new(Duration::ZERO);
         let before = phi(&arrivals, 500);
-        [100, 500, 600, 1_000].into_iter().for_each(|ms| arrivals.add(Duration::from_millis(ms), true));
+        for ms in [100, 500, 600, 1_000] {
+            arrivals.add(Duration::from_millis(ms), true);
+        }
         assert!(phi(&arrivals, 1_500) < before / 2.0);
         for threshold in [1.0, 8.0, 100.0] {
             assert!(

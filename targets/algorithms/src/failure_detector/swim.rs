@@ -147,7 +147,9 @@ impl Swim {
         now: Duration,
         out: &mut Out,
     ) {
-        rumours.into_iter().for_each(|(node, belief)| self.learn(node, belief, now, out));
+        for (node, belief) in rumours {
+            self.learn(node, belief, now, out);
+        }
         match kind {
             Kind::Ping => self.send(from, Kind::Ack, probe, out),
             Kind::PingReq => self.send(probe.target, Kind::Ping, probe, out),

@@ -147,7 +147,9 @@ impl Node for Broadcast {
         match input {
             Input::Request { ticket, request } => self.on_request(ticket, request, out),
             Input::Message { from, message: Message::Gossip { messages } } => {
-                messages.iter().for_each(|message| self.learn(message, Some(from), out));
+                for message in messages.iter() {
+                    self.learn(message, Some(from), out);
+                }
                 out.send(from, Message::GossipOk { messages });
             }
             Input::Message { from, message: Message::GossipOk { messages } } => {

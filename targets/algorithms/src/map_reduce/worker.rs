@@ -64,7 +64,9 @@ impl Worker {
             Message::Map(attempt, _) | Message::Reduce(attempt, ..) if self.runs.contains_key(&attempt) => {}
             Message::Map(attempt, text) => {
                 let mut counts = BTreeMap::new();
-                text.split_whitespace().for_each(|word| *counts.entry(word.to_owned()).or_default() += 1);
+                for word in text.split_whitespace() {
+                    *counts.entry(word.to_owned()).or_default() += 1;
+                }
                 self.runs.insert(attempt, Run { since: env.now(), counts, missing: None });
                 work(attempt, env, out);
             }
@@ -85,7 +87,9 @@ impl Worker {
                     return;
                 };
                 if missing.remove(&map) {
-                    lines.into_iter().for_each(|(word, count)| *counts.entry(word).or_default() += count);
+                    for (word, count) in lines {
+                        *counts.entry(word).or_default() += count;
+                    }
                     if missing.is_empty() {
                         work(reduce, env, out);
                     }
@@ -111,9 +115,9 @@ impl Worker {
         if outputs.is_empty() {
             work(attempt, env, out);
         }
-        outputs
-            .into_iter()
-            .for_each(|(map, worker)| self.send(worker, Message::Fetch(attempt, partition, map), env, out));
+        for (map, worker) in outputs {
+            self.send(worker, Message::Fetch(attempt, partition, map), env, out);
+        }
     }
 
     fn send(&mut self, to: NodeId, message: Message, env: &mut Env, out: &mut Out) {

@@ -39,7 +39,9 @@ impl Paxos {
 
     pub(crate) fn on_chosen(&mut self, after: Slot, values: Vec<Value>, out: &mut Out) {
         let Some(known) = self.machine.applied.checked_sub(after) else { return };
-        values.into_iter().skip(known as usize).for_each(|value| self.execute(value, out));
+        for value in values.into_iter().skip(known as usize) {
+            self.execute(value, out);
+        }
     }
 
     pub(crate) fn execute(&mut self, value: Value, out: &mut Out) {

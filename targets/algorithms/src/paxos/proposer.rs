@@ -68,7 +68,9 @@ impl Paxos {
             }
         }
         let is_complete = proposer.promises.len() >= majority;
-        state.into_iter().for_each(|state| self.install(state, env, out));
+        if let Some(state) = state {
+            self.install(state, env, out);
+        }
         if is_complete {
             self.take_over(env, out);
         }

@@ -184,7 +184,9 @@ impl Node for Pbft {
             replies: BTreeMap::new(),
             bugs: Bugs::among(&config.bugs),
         };
-        disk.records.into_iter().for_each(|record| node.recover(record));
+        for record in disk.records {
+            node.recover(record);
+        }
         out.persist(Record::Started(node.clients.incarnation()));
         node.resume(out);
         out.set_timer(Timer::Tick, TICK);

@@ -158,7 +158,9 @@ impl Pbft {
     pub(crate) fn execute(&mut self, out: &mut Out) {
         while let Some(Slot { committed: Some(proof), .. }) = self.log.get(&(self.machine.applied + 1)) {
             let result = self.machine.apply(proof.request.as_ref().map(|request| &*request.0));
-            result.into_iter().for_each(|(id, outcome)| self.reply(id, outcome, out));
+            for (id, outcome) in result {
+                self.reply(id, outcome, out);
+            }
             self.forget_done();
             self.checkpoint_if_due(out);
         }

@@ -35,7 +35,9 @@ impl Pbft {
         );
         // The client may not reach the primary, which must not be blamed for that.
         let relayed = self.pending.values().filter(|_| self.primary(begun) != self.id).take(BATCH);
-        relayed.for_each(|(request, _)| out.send(self.primary(begun), Message::Request(request.clone())));
+        for (request, _) in relayed {
+            out.send(self.primary(begun), Message::Request(request.clone()));
+        }
     }
 
     pub(crate) fn on_status(&mut self, from: NodeId, theirs: Progress, out: &mut Out) {
@@ -52,7 +54,9 @@ impl Pbft {
         if theirs.stable < self.low_mark() {
             out.send(from, Message::State(self.checkpoints.proof.clone(), self.checkpoints.stable.clone()));
         }
-        self.checkpoints.own.values().for_each(|(signed, _)| out.send(from, Message::Vote(signed.clone())));
+        for (signed, _) in self.checkpoints.own.values() {
+            out.send(from, Message::Vote(signed.clone()));
+        }
         self.send_log(from, theirs, out);
     }
 
@@ -70,7 +74,9 @@ impl Pbft {
                 out.send(to, Message::PrePrepare(signed, request));
             }
             let own = [&slot.prepares, &slot.commits].into_iter().filter_map(|votes| votes.get(&self.id));
-            own.for_each(|signed| out.send(to, Message::Vote(signed.clone())));
+            for signed in own {
+                out.send(to, Message::Vote(signed.clone()));
+            }
         }
     }
 

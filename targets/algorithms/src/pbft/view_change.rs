@@ -229,7 +229,9 @@ impl Pbft {
             return self.leave_for(self.views.current, out);
         }
         let sequences: Vec<u64> = self.log.keys().copied().collect();
-        sequences.into_iter().for_each(|sequence| self.prepare(sequence, out));
+        for sequence in sequences {
+            self.prepare(sequence, out);
+        }
         self.accept_decided(out);
     }
 }

@@ -29,9 +29,9 @@ pub(crate) struct Primary {
 
 impl Primary {
     pub fn new(view: &View, machine: &Machine, out: &mut Out) -> Self {
-        view.backups
-            .iter()
-            .for_each(|backup| out.send(*backup, Message::Checkpoint(view.clone(), machine.clone())));
+        for backup in view.backups.iter() {
+            out.send(*backup, Message::Checkpoint(view.clone(), machine.clone()));
+        }
         let backups = view.backups.iter().map(|backup| (*backup, Backup::default())).collect();
         Self { backups, unsent: Vec::new(), held: VecDeque::new() }
     }
@@ -87,7 +87,9 @@ impl Replica {
             (self.view.number, self.machine.applied.saturating_sub(commands.len() as u64)),
             commands,
         );
-        primary.backups.keys().for_each(|backup| out.send(*backup, append.clone()));
+        for backup in primary.backups.keys() {
+            out.send(*backup, append.clone());
+        }
     }
 
     /// Answers the commands that all backups have stored.
@@ -99,6 +101,8 @@ impl Replica {
         let stored = awaited.map(|backup| backup.stored.unwrap_or(0)).min().unwrap_or(u64::MAX);
         let released: Vec<_> =
             held.drain(..held.partition_point(|(position, _)| *position <= stored)).collect();
-        released.into_iter().for_each(|(_, result)| self.answer(result, true, out));
+        for (_, result) in released {
+            self.answer(result, true, out);
+        }
     }
 }

@@ -78,7 +78,9 @@ impl Replica {
                 let synced = self.primary.as_ref().map(Primary::synced).unwrap_or_default();
                 out.send(self.service, Message::Report(self.position(), synced));
                 self.supervise_backups(out);
-                self.clients.overdue(now, out).into_iter().for_each(|command| self.submit(command, out));
+                for command in self.clients.overdue(now, out) {
+                    self.submit(command, out);
+                }
             }
             Input::HttpReply { .. } => {}
         }
@@ -112,7 +114,9 @@ impl Replica {
                 out.send(from, Message::Stored(self.position()));
             }
             Message::Append(after, commands) if after == self.position() && after.0 == self.view.number => {
-                commands.iter().for_each(|command| drop(self.execute(command, out)));
+                for command in commands.iter() {
+                    drop(self.execute(command, out));
+                }
                 out.send(from, Message::Stored(self.position()));
             }
             Message::Stored((view, applied)) if view == self.view.number => {

@@ -189,7 +189,9 @@ impl Owners {
     fn settle(&mut self, now: Time, out: &mut Effects<Coordination>) {
         // The timer is set anew after each input. So it may never fire while some owners are busy, but the others must
         // send their heartbeats too.
-        self.owners.values_mut().chain(&mut self.closing).for_each(|owner| owner.session.on_tick(now));
+        for owner in self.owners.values_mut().chain(&mut self.closing) {
+            owner.session.on_tick(now);
+        }
         let mut ended = Vec::new();
         for owner in self.owners.values_mut() {
             if process_events(owner, out) {
@@ -222,7 +224,9 @@ fn process_events(owner: &mut Owner, out: &mut Effects<Coordination>) -> bool {
         record(owner, &event, out);
     }
     send_replies(replies, out);
-    owner.session.take_messages().into_iter().for_each(|(to, message)| out.send(to, message));
+    for (to, message) in owner.session.take_messages() {
+        out.send(to, message);
+    }
     is_over
 }
 
@@ -245,7 +249,9 @@ fn record(owner: &Owner, event: &SessionEvent, out: &mut Effects<Coordination>) 
 }
 
 fn send_replies(replies: Vec<ClientReply>, out: &mut Effects<Coordination>) {
-    replies.into_iter().for_each(|(ticket, result)| out.reply(ticket, result.map(Answer::Recipe)));
+    for (ticket, result) in replies {
+        out.reply(ticket, result.map(Answer::Recipe));
+    }
 }
 
 /// The owner of a request; `None` for a request without one.

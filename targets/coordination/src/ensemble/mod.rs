@@ -380,7 +380,9 @@ impl Ensemble {
 
     fn on_changes(&mut self, env: &mut Env, out: &mut Effects<Self>) {
         let changes = self.raft.machine_mut().take_changes();
-        changes.points.iter().copied().for_each(|point| env.reachable(point));
+        for point in changes.points.iter().copied() {
+            env.reachable(point);
+        }
         if changes.is_empty() {
             return;
         }
@@ -430,7 +432,9 @@ impl Ensemble {
             }
         };
         if changes.replaced {
-            self.push_targets.iter_mut().for_each(|(session, target)| push(*session, target));
+            for (session, target) in self.push_targets.iter_mut() {
+                push(*session, target);
+            }
         }
         for session in &changes.notified {
             if let Some(target) = self.push_targets.get_mut(session) {

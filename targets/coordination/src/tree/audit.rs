@@ -42,8 +42,12 @@ impl Tree {
     /// # Errors
     /// Fails if two parts contradict each other. The message says which.
     pub(crate) fn audit(&self) -> Result<(), String> {
-        self.nodes.iter().try_for_each(|(path, node)| self.audit_node(path, node))?;
-        self.sessions.iter().try_for_each(|(number, session)| audit_events(*number, session))?;
+        for (path, node) in self.nodes.iter() {
+            self.audit_node(path, node)?;
+        }
+        for (number, session) in self.sessions.iter() {
+            audit_events(*number, session)?;
+        }
         for (number, session) in &self.sessions {
             let is_foreign = |path: &&String| self.stat(path).and_then(|stat| stat.owner) != Some(*number);
             if let Some(path) = session.owned.iter().find(is_foreign) {

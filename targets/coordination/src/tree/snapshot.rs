@@ -80,7 +80,9 @@ pub(super) fn restore(snapshot: Snapshot) -> Tree {
     tree.changes.replaced = true;
     for stored in snapshot.sessions {
         for (path, watches) in &stored.watches {
-            watches.iter().for_each(|(view, mode)| tree.watches.set(stored.session, path, *view, *mode));
+            for (view, mode) in watches.iter() {
+                tree.watches.set(stored.session, path, *view, *mode);
+            }
         }
         let session = Session {
             timeout_ms: stored.timeout_ms,

@@ -236,7 +236,9 @@ fn trial(seed: u64) -> Outcomes {
     }
     trial.heal();
     // All requests finish, and the sessions of idle owners are closed.
-    (0..400).for_each(|_| trial.step());
+    for _ in 0..400 {
+        trial.step();
+    }
     let outcomes = &trial.outcomes;
     assert!(increases(&outcomes.tokens), "seed {seed}: {:?}", outcomes.tokens);
     assert!(increases(&outcomes.epochs), "seed {seed}: {:?}", outcomes.epochs);
@@ -276,7 +278,9 @@ fn guarantees_hold_under_faults() {
     let mut expired = 0;
     for seed in 0..8 {
         let outcomes = trial(seed);
-        outcomes.oks.into_iter().for_each(|(kind, count)| *oks.entry(kind).or_default() += count);
+        for (kind, count) in outcomes.oks {
+            *oks.entry(kind).or_default() += count;
+        }
         refusals += outcomes.refusals;
         expired += outcomes.sessions.get("expired").copied().unwrap_or_default();
     }
@@ -288,7 +292,9 @@ fn guarantees_hold_under_faults() {
 fn owners_get_the_lock_one_after_the_other() {
     let mut trial = Trial::new(1);
     let mut last = 0;
-    (0..50).for_each(|_| trial.step());
+    for _ in 0..50 {
+        trial.step();
+    }
     for round in 0..6 {
         let key = key();
         let owner = format!("c{}", round % 4);
@@ -311,7 +317,9 @@ fn owners_get_the_lock_one_after_the_other() {
 #[test]
 fn owners_see_the_leader_the_members_and_the_changes() {
     let mut trial = Trial::new(1);
-    (0..50).for_each(|_| trial.step());
+    for _ in 0..50 {
+        trial.step();
+    }
     let owner = "a".to_owned();
     let Ok(RecipeAnswer::Elected { epoch }) =
         trial.call(0, &Ask::Campaign { key: key(), owner: owner.clone() })
@@ -348,7 +356,9 @@ fn owners_see_the_leader_the_members_and_the_changes() {
 #[test]
 fn an_owner_can_join_through_one_agent_and_leave_through_another() {
     let mut trial = Trial::new(1);
-    (0..50).for_each(|_| trial.step());
+    for _ in 0..50 {
+        trial.step();
+    }
     let owner = || "a".to_owned();
     let join = Ask::Join { key: key(), owner: owner() };
     let leave = Ask::Leave { key: key(), owner: owner() };
@@ -370,7 +380,9 @@ fn isolated_after(
     took_effect: impl Fn(&mut Trial) -> bool,
 ) -> (bool, Result<Answer, Refusal>) {
     let mut trial = Trial::new(1);
-    (0..50).for_each(|_| trial.step());
+    for _ in 0..50 {
+        trial.step();
+    }
     // The queue may be empty; the request opens the session in any case.
     let _ = trial.call(0, earlier);
     trial.network.run(Duration::from_millis(500));

@@ -368,7 +368,9 @@ impl<A: Actor> World<A> {
                         && !(is_faulty && self.chance(self.faults.loss))
                     {
                         let copies = 1 + usize::from(is_faulty && self.chance(self.faults.duplication));
-                        (0..copies).for_each(|_| self.deliver_to_client(index, member, message.clone()));
+                        for _ in 0..copies {
+                            self.deliver_to_client(index, member, message.clone());
+                        }
                     }
                 }
                 Effect::SetTimer { timer, after } => {

@@ -216,7 +216,9 @@ impl TestDriver {
                     due.push((*name, *at, state.seen));
                 }
             }
-            due.into_iter().for_each(|(name, at, seen)| self.heartbeat(name, at, seen));
+            for (name, at, seen) in due {
+                self.heartbeat(name, at, seen);
+            }
             self.network.run(ms(1));
             self.collect();
         }

@@ -40,7 +40,9 @@ pub struct Storage {
 impl Storage {
     pub fn recover(changes: impl Iterator<Item = Change>) -> (Self, Journal) {
         let mut storage = Self::default();
-        changes.for_each(|change| storage.apply(change));
+        for change in changes {
+            storage.apply(change);
+        }
         let journal = storage.journal.clone();
         (storage, journal)
     }

@@ -34,7 +34,9 @@ impl Disk {
                 Effect::Persist(record) => self.store(record),
                 Effect::Snapshot { records, .. } => {
                     *self = Self { snapshot: step.after.snapshot, ..Self::default() };
-                    records.iter().for_each(|record| self.store(record));
+                    for record in records.iter() {
+                        self.store(record);
+                    }
                 }
                 Effect::Send { to, message } => self.check_message(step.raft.id, *to, message)?,
                 _ => {}

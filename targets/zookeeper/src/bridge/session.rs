@@ -127,7 +127,9 @@ impl Session {
         while let Ok(request) = requests.try_recv() {
             waiting.push_back(request);
         }
-        waiting.iter().for_each(|request| request.requester.answer(Err(unknown(self.number))));
+        for request in waiting.iter() {
+            request.requester.answer(Err(unknown(self.number)));
+        }
     }
 
     /// The next request; `None` after such a long time without requests that the session must have ended.

@@ -75,13 +75,17 @@ impl Checker for Events {
         let mut judged = 0;
         for one in seen.operations.iter() {
             let events = events(one, &mut findings);
-            events.iter().for_each(|event| compare(one, event, &writes, &mut findings));
+            for event in events.iter() {
+                compare(one, event, &writes, &mut findings);
+            }
             let Some(session) = one.input.get(0).and_then(Value::as_u64) else { continue };
             let session = sessions.entry(session).or_default();
             match path(one) {
                 Some(path) => session.set(one, path),
                 None if one.f == "poll" && one.outcome == Outcome::Ok => {
-                    events.iter().for_each(|event| session.tell(one, event, &writes, &mut findings));
+                    for event in events.iter() {
+                        session.tell(one, event, &writes, &mut findings);
+                    }
                     judged += session.check_complete(one, &writes, &mut findings);
                 }
                 None => {}

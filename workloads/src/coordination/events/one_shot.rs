@@ -56,7 +56,9 @@ impl<'a> OneShots<'a> {
     pub fn unset(&mut self, unwatch: &Operation) {
         self.has_unwatch = true;
         self.has_stray_unwatch |= unwatch.outcome == Outcome::Info;
-        self.armed.iter_mut().for_each(|armed| armed.until = armed.until.min(unwatch.invoke_index));
+        for armed in self.armed.iter_mut() {
+            armed.until = armed.until.min(unwatch.invoke_index);
+        }
     }
 
     /// Records an event of the node. One event fires all watches that wait for it.

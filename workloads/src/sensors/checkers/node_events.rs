@@ -78,7 +78,9 @@ impl<'a> NodeEvents<'a> {
                 node_events.boundaries.entry(who).or_default().extend(boundary(operation));
             }
         }
-        node_events.boundaries.values_mut().for_each(|times| times.sort_unstable());
+        for times in node_events.boundaries.values_mut() {
+            times.sort_unstable();
+        }
         node_events.restarts = restarts(operations);
         node_events.before = node_events.released_before();
         node_events
@@ -163,7 +165,9 @@ fn restarts(operations: &[Operation]) -> BTreeMap<&str, Vec<u64>> {
         };
         restarts.entry(who).or_default().extend(ended);
     }
-    restarts.values_mut().for_each(|times| times.sort_unstable());
+    for times in restarts.values_mut() {
+        times.sort_unstable();
+    }
     restarts
 }
 

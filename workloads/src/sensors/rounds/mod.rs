@@ -195,9 +195,13 @@ impl Rounds {
                 let end = if bar.ending == Ending::Done { bar.end_ns } else { bar.start_ns };
                 widen(bar.round, bar.start_ns, end, 1);
             }
-            sensor.passes.iter().for_each(|pass| widen(pass.round, pass.at_ns, pass.at_ns, 1));
+            for pass in sensor.passes.iter() {
+                widen(pass.round, pass.at_ns, pass.at_ns, 1);
+            }
         }
-        self.releases.iter().for_each(|release| widen(release.round, release.start_ns, release.start_ns, 0));
+        for release in self.releases.iter() {
+            widen(release.round, release.start_ns, release.start_ns, 0);
+        }
         self.spans = spans;
     }
 }

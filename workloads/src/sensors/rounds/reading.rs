@@ -21,7 +21,9 @@ const MOST: f64 = 1e12;
 /// The rounds of a history. `operations` are in order of invocation.
 pub(super) fn read(operations: &[Operation], verdict: Option<&TestVerdict>, end_ns: u64) -> Rounds {
     let mut reader = Reader::new(operations, end_ns);
-    operations.iter().for_each(|operation| reader.take(operation));
+    for operation in operations.iter() {
+        reader.take(operation);
+    }
     reader.finish(verdict)
 }
 

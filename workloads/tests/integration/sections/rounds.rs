@@ -116,7 +116,9 @@ fn only_violations_in_the_details_are_marked() {
     assert!(page.contains("<strong class=\"bad\">round 7</strong> (means)"));
     // The same reasons without details mark nothing.
     let mut silent = verdict();
-    silent.checkers.values_mut().for_each(|judgement| judgement.details.clear());
+    for judgement in silent.checkers.values_mut() {
+        judgement.details.clear();
+    }
     let (_, bare, _) = drawn(&synthetic::five(), Some(&silent));
     assert_eq!((count(&bare, "marked-round", "rect"), count(&bare, "marked", "rect")), (0, 0));
 }

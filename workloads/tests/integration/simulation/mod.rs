@@ -222,7 +222,9 @@ impl Simulation {
         let Attendance { values, waiting, mut again } = attendance;
         if values.is_empty() {
             // All sensors failed, including the leader. The round is released only when they are back.
-            again.iter().for_each(|at| self.sensors[*at].up = false);
+            for at in again.iter() {
+                self.sensors[*at].up = false;
+            }
         }
         let names: Vec<String> = expected.iter().map(|at| self.sensors[*at].name.clone()).collect();
         let released = self.lead(round, ripe + 5, chaos, (&names, &values));

@@ -313,14 +313,17 @@ impl<'a, K: Mask> Search<'a, K> {
             self.objects.keep_states(&mut marks)?;
             self.pending.keep_states(&marks);
             self.enabling.clear();
-            in_use(&mut self.frontier, &mut self.points)
-                .for_each(|one| one.state = marks[one.state as usize]);
+            for one in in_use(&mut self.frontier, &mut self.points) {
+                one.state = marks[one.state as usize];
+            }
             self.state_bound = (2 * self.objects.states()).max(MIN_COLLECTED);
         }
         if self.crashes.packs() > self.pack_bound {
             let mut marks = self.marks(self.crashes.packs(), |one| one.used)?;
             self.crashes.keep(&mut marks)?;
-            in_use(&mut self.frontier, &mut self.points).for_each(|one| one.used = marks[one.used as usize]);
+            for one in in_use(&mut self.frontier, &mut self.points) {
+                one.used = marks[one.used as usize];
+            }
             self.pack_bound = (2 * self.crashes.packs()).max(MIN_COLLECTED);
         }
         Ok(())
@@ -334,7 +337,9 @@ impl<'a, K: Mask> Search<'a, K> {
     ) -> Result<BudgetedVec<'a, u32>, Limit> {
         let mut marks = BudgetedVec::new(self.tracker);
         marks.resize(numbers, NONE)?;
-        in_use(&mut self.frontier, &mut self.points).for_each(|one| marks[number(one) as usize] = 0);
+        for one in in_use(&mut self.frontier, &mut self.points) {
+            marks[number(one) as usize] = 0;
+        }
         Ok(marks)
     }
 

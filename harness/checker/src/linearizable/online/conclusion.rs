@@ -70,7 +70,9 @@ impl<'a> Online<'a> {
         if is_unread {
             judgement.unknown("unread", "some keys could not be read again, to be checked as a whole");
         }
-        self.status.violation.iter().for_each(|violation| judgement.reconcile(violation));
+        for violation in self.status.violation.iter() {
+            judgement.reconcile(violation);
+        }
     }
 }
 

@@ -276,7 +276,9 @@ impl<'a> Window<'a> {
         let required = &self.required;
         let older_than = |latest: usize| &required[..required.len().saturating_sub(latest)];
         let overdue = older_than(PATIENCE * size).last().map_or(0, completion);
-        self.uncertain.iter_mut().for_each(|one| one.is_awaited &= one.operation.invoke_index >= overdue);
+        for one in self.uncertain.iter_mut() {
+            one.is_awaited &= one.operation.invoke_index >= overdue;
+        }
         let awaited = self.uncertain.iter().filter(|one| one.is_awaited);
         let open = awaited.map(|one| one.operation.invoke_index).min().unwrap_or(u64::MAX);
         // So many operations are kept after an anchor, and so many if there is none.

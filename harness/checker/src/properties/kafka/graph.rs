@@ -51,9 +51,9 @@ impl Graph {
             }
         }
         for (at, txn) in all.iter().enumerate() {
-            txn.polled().for_each(|record| {
+            for record in txn.polled() {
                 graph.add(logs.sender(record.message), Kind::Wr, Some(at), record.message)
-            });
+            }
             let invocation = |at: usize| (at < count).then_some(count + at);
             let end = txn.operation.complete_index.filter(|_| txn.is_ok());
             let next = end.map(|end| all.partition_point(|other| other.operation.invoke_index < end));

@@ -58,7 +58,9 @@ impl<'a> Logs<'a> {
     pub fn of(history: &'a Transactions<'a>, anomalies: &mut Anomalies) -> Self {
         let mut traces = vec![Trace::default(); history.messages.len()];
         for (at, txn) in history.all.iter().enumerate() {
-            txn.sends.iter().for_each(|send| traces[send.message].senders.push(at));
+            for send in txn.sends.iter() {
+                traces[send.message].senders.push(at);
+            }
             for record in txn.polled().filter(|_| txn.is_ok()) {
                 traces[record.message].reader.get_or_insert(txn.operation);
             }
@@ -73,10 +75,14 @@ impl<'a> Logs<'a> {
             Self { history, entries: vec![BTreeMap::new(); history.keys.len()], traces, is_committed };
         for (at, txn) in history.all.iter().enumerate() {
             let sends = if logs.is_committed[at] { txn.sends.as_slice() } else { &[] };
-            sends.iter().for_each(|send| logs.place(txn.operation, send, anomalies));
+            for send in sends.iter() {
+                logs.place(txn.operation, send, anomalies);
+            }
         }
         for txn in &history.all {
-            txn.polled().for_each(|record| logs.place(txn.operation, record, anomalies));
+            for record in txn.polled() {
+                logs.place(txn.operation, record, anomalies);
+            }
         }
         logs
     }

@@ -54,7 +54,9 @@ impl Session<'_> {
     fn assign(&mut self, keys: &[usize], is_subscription: bool) {
         self.sent.retain(|key, _| keys.contains(key));
         self.polled.retain(|key, _| keys.contains(key));
-        self.polled.values_mut().flatten().for_each(|position| position.may_have_moved |= is_subscription);
+        for position in self.polled.values_mut().flatten() {
+            position.may_have_moved |= is_subscription;
+        }
         self.is_subscribed = is_subscription;
     }
 }

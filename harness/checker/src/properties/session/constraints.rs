@@ -143,7 +143,9 @@ impl<'a> Walk<'_, 'a> {
             constraint(write, self.guarantee == Guarantee::MonotonicWrites);
         }
         // Only writes follow reads stores them.
-        last.reads.drain(..).for_each(|read| constraint(read, true));
+        for read in last.reads.drain(..) {
+            constraint(read, true);
+        }
         last.write = Some((version, step.operation));
     }
 

@@ -69,12 +69,16 @@ impl<'a> Changes<'a> {
     /// Collects the changes, and reports events that no write explains.
     pub fn of(input: &Input<'a>, violations: &mut Violations) -> Self {
         let mut changes = Self::default();
-        input.writes.iter().for_each(|write| changes.add_write(write, violations));
+        for write in input.writes.iter() {
+            changes.add_write(write, violations);
+        }
         // The watch that ends first has the fewest writes to choose from.
         let mut streams: Vec<&Stream<'a>> = input.streams.iter().collect();
         streams.sort_by_key(|stream| stream.operation.complete_index);
         for stream in streams {
-            stream.events().for_each(|event| changes.add_event(stream, event, violations));
+            for event in stream.events() {
+                changes.add_event(stream, event, violations);
+            }
         }
         let spans: Vec<_> = input.streams.iter().filter_map(|one| Some((one, covered(one)?))).collect();
         let mut is_listed = HashSet::default();
@@ -142,11 +146,9 @@ impl<'a> Changes<'a> {
     fn demand_revisions(&self, input: &Input<'a>, violations: &mut Violations) {
         let mut counted: HashMap<(&Value, Option<&Value>), usize> = HashMap::default();
         for (key, known) in &self.by_key {
-            known
-                .by_revision
-                .values()
-                .map(|change| change.value)
-                .for_each(|value| *counted.entry((key, value)).or_default() += 1);
+            for value in known.by_revision.values().map(|change| change.value) {
+                *counted.entry((key, value)).or_default() += 1;
+            }
         }
         for write in input.writes.iter().filter(|write| write.operation.outcome == Outcome::Ok) {
             let left = counted.entry((write.key, write.value)).or_default();

@@ -69,9 +69,13 @@ impl Checker for Watch {
 
 fn check(input: &Input<'_>, violations: &mut Violations) {
     if !input.streams.is_empty() {
-        input.streams.iter().for_each(|stream| stream::check(stream, violations));
+        for stream in input.streams.iter() {
+            stream::check(stream, violations);
+        }
         let changes = Changes::of(input, violations);
-        input.streams.iter().for_each(|stream| replay::check(stream, &changes, violations));
+        for stream in input.streams.iter() {
+            replay::check(stream, &changes, violations);
+        }
     }
     values::check(input, violations);
     let in_streams: usize = input.streams.iter().map(|stream| stream.events().count()).sum();

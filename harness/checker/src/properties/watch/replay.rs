@@ -70,14 +70,14 @@ fn check_complete(
     if let Some(key) = stream.key {
         let revisions =
             changes.by_key.get(key).into_iter().flat_map(|known| known.by_revision.range(first..));
-        revisions
-            .take_while(|(revision, _)| **revision <= last)
-            .for_each(|(revision, _)| demand(*revision, key));
+        for (revision, _) in revisions.take_while(|(revision, _)| **revision <= last) {
+            demand(*revision, key);
+        }
     } else {
         let all = &changes.in_order[changes.in_order.partition_point(|(revision, _)| *revision < first)..];
-        all.iter()
-            .take_while(|(revision, _)| *revision <= last)
-            .for_each(|(revision, key)| demand(*revision, key));
+        for (revision, key) in all.iter().take_while(|(revision, _)| *revision <= last) {
+            demand(*revision, key);
+        }
     }
 }
 

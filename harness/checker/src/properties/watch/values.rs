@@ -55,7 +55,9 @@ pub(super) fn check(input: &Input<'_>, violations: &mut Violations) {
         by_key.entry(log.key).or_default().0.push(log);
     }
     for write in &input.writes {
-        by_key.get_mut(write.key).into_iter().for_each(|(_, writes)| writes.push(write));
+        for (_, writes) in by_key.get_mut(write.key) {
+            writes.push(write);
+        }
     }
     for key in keys {
         let (logs, writes) = &by_key[key];

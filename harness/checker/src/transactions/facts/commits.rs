@@ -40,7 +40,9 @@ impl Facts<'_> {
         all.sort_by_key(|(key, timestamp, _)| (*key, *timestamp));
         let mut ties = Groups::new();
         for tie in all.chunk_by(|one, other| (one.0, one.1) == (other.0, other.1)) {
-            tie.iter().for_each(|(.., version)| ties.push(*version));
+            for (.., version) in tie.iter() {
+                ties.push(*version);
+            }
             ties.close();
         }
         self.ties = ties;

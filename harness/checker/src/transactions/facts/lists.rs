@@ -23,7 +23,9 @@ impl Facts<'_> {
                 .ops
                 .pairs()
                 .filter(|(_, op)| matches!(op.kind, Access::Fork(_)) && history.is_judged(op.key));
-            forks.for_each(|(txn, op)| self.fork(txn, op));
+            for (txn, op) in forks {
+                self.fork(txn, op);
+            }
         }
     }
 

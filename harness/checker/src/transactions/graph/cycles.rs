@@ -75,8 +75,12 @@ impl<'g> Tangle<'g> {
         let mut closed = Vec::new();
         for batch in edges.chunks(128) {
             let span = batch.iter().map(|(from, _)| self.of(*from)).min().unwrap_or(0)..=self.of(batch[0].1);
-            span.clone().for_each(|component| reached[component as usize] = 0);
-            batch.iter().enumerate().for_each(|(bit, (_, to))| reached[self.of(*to) as usize] |= 1 << bit);
+            for component in span.clone() {
+                reached[component as usize] = 0;
+            }
+            for (bit, (_, to)) in batch.iter().enumerate() {
+                reached[self.of(*to) as usize] |= 1 << bit;
+            }
             for component in span.rev() {
                 let bits = reached[component as usize];
                 let next = members
@@ -84,9 +88,9 @@ impl<'g> Tangle<'g> {
                     .iter()
                     .filter(|_| bits != 0)
                     .flat_map(|vertex| self.view.hops(*vertex));
-                next.map(|hop| self.of(hop.to))
-                    .filter(|next| *next != NONE)
-                    .for_each(|next| reached[next as usize] |= bits);
+                for next in next.map(|hop| self.of(hop.to)).filter(|next| *next != NONE) {
+                    reached[next as usize] |= bits;
+                }
             }
             closed.extend(
                 batch

@@ -42,7 +42,9 @@ impl<'a> Edges<'a> {
             for writer in history.key(key).longest.iter().filter_map(|version| facts.installer(*version)) {
                 edges.add(std::mem::replace(&mut last, writer), Kind::Ww, writer);
             }
-            unplaced(key).iter().for_each(|version| edges.add(last, Kind::Ww, history.writer(*version)));
+            for version in unplaced(key).iter() {
+                edges.add(last, Kind::Ww, history.writer(*version));
+            }
         }
         for [earlier, later] in facts.successions() {
             for (earlier, later) in
@@ -51,12 +53,12 @@ impl<'a> Edges<'a> {
                 edges.add(history.writer(earlier), Kind::Ww, history.writer(later));
             }
         }
-        facts.reads.pairs().for_each(|(reader, (_, version))| {
+        for (reader, (_, version)) in facts.reads.pairs() {
             edges.add(facts.installer(version).unwrap_or(NONE), Kind::Wr, reader)
-        });
-        (0..history.count())
-            .filter(|txn| facts.is_committed[*txn as usize])
-            .for_each(|txn| edges.add(history.txn(txn).previous, Kind::Process, txn));
+        }
+        for txn in (0..history.count()).filter(|txn| facts.is_committed[*txn as usize]) {
+            edges.add(history.txn(txn).previous, Kind::Process, txn);
+        }
         edges
     }
 
@@ -86,14 +88,18 @@ impl<'a> Edges<'a> {
             self.miss(readers.get(last), unplaced.get(id));
         }
         for [earlier, later] in facts.successions() {
-            earlier.iter().for_each(|version| self.miss(readers.get(*version), later));
+            for version in earlier.iter() {
+                self.miss(readers.get(*version), later);
+            }
         }
         let of_registers = facts.writes.pairs().filter(|(_, (key, _))| !history.is_list(*key));
         let pairs = of_registers
             .map(|(_, (_, version))| (facts.known(version).parent, version))
             .filter(|(parent, _)| *parent != NONE);
         let children = Groups::of(facts.versions.len(), pairs);
-        (0..children.count()).for_each(|parent| self.miss(readers.get(parent), children.get(parent)));
+        for parent in 0..children.count() {
+            self.miss(readers.get(parent), children.get(parent));
+        }
     }
 
     /// Adds the anti-dependencies of readers that have not seen these versions. The versions are in the order of their writers.
@@ -101,9 +107,11 @@ impl<'a> Edges<'a> {
         let history = self.facts.history;
         let writers = versions.iter().map(|version| history.writer(*version));
         let junction = (versions.len() > 1 && readers.len() > 1).then(|| self.junction());
-        junction
-            .into_iter()
-            .for_each(|junction| writers.clone().for_each(|writer| self.add(junction, Kind::Onward, writer)));
+        for junction in junction {
+            for writer in writers.clone() {
+                self.add(junction, Kind::Onward, writer);
+            }
+        }
         let mut reach = versions.len();
         for &reader in readers {
             // Through the junction, a writer would follow itself.
@@ -114,10 +122,9 @@ impl<'a> Edges<'a> {
             } else {
                 // A second such writer is a lost update, which rules out all levels that these edges could. If it has read by a
                 // predicate, the search adds the edges that matter.
-                writers
-                    .clone()
-                    .take(std::mem::replace(&mut reach, 8))
-                    .for_each(|writer| self.add(reader, Kind::Rw, writer));
+                for writer in writers.clone().take(std::mem::replace(&mut reach, 8)) {
+                    self.add(reader, Kind::Rw, writer);
+                }
             }
         }
     }

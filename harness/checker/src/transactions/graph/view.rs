@@ -99,8 +99,11 @@ impl<'g> View<'g> {
 
     fn in_degrees(self) -> Vec<u32> {
         let mut degrees = vec![0; self.vertices() as usize];
-        (0..self.vertices())
-            .for_each(|vertex| self.hops(vertex).for_each(|hop| degrees[hop.to as usize] += 1));
+        for vertex in 0..self.vertices() {
+            for hop in self.hops(vertex) {
+                degrees[hop.to as usize] += 1;
+            }
+        }
         degrees
     }
 
@@ -151,9 +154,9 @@ impl<'g> View<'g> {
                     None => {
                         calls.pop();
                         if stack[low[vertex] as usize] as usize == vertex {
-                            stack
-                                .drain(low[vertex] as usize..)
-                                .for_each(|member| components[member as usize] = count);
+                            for member in stack.drain(low[vertex] as usize..) {
+                                components[member as usize] = count;
+                            }
                             count += 1;
                         }
                     }
@@ -214,7 +217,9 @@ impl Paths {
         goal: Id,
         hops: impl Fn(Id) -> I,
     ) -> Option<Vec<Hop>> {
-        self.reached.drain(..).for_each(|vertex| self.came_by[vertex as usize] = None);
+        for vertex in self.reached.drain(..) {
+            self.came_by[vertex as usize] = None;
+        }
         let mut queue = VecDeque::from([(NONE, first)]);
         while let Some((from, hop)) = queue.pop_front() {
             self.work += 1;

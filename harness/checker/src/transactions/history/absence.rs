@@ -58,7 +58,9 @@ pub(super) fn infer(tables: &mut Tables, writes: &BTreeMap<Id, Vec<Op>>, results
     let mut ranges = Vec::new();
     let mut summaries = Summaries::default();
     for txn in 0..inference.history.count() {
-        writes.get(&txn).into_iter().flatten().for_each(|op| ops.push(*op));
+        for op in writes.get(&txn).into_iter().flatten() {
+            ops.push(*op);
+        }
         let mut own = BTreeMap::new();
         for step in inference.history.steps(txn) {
             match step {
@@ -66,11 +68,12 @@ pub(super) fn infer(tables: &mut Tables, writes: &BTreeMap<Id, Vec<Op>>, results
                 Step::Query(query, _) => {
                     let start = ops.unclosed();
                     let rows = &results[query as usize];
-                    rows.iter().for_each(|op| ops.push(inference.merged(*op)));
-                    inference
-                        .absent(query, rows, &own, &mut summaries)
-                        .into_iter()
-                        .for_each(|op| ops.push(op));
+                    for op in rows.iter() {
+                        ops.push(inference.merged(*op));
+                    }
+                    for op in inference.absent(query, rows, &own, &mut summaries) {
+                        ops.push(op);
+                    }
                     ranges.push(start..ops.unclosed());
                 }
             }
@@ -78,7 +81,9 @@ pub(super) fn infer(tables: &mut Tables, writes: &BTreeMap<Id, Vec<Op>>, results
         ops.close();
     }
     history.is_inference_cut = inference.is_exhausted();
-    history.queries.iter_mut().zip(ranges).for_each(|(query, range)| query.ops = range);
+    for (query, range) in history.queries.iter_mut().zip(ranges) {
+        query.ops = range;
+    }
     history.has_open_reads = ops.pairs().any(|(_, op)| matches!(op.kind, Access::Open(_)));
     history.ops = ops;
     history.has_rows = true;
@@ -111,7 +116,9 @@ fn registers(history: &Transactions) -> HashMap<Atom, Vec<Id>> {
     let mut registers: HashMap<Atom, Vec<Id>> = HashMap::default();
     for key in (0..history.keys.len() as Id).filter(|key| is_register(history, *key)) {
         let object = history.atoms.find(&history.scoped(key).0.unwrap_or_default());
-        object.into_iter().for_each(|object| registers.entry(object).or_default().push(key));
+        for object in object {
+            registers.entry(object).or_default().push(key);
+        }
     }
     registers
 }

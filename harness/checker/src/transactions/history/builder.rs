@@ -65,7 +65,9 @@ impl Invocation {
 }
 
 fn with_value(mut event: Event, ops: Option<&MicroOps>) -> Event {
-    ops.into_iter().for_each(|ops| event.value = ops.to_value());
+    for ops in ops {
+        event.value = ops.to_value();
+    }
     event
 }
 
@@ -97,7 +99,9 @@ impl Builder {
     /// # Errors
     /// Fails with the index of the first event that [`push`](Self::push) refuses, and the reason.
     pub fn finish_with(mut self, events: &[Event]) -> Result<Transactions, (u64, EventError)> {
-        events.iter().try_for_each(|event| self.push(event.clone()).map_err(|why| (event.index, why)))?;
+        for event in events.iter() {
+            self.push(event.clone()).map_err(|why| (event.index, why))?;
+        }
         Ok(self.finish())
     }
 
@@ -185,8 +189,9 @@ impl Builder {
     }
 
     fn add_integers<'a>(&mut self, outcome: Outcome, ops: impl Iterator<Item = MicroOp<'a>>) {
-        ops.filter(|op| op.verb != MicroVerb::Read || outcome == Outcome::Ok)
-            .for_each(|op| self.tables.add_integers(op));
+        for op in ops.filter(|op| op.verb != MicroVerb::Read || outcome == Outcome::Ok) {
+            self.tables.add_integers(op);
+        }
         self.tables.history.ops.close();
     }
 
@@ -289,7 +294,9 @@ impl Builder {
             self.rows.init(&mut self.tables.history, object, [&invocation.value, &completion.value]);
         } else {
             let mut ops = completion.value.as_array().into_iter().flatten();
-            ops.try_for_each(|op| self.add(op, outcome, object))?;
+            for op in ops {
+                self.add(op, outcome, object)?;
+            }
         }
         self.tables.history.ops.close();
         Ok(())
@@ -324,7 +331,9 @@ impl Builder {
             if self.complete(&invocation, &invocation, after).is_err() {
                 let history = &mut self.tables.history;
                 history.unknown_steps.note(&"commit".into());
-                (history.ops.count()..history.count()).for_each(|_| _ = history.ops.close());
+                for _ in history.ops.count()..history.count() {
+                    _ = history.ops.close();
+                }
             }
         }
         self.rows.finish(self.tables)

@@ -154,9 +154,13 @@ impl Rows {
         let uses = FirstUses::of(&tables.history, inits.iter().map(|init| init.txn).zip(&ops));
         for (init, ops) in inits.iter().zip(ops) {
             if uses.all_follow(&tables.history, init, &ops) {
-                ops.iter().for_each(|op| make_initial(tables, op));
+                for op in ops.iter() {
+                    make_initial(tables, op);
+                }
             } else {
-                ops.iter().for_each(|op| tables.write(init.txn, op.key, op.version));
+                for op in ops.iter() {
+                    tables.write(init.txn, op.key, op.version);
+                }
                 writes.insert(init.txn, ops);
             }
         }

@@ -204,7 +204,9 @@ impl Tables {
         }
         // A step that we do not know may have changed any key.
         if !self.history.unknown_steps.is_empty() {
-            (0..self.history.keys.len() as Id).for_each(|key| self.flaw(key, Flaw::UnknownStep));
+            for key in 0..self.history.keys.len() as Id {
+                self.flaw(key, Flaw::UnknownStep);
+            }
         }
     }
 }

@@ -108,9 +108,9 @@ pub(crate) fn search(
     for may_guess in [false, true] {
         search.unsettled.extend(0..unplaced.count());
         while !search.unsettled.is_empty() {
-            std::mem::take(&mut search.unsettled)
-                .into_iter()
-                .try_for_each(|key| search.settle(&mut chains[key as usize], may_guess))?;
+            for key in std::mem::take(&mut search.unsettled) {
+                search.settle(&mut chains[key as usize], may_guess)?;
+            }
         }
     }
     Ok(search.sorted.vertices)
@@ -120,7 +120,9 @@ pub(crate) fn search(
 fn ranks(facts: &Facts<'_>) -> Vec<u32> {
     let history = facts.history;
     let mut sessions = vec![(0, 0); history.processes.len()];
-    history.txns.iter().for_each(|txn| sessions[txn.process as usize].1 += 1);
+    for txn in history.txns.iter() {
+        sessions[txn.process as usize].1 += 1;
+    }
     let is_by_session = !history.has_invocations && history.txns.is_sorted_by_key(|txn| txn.process);
     let rank = |id| {
         let (done, all) = &mut sessions[history.txn(id).process as usize];
@@ -206,7 +208,9 @@ impl<'a> Search<'a> {
             dependents: Vec::new(),
             is_retracted: false,
         });
-        guesses.into_iter().for_each(|guess| self.steps[guess as usize].dependents.push(step));
+        for guess in guesses {
+            self.steps[guess as usize].dependents.push(step);
+        }
         step
     }
 

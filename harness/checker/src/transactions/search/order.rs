@@ -16,7 +16,9 @@ pub(super) struct Sorted<'g> {
 impl<'g> Sorted<'g> {
     pub fn new(view: View<'g>, vertices: Vec<Id>) -> Self {
         let mut positions = vec![0; vertices.len()];
-        (0..).zip(&vertices).for_each(|(position, vertex)| positions[*vertex as usize] = position);
+        for (position, vertex) in (0..).zip(&vertices) {
+            positions[*vertex as usize] = position;
+        }
         Self {
             view,
             added: vec![Vec::new(); positions.len()],

@@ -45,7 +45,9 @@ fn correct(rng: &mut ChaCha8Rng) -> Vec<Txn> {
         let polled: Vec<Record> =
             log.iter().copied().filter(|(key, offset, _)| *offset >= from[*key]).take(most).collect();
         if operation.process == Process::Client(9) && outcome == Outcome::Ok {
-            polled.iter().for_each(|(key, offset, _)| positions[*key] = offset + 1);
+            for (key, offset, _) in polled.iter() {
+                positions[*key] = offset + 1;
+            }
         }
         let count = if at == 4 { 0 } else { rng.random_range(0..3) };
         let sent: Vec<Record> = (next..next + count)
@@ -64,11 +66,23 @@ fn plant(rng: &mut ChaCha8Rng, txns: &mut [Txn]) {
     let other = rng.random_range(0..8);
     let txn = &mut txns[at];
     match rng.random_range(0..7) {
-        0 => txn.sent.iter_mut().take(1).for_each(|record| record.1 = other),
-        1 => txn.polled.iter_mut().take(1).for_each(|record| record.1 = other),
+        0 => {
+            for record in txn.sent.iter_mut().take(1) {
+                record.1 = other;
+            }
+        }
+        1 => {
+            for record in txn.polled.iter_mut().take(1) {
+                record.1 = other;
+            }
+        }
         2 => txn.sent.reverse(),
         3 => txn.polled.extend(sent.get(other as usize)),
-        4 => txns.iter_mut().for_each(|txn| txn.polled.retain(|record| record.2 != other)),
+        4 => {
+            for txn in txns.iter_mut() {
+                txn.polled.retain(|record| record.2 != other);
+            }
+        }
         _ => damage(rng, &mut txn.polled),
     }
 }
@@ -154,7 +168,9 @@ fn anomalies_are_found_if_and_only_if_no_log_explains_the_history() {
     for seed in 0..1_500 {
         let rng = &mut ChaCha8Rng::seed_from_u64(seed);
         let mut txns = correct(rng);
-        (0..seed % 4).for_each(|_| plant(rng, &mut txns));
+        for _ in 0..seed % 4 {
+            plant(rng, &mut txns);
+        }
         let judgement = judge(&Kafka::default(), &txns.iter().map(recorded).collect::<Vec<_>>());
         let expected = is_correct(&txns);
         assert!(expected || seed % 4 > 0, "seed {seed}: {txns:#?}");

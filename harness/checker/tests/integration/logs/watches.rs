@@ -41,7 +41,9 @@ fn logs_of_values_are_valid_if_and_only_if_an_order_of_the_writes_has_them() {
             let end = rng.random_range(truth.len().min(2)..=truth.len());
             let is_from_start = rng.random_bool(0.3);
             let mut log = truth[if is_from_start { 0 } else { rng.random_range(0..=end / 2) }..end].to_vec();
-            (0..u8::from(rng.random_bool(0.4))).for_each(|_| damage(rng, &mut log));
+            for _ in 0..u8::from(rng.random_bool(0.4)) {
+                damage(rng, &mut log);
+            }
             let output = if is_from_start { json!({"revision": log.len(), "log": log}) } else { json!(log) };
             let at = rng.random_range(2..8);
             let mut watch = operation(rng, at, "watch", [Value::Null, output], Outcome::Ok);

@@ -32,7 +32,11 @@ fn flat_micro_ops_mean_what_values_mean() {
             0 => drop(events.remove(at)),
             1 => events[at].value[0][2] = json!([1]),
             2 => events[at].value[0][1] = json!(10),
-            3 => events.iter_mut().for_each(|event| event.key = Some(json!(event.index % 2))),
+            3 => {
+                for event in events.iter_mut() {
+                    event.key = Some(json!(event.index % 2));
+                }
+            }
             4 => events.retain(|event| event.kind != ordalia_history::EventType::Invoke),
             _ => {}
         }

@@ -32,13 +32,17 @@ pub fn print(directory: &CampaignDirectory, summary: &Summary, json: bool) -> an
     if summary.interrupted {
         writeln!(out, "interrupted: {} left; run the same command to resume", many(jobs - done, "run"))?;
     }
-    summary.gaps.iter().try_for_each(|gap| writeln!(out, "incomplete: {gap}"))?;
+    for gap in summary.gaps.iter() {
+        writeln!(out, "incomplete: {gap}")?;
+    }
     for cell in &summary.cells {
         for finding in &cell.findings {
             write!(out, "{}", text(cell, finding))?;
         }
     }
-    summary.not_reached.iter().try_for_each(|point| writeln!(out, "  not reached in {point}"))?;
+    for point in summary.not_reached.iter() {
+        writeln!(out, "  not reached in {point}")?;
+    }
     write!(out, "{}", planted(summary))?;
     Ok(writeln!(out, "page: {}", directory.page().display())?)
 }

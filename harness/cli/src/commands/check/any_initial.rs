@@ -139,7 +139,9 @@ fn prepend(history: &mut History, process: u64, writes: Vec<(Option<Value>, Valu
         };
         events.extend([event.clone(), Event { kind: EventType::Ok, ..event }]);
     }
-    (0..).zip(&mut events).for_each(|(index, event)| event.index = index);
+    for (index, event) in (0..).zip(&mut events) {
+        event.index = index;
+    }
     let added = events.len() as u64;
     // Equal times would not order the writes before the first operation.
     let delay = u64::from(history.events.first().is_some_and(|first| first.time == 0));

@@ -57,6 +57,8 @@ pub fn note_in_file(args: &CheckArgs) {
     let mut tally = Tally::default();
     let completions =
         events.iter().filter(|event| event.process.is_client() && event.kind != EventType::Invoke);
-    completions.for_each(|event| tally.add(event.error.as_ref()));
+    for event in completions {
+        tally.add(event.error.as_ref());
+    }
     tally.note();
 }

@@ -44,7 +44,9 @@ fn failure(error: ReadError) -> Failure {
 }
 
 fn tell(file: &Path, recorded: &Recorded) {
-    recorded.notices.iter().for_each(|notice| note!("ordalia: {notice}"));
+    for notice in recorded.notices.iter() {
+        note!("ordalia: {notice}");
+    }
     if recorded.torn_tail {
         note!("ordalia: the last line of {} is incomplete and is ignored", file.display());
     }

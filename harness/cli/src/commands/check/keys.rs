@@ -58,7 +58,9 @@ pub fn keep_steps(source: &mut Recorded, keys: &[String]) -> Result<(), Failure>
         let is_kept = |step: &Value| {
             is_commit(step) || keys.iter().any(|key| is(Some(key_of(event.key.as_ref(), step)), key))
         };
-        event.value.as_array_mut().into_iter().for_each(|steps| steps.retain(is_kept));
+        for steps in event.value.as_array_mut() {
+            steps.retain(is_kept);
+        }
     }
     let keys = keys.join(", ");
     notice(

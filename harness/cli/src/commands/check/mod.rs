@@ -61,7 +61,9 @@ fn read_and_check(catalog: &Catalog, args: &mut CheckArgs) -> Outcome {
     any_initial::check_flags(args, as_transactions)?;
     let others = properties::named(catalog, args, initial)?;
     if as_transactions == Some(false) {
-        args.model.iter().try_for_each(|model| make(model, initial, args.algorithm()).map(drop))?;
+        for model in args.model.iter() {
+            make(model, initial, args.algorithm()).map(drop)?;
+        }
         flags::for_objects(args, args.model.as_deref(), &others, initial)?;
     }
     let import = args.reader();
@@ -88,7 +90,9 @@ fn read_and_check(catalog: &Catalog, args: &mut CheckArgs) -> Outcome {
                 loaded::unpack(args, &events, &mut source)?;
                 args.checkers.extend(recognition::checker(catalog, &mut source, test.as_ref()));
             }
-            test.iter().for_each(|test| test.configure_bank(args, &mut source));
+            for test in test.iter() {
+                test.configure_bank(args, &mut source);
+            }
             let of_test = test.as_ref().filter(|_| args.initial.is_none() && args.checkers.is_empty());
             let of_test = of_test.and_then(|test| test.initial(packed.as_ref(), &mut source));
             let mut implied = of_test;

@@ -115,8 +115,12 @@ pub fn check(
     if verdict.valid == Verdict::Unknown {
         errors::note_in(history.operations());
     }
-    test.iter().for_each(|test| test.demands.judge(history.operations(), &mut verdict));
-    test.iter().for_each(|test| test.compare(verdict.valid, &mut source));
+    if let Some(test) = &test {
+        test.demands.judge(history.operations(), &mut verdict);
+    }
+    if let Some(test) = &test {
+        test.compare(verdict.valid, &mut source);
+    }
     if has_report && let Loaded::Listed(history) = history {
         report::write(catalog, args, test, (history, &source), &verdict)?;
     }
@@ -211,7 +215,9 @@ impl<'a> Checks<'a> {
             verdict.add(properties::LINEARIZABLE, examination.judgement);
         }
         self.qualify(&mut verdict, source);
-        verdict.checkers.values_mut().for_each(|judgement| renumber(judgement, numbering));
+        for judgement in verdict.checkers.values_mut() {
+            renumber(judgement, numbering);
+        }
         if let Some(tied) = for_report {
             *history = tied;
         }
@@ -288,7 +294,9 @@ impl<'a> Checks<'a> {
         } else {
             Vec::new()
         };
-        hints.iter().for_each(|hint| note!("ordalia: {hint}"));
+        for hint in hints.iter() {
+            note!("ordalia: {hint}");
+        }
         if !hints.is_empty() {
             judgement.detail("hints", &hints);
         }
@@ -317,14 +325,14 @@ impl<'a> Checks<'a> {
         {
             let why =
                 "the operations have no sessions; if that field has another name, use --map process=NAME";
-            verdict
-                .checkers
-                .get_mut(checker.name())
-                .into_iter()
-                .for_each(|judgement| judgement.unknown("no-sessions", why));
+            for judgement in verdict.checkers.get_mut(checker.name()) {
+                judgement.unknown("no-sessions", why);
+            }
         }
         if let Some(reads) = source.reading.dropped.get(&Dropped::NilRead) {
-            verdict.checkers.values_mut().for_each(|judgement| judgement.detail("unknown_reads", reads));
+            for judgement in verdict.checkers.values_mut() {
+                judgement.detail("unknown_reads", reads);
+            }
         }
         *verdict = TestVerdict::compose(std::mem::take(&mut verdict.checkers));
     }

@@ -103,7 +103,9 @@ impl<'a> Shape<'a> {
             forbids_stale_reads: test.is_some_and(Test::forbids_stale_reads),
             has_requests: false,
         };
-        source.events.iter().filter(|event| event.process.is_client()).for_each(|event| shape.add(event));
+        for event in source.events.iter().filter(|event| event.process.is_client()) {
+            shape.add(event);
+        }
         shape
     }
 

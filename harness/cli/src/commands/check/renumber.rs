@@ -6,7 +6,9 @@ use serde_json::Map;
 
 /// Replaces the indices of events and adds the names of processes, in the findings, and in the details of linearizability.
 pub fn renumber(judgement: &mut Judgement, numbering: &Numbering) {
-    judgement.findings.iter_mut().for_each(|finding| finding.renumber(numbering));
+    for finding in judgement.findings.iter_mut() {
+        finding.renumber(numbering);
+    }
     let renumber = |index: &mut Value| *index = index.as_u64().map(|index| numbering.of(index)).into();
     let renumber_operation = |operation: &mut Value| {
         for name in ["invoke_index", "complete_index"] {

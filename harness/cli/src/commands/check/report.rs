@@ -76,7 +76,7 @@ fn begin_at_zero(history: &mut History, verdict: &mut TestVerdict) -> Option<Str
     let operations = history.operations.iter_mut();
     let findings = verdict.checkers.values_mut().flat_map(|judgement| &mut judgement.findings);
     let intervals = findings.filter_map(|finding| finding.facts.interval.as_mut());
-    events
+    for time in events
         .map(|event| &mut event.time)
         .chain(
             operations
@@ -86,6 +86,8 @@ fn begin_at_zero(history: &mut History, verdict: &mut TestVerdict) -> Option<Str
                 .flatten(),
         )
         .chain(intervals.flat_map(|interval| [&mut interval.start_ns, &mut interval.end_ns]))
-        .for_each(|time| *time = time.saturating_sub(first));
+    {
+        *time = time.saturating_sub(first);
+    }
     Some(format!("the times of the plots count from the first event, at {first}"))
 }

@@ -35,7 +35,9 @@ pub fn order(events: impl Iterator<Item = Head>) -> Option<Order> {
                 order.loosened.get_or_insert(first);
             }
         }
-        order.iter_mut().for_each(|order| order.former.extend(instant.iter().map(|event| event.index)));
+        for order in order.iter_mut() {
+            order.former.extend(instant.iter().map(|event| event.index));
+        }
         instant.clear();
     }
     order

@@ -88,7 +88,9 @@ pub fn check(
         test.demands.judge((&events.operations).into(), &mut verdict);
         report::write(catalog, args, Some(test), (events, &*source), &verdict)?;
     }
-    test.iter().for_each(|test| test.compare(verdict.valid, source));
+    if let Some(test) = &test {
+        test.compare(verdict.valid, source);
+    }
     if args.display.json {
         account::print_json(json(&verdict, &judgement)?, source)?;
     } else {
@@ -182,9 +184,9 @@ fn write_files(
 /// The usual verdict, with the main results at the top too.
 fn json(verdict: &TestVerdict, judgement: &Judgement) -> anyhow::Result<Value> {
     let mut json = serde_json::to_value(verdict)?;
-    ["anomalies", "holds", "violated", "transactions", "committed"]
-        .into_iter()
-        .for_each(|name| json[name] = judgement.details[name].clone());
+    for name in ["anomalies", "holds", "violated", "transactions", "committed"] {
+        json[name] = judgement.details[name].clone();
+    }
     Ok(json)
 }
 

@@ -67,7 +67,9 @@ pub fn interpret(
         let is_swap = |one: &&mut Operation| {
             is_write(one) && one.outcome == Outcome::Ok && (finds_nothing(one, initial) || has_result(one))
         };
-        history.operations.iter_mut().filter(is_swap).for_each(|write| write.f = "swap".into());
+        for write in history.operations.iter_mut().filter(is_swap) {
+            write.f = "swap".into();
+        }
         notice(
             source,
             "writes return values that were written before, so each is checked as a swap, which returns the value that it replaces",

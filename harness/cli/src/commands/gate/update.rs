@@ -54,7 +54,9 @@ pub fn update(catalog: &Catalog, args: &GateArgs) -> Outcome {
     }
     if !unexplained.is_empty() {
         note!("the baseline was not changed, because these findings are new or more frequent:");
-        unexplained.iter().for_each(|finding| note!("  {finding}"));
+        for finding in unexplained.iter() {
+            note!("  {finding}");
+        }
         note!("add --accept REASON to accept them");
         return Ok(summaries.iter().map(|summary| summary.verdict).max());
     }

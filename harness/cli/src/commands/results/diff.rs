@@ -21,8 +21,9 @@ pub fn diff(results: &Path, args: &DiffArgs) -> Outcome {
     writeln!(out, "first   {first}\nsecond  {second}")?;
     for (what, rows) in differences.tables() {
         writeln!(out, "{what}:{}", if rows.is_empty() { " none" } else { "" })?;
-        rows.iter()
-            .try_for_each(|[what, first, second]| writeln!(out, "  {what:26} {first:>22} {second:>22}"))?;
+        for [what, first, second] in rows.iter() {
+            writeln!(out, "  {what:26} {first:>22} {second:>22}")?;
+        }
     }
     Ok(None)
 }

@@ -30,7 +30,9 @@ pub fn rm(results: &Path, args: &RmArgs) -> Outcome {
             all.push(found);
         }
     }
-    all.iter().try_for_each(|one| DirectoryLock::new(&results.join(&one.directory)).map(drop))?;
+    for one in all.iter() {
+        DirectoryLock::new(&results.join(&one.directory)).map(drop)?;
+    }
     let references = references(results)?;
     let mut out = stdout();
     for one in all {

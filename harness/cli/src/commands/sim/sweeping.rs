@@ -129,7 +129,9 @@ pub(super) fn shrink_and_store(
     catalog.draw(&kept.directory)?;
     print_shrunk(&shrunk, kept.operations);
     let reasons = kept.verdict.checkers.get(checker).map(|judgement| judgement.reasons());
-    reasons.unwrap_or_default().iter().for_each(|reason| note!("  {reason}"));
+    for reason in reasons.unwrap_or_default().iter() {
+        note!("  {reason}");
+    }
     if let Ok(story) = read_json::<Story>(&kept.directory.file(Story::FILE), "a finding") {
         note!("{}", crate::streams::wrapped(&story.to_string()).trim_end());
     }
@@ -154,7 +156,9 @@ fn print_shrunk(shrunk: &Shrunk, operations: u64) {
     let parts = parts.join(", ");
     let tried = many(*tried, "test");
     note!("shrunk to {parts} within a load of {} ({tried}{more}):", span::text(settings.time_limit));
-    fault_lines(settings).iter().for_each(|fault| note!("  planned {fault}"));
+    for fault in fault_lines(settings).iter() {
+        note!("  planned {fault}");
+    }
     note!("  with {}", settings.described());
 }
 
@@ -185,7 +189,9 @@ fn print(tests: &SimTests, swept: &Swept, json: bool) -> anyhow::Result<()> {
         count((*messages as f64 / wall_s) as u64)
     )?;
     crate::commands::note_if_unoptimised();
-    swept.gaps.iter().try_for_each(|gap| writeln!(out, "incomplete: {gap}"))?;
+    for gap in swept.gaps.iter() {
+        writeln!(out, "incomplete: {gap}")?;
+    }
     if swept.interrupted && swept.gaps.is_empty() {
         match swept.seeds[1].saturating_sub(swept.seeds[0]) - ran {
             0 => writeln!(out, "interrupted")?,
@@ -222,6 +228,8 @@ fn print_missing(assertions: &Assertions, out: &mut impl Write) -> anyhow::Resul
     if missing > 0 {
         writeln!(out, "{missing} of {} were not reached:", many(all, "coverage point"))?;
     }
-    assertions.missing().try_for_each(|(message, what)| writeln!(out, "  {what}: {message}"))?;
+    for (message, what) in assertions.missing() {
+        writeln!(out, "  {what}: {message}")?;
+    }
     Ok(())
 }

@@ -273,7 +273,9 @@ impl Check<'_> {
                 "the nodes sent each other nothing through the proxies, so partitions would change nothing",
             );
         }
-        samples.advice.iter().for_each(|advice| line("note", advice));
+        for advice in samples.advice.iter() {
+            line("note", advice);
+        }
     }
 
     fn report(&mut self, what: &str, remedy: &str, verdict: Option<Verdict>) {

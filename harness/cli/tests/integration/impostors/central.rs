@@ -125,8 +125,12 @@ impl Node for Central {
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
         let mut node = Self { has_data: config.id == NodeId::new(1), ..Self::default() };
-        disk.records.iter().for_each(|request| drop(node.apply(request)));
-        node.leases.iter().for_each(|(lease, ttl)| out.set_timer(*lease, *ttl));
+        for request in disk.records.iter() {
+            drop(node.apply(request));
+        }
+        for (lease, ttl) in node.leases.iter() {
+            out.set_timer(*lease, *ttl);
+        }
         Ok(node)
     }
 

@@ -46,9 +46,9 @@ pub fn run_page(page: &str) -> TempDir {
     };
     let directory = results();
     let script = commands(&read(page)).map(line).collect::<String>();
-    ["harness", "targets"].into_iter().for_each(|name| {
+    for name in ["harness", "targets"] {
         std::os::unix::fs::symlink(Path::new(ROOT).join(name), directory.path().join(name)).unwrap()
-    });
+    }
     let path = format!(
         "{}:{}",
         Path::new(env!("CARGO_BIN_EXE_ordalia")).parent().unwrap().display(),
@@ -67,9 +67,9 @@ pub fn run_page(page: &str) -> TempDir {
 #[needs("python3 curl")]
 #[test]
 fn the_commands_of_the_guide_do_what_it_says() {
-    fs::read_dir(format!("{ROOT}/harness/docs/guide"))
-        .unwrap()
-        .for_each(|page| drop(run_page(page.unwrap().path().to_str().unwrap())));
+    for page in fs::read_dir(format!("{ROOT}/harness/docs/guide")).unwrap() {
+        drop(run_page(page.unwrap().path().to_str().unwrap()));
+    }
 }
 
 #[needs("curl fc-list")]
@@ -115,7 +115,9 @@ fn the_reference_is_that_of_the_program() {
         fs::write(format!("{ROOT}/harness/docs/reference.md"), &reference).unwrap();
     }
     assert!(reference == read("harness/docs/reference.md"), "UPDATE_GOLDEN=1 writes it again");
-    reference.split("\n### ").skip(1).for_each(|help| assert!(help.contains("Examples:"), "{help}"));
+    for help in reference.split("\n### ").skip(1) {
+        assert!(help.contains("Examples:"), "{help}");
+    }
     assert!(!reference.contains("--reads <"));
     assert_eq!(
         expect_in(Path::new(ROOT), "run raft-kv --help", 0, "Options of raft-kv")

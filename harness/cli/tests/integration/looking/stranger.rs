@@ -100,7 +100,9 @@ fn a_report_replaces_what_it_writes_and_leaves_out_what_it_cannot_trust() {
     ];
     let paths = [files(&scene.run.join("report")), others.map(|name| scene.run.join(name)).to_vec()].concat();
     for trap in TRAPS {
-        paths.iter().for_each(|path| scene.set(trap, path));
+        for path in paths.iter() {
+            scene.set(trap, path);
+        }
         let (_server, url) = start(scene.directory.path(), "serve --port 0");
         for file in ["verdict.json", "report/index.html", "nodes/n1/log", "nodes/n2/log"] {
             serve::expect(&url, &format!("/files/latest/{file}"), "", 404, "no such");

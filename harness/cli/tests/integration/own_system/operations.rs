@@ -26,7 +26,9 @@ impl Club {
             ("club.toml", include_str!("club.toml")),
             ("faults.json", &schedule),
         ];
-        files.into_iter().for_each(|(name, text)| fs::write(club.0.path().join(name), text).unwrap());
+        for (name, text) in files {
+            fs::write(club.0.path().join(name), text).unwrap();
+        }
         club
     }
 

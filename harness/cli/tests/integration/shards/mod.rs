@@ -50,9 +50,13 @@ fn result(results: &Path) -> PathBuf {
 fn without(mut value: Value, names: &[&str]) -> Value {
     if let Some(members) = value.as_object_mut() {
         members.retain(|name, _| !names.contains(&name.as_str()));
-        members.values_mut().for_each(|member| *member = without(member.take(), names));
+        for member in members.values_mut() {
+            *member = without(member.take(), names);
+        }
     }
-    value.as_array_mut().into_iter().flatten().for_each(|item| *item = without(item.take(), names));
+    for item in value.as_array_mut().into_iter().flatten() {
+        *item = without(item.take(), names);
+    }
     value
 }
 
@@ -247,7 +251,9 @@ fn a_merged_gate_is_that_of_one_machine_and_fails_without_a_shard() {
         // The cell has runs in the other shard, which would be enough under a budget.
         expect_in(here, "merge 2 --junit gate.xml", if expected == 1 { 1 } else { 2 }, "results are missing");
         assert!(junit().concat().contains("<failure message=\"results are missing\">1 of 2 shards"));
-        ["1", "2"].into_iter().for_each(|shard| fs::remove_dir_all(here.join(shard)).unwrap());
+        for shard in ["1", "2"] {
+            fs::remove_dir_all(here.join(shard)).unwrap();
+        }
     }
 }
 

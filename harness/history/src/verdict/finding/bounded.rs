@@ -50,8 +50,16 @@ pub(crate) fn shallow(mut value: Value) -> Value {
     fn limit(value: &mut Value, depth: usize) {
         match value {
             Value::Array(_) | Value::Object(_) if depth == 0 => *value = CUT.into(),
-            Value::Array(items) => items.iter_mut().for_each(|item| limit(item, depth - 1)),
-            Value::Object(members) => members.values_mut().for_each(|item| limit(item, depth - 1)),
+            Value::Array(items) => {
+                for item in items.iter_mut() {
+                    limit(item, depth - 1);
+                }
+            }
+            Value::Object(members) => {
+                for item in members.values_mut() {
+                    limit(item, depth - 1);
+                }
+            }
             _ => {}
         }
     }

@@ -100,8 +100,12 @@ impl Findings {
         for mut kind in self.kinds {
             self.judgement.detail(&format!("{}_count", kind.name.replace('-', "_")), kind.count);
             let omitted = kind.count - kind.described.len();
-            kind.described.last_mut().into_iter().for_each(|last| last.omitted = omitted);
-            kind.described.into_iter().for_each(|finding| self.judgement.add(finding));
+            for last in kind.described.last_mut() {
+                last.omitted = omitted;
+            }
+            for finding in kind.described {
+                self.judgement.add(finding);
+            }
         }
         self.judgement
     }
@@ -117,7 +121,9 @@ mod tests {
     fn all_findings_are_counted_and_the_first_ones_are_described() {
         let mut findings = Findings::of(&["lost"]);
         findings.unknown("unread", || "nothing was read".to_owned());
-        (0..9).for_each(|at| findings.broken("lost", || format!("{at} was lost")));
+        for at in 0..9 {
+            findings.broken("lost", || format!("{at} was lost"));
+        }
         assert_eq!(findings.count("lost"), 9);
         let judgement = findings.conclude();
         assert_eq!(judgement.valid, Verdict::Invalid);
@@ -143,7 +149,9 @@ mod tests {
         late(&mut findings, json!({}));
         let sentences = json!([{"key": 3, "node": "n4"}, {"node": "n4"}]);
         let mut many = Findings::of(&["late"]);
-        (0..1_000).for_each(|key| late(&mut many, json!({"key": key})));
+        for key in 0..1_000 {
+            late(&mut many, json!({"key": key}));
+        }
         assert_eq!(findings.conclude().details["locations"], sentences);
         assert_eq!(many.conclude().details["locations"].as_array().map(Vec::len), Some(LOCATIONS));
         let mut unknown = Findings::of(&["late"]);

@@ -45,9 +45,13 @@ impl Facts {
     /// Adds an operation, with its node and its times.
     pub fn add_operation(&mut self, operation: &Operation) {
         add_once(&mut self.operations, operation.invoke_index);
-        operation.node.iter().for_each(|node| self.add_node(node));
+        for node in operation.node.iter() {
+            self.add_node(node);
+        }
         self.add_time(operation.invoked_ns);
-        operation.completed_ns.into_iter().for_each(|ns| self.add_time(ns));
+        for ns in operation.completed_ns {
+            self.add_time(ns);
+        }
     }
 
     /// Adds a node by its name, unless it is there already.
@@ -63,10 +67,18 @@ impl Facts {
 
     /// Adds other facts. Where only one is possible, as for the wrong operation, the first is kept.
     pub fn merge(&mut self, other: Self) {
-        other.operations.into_iter().for_each(|index| add_once(&mut self.operations, index));
-        other.nodes.into_iter().for_each(|node| add_once(&mut self.nodes, node));
-        other.expected.into_iter().for_each(|value| add_once(&mut self.expected, value));
-        other.found.into_iter().for_each(|value| add_once(&mut self.found, value));
+        for index in other.operations {
+            add_once(&mut self.operations, index);
+        }
+        for node in other.nodes {
+            add_once(&mut self.nodes, node);
+        }
+        for value in other.expected {
+            add_once(&mut self.expected, value);
+        }
+        for value in other.found {
+            add_once(&mut self.found, value);
+        }
         if let Some(Interval { start_ns, end_ns }) = other.interval {
             self.add_time(start_ns);
             self.add_time(end_ns);

@@ -109,7 +109,9 @@ impl Message {
     /// does not name.
     #[must_use]
     pub fn with(mut self, others: impl IntoIterator<Item = Self>) -> Self {
-        others.into_iter().for_each(|other| self.facts.merge(*other.facts));
+        for other in others {
+            self.facts.merge(*other.facts);
+        }
         self
     }
 

@@ -70,7 +70,9 @@ fn each_access_of_transaction<'a>(operation: &'a Operation, mut visit: impl FnMu
             visit(Mode::Read, access);
         }
     }
-    own.into_iter().for_each(|write| visit(Mode::Write, write));
+    for write in own {
+        visit(Mode::Write, write);
+    }
 }
 
 /// The written values that the result of a read shows: the elements of a list, or else the result itself.
@@ -269,7 +271,9 @@ mod tests {
     fn in_passes(operations: Vec<Operation>) -> Judgement {
         let mut evidence = LateEvidence::default();
         let mut judgement = Judgement::new(Verdict::Valid);
-        operations.iter().for_each(|one| evidence.add(one));
+        for one in operations.iter() {
+            evidence.add(one);
+        }
         evidence.judge(&History { events: Vec::new(), operations }, &mut judgement);
         judgement
     }

@@ -110,9 +110,13 @@ impl LateEvidence {
             return;
         };
         self.all.mark_shown(last.among_all);
-        last.among_overwrites.into_iter().for_each(|place| self.overwrites.mark_shown(place));
+        if let Some(place) = last.among_overwrites {
+            self.overwrites.mark_shown(place);
+        }
         if let Some((name, place)) = &last.at_node {
-            self.by_node.get_mut(name).into_iter().for_each(|writes| writes.mark_shown(*place));
+            for writes in self.by_node.get_mut(name) {
+                writes.mark_shown(*place);
+            }
         }
         if is_read_only(read.operation) {
             self.for_read_only.mark_shown(last.among_all);

@@ -56,11 +56,15 @@ impl Kind {
         self.attempts.resize_with(begun.len(), Attempts::default);
         let waiting = self.attempts[self.succeeded..].iter_mut().zip(&begun[self.succeeded..]);
         if one.outcome == Outcome::Ok {
-            waiting.for_each(|(attempts, _)| attempts.success_ns = one.completed_ns);
+            for (attempts, _) in waiting {
+                attempts.success_ns = one.completed_ns;
+            }
             self.succeeded = begun.len();
         } else {
             let current = waiting.rev().take_while(|(_, time)| one.invoked_ns < time.next_ns);
-            current.for_each(|(attempts, _)| attempts.add_failure(one.invoked_ns));
+            for (attempts, _) in current {
+                attempts.add_failure(one.invoked_ns);
+            }
         }
     }
 }

@@ -76,7 +76,9 @@ fn number(script: &mut Script, next: &mut u64) {
             }
             Action::Snapshot(state, records) => {
                 *state = fresh(next);
-                records.iter_mut().for_each(|record| *record = fresh(next));
+                for record in records.iter_mut() {
+                    *record = fresh(next);
+                }
             }
             Action::SetTimer(_, _, then) => number(then, next),
             _ => {}

@@ -106,10 +106,16 @@ impl ScriptedNode {
                 Action::WriteBehind(record) => out.write_behind(record),
                 Action::Snapshot(state, records) => out.snapshot(state.to_string().into_bytes(), records),
                 Action::Send(to, number) => out.send(to, ScriptMessage { number, script: Script::new() }),
-                Action::Reply => ticket.into_iter().for_each(|ticket| out.reply(ticket, Ok(Reply::PlayOk))),
+                Action::Reply => {
+                    if let Some(ticket) = ticket {
+                        out.reply(ticket, Ok(Reply::PlayOk));
+                    }
+                }
                 Action::Refuse => {
                     let refusal = || Refusal::new(ErrorCode::Abort, "as scripted");
-                    ticket.into_iter().for_each(|ticket| out.reply(ticket, Err(refusal())));
+                    if let Some(ticket) = ticket {
+                        out.reply(ticket, Err(refusal()));
+                    }
                 }
                 Action::ReplyTo(ticket) => out.reply(Ticket(ticket), Ok(Reply::PlayOk)),
                 Action::SetTimer(timer, after_us, then) => {

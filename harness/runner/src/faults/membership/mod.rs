@@ -165,7 +165,9 @@ impl<'a> Membership<'a> {
     /// Notes which nodes are absent now, and which change is complete with that.
     fn confirm(&self, number: Option<u64>, absent: BTreeSet<NodeId>) {
         let state = &mut *lock(&self.state);
-        state.left.values_mut().for_each(|left| left.extend(absent.difference(&state.absent)));
+        for left in state.left.values_mut() {
+            left.extend(absent.difference(&state.absent));
+        }
         state.complete = number.unwrap_or(state.complete);
         state.absent = absent;
     }

@@ -96,9 +96,9 @@ impl FilterNetwork {
         };
         let mut reply = filter.ask(request).await.map_err(named)?;
         if let Reply::Counts(counts) = &mut reply {
-            counts
-                .iter_mut()
-                .for_each(|(from, it)| *it = it.plus(earlier.get(from).copied().unwrap_or_default()));
+            for (from, it) in counts.iter_mut() {
+                *it = it.plus(earlier.get(from).copied().unwrap_or_default());
+            }
         }
         Ok(reply)
     }

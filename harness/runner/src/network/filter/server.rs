@@ -91,7 +91,9 @@ impl Server {
         let mut script = String::new();
         for (&from, &state) in states {
             let link = self.link_from(from);
-            self.queue.iter().for_each(|(_, queue)| queue.set(link, state));
+            if let Some((_, queue)) = &self.queue {
+                queue.set(link, state);
+            }
             script += &Rule::of(state).script(path(&link));
         }
         self.nft.run(&script).map(drop)

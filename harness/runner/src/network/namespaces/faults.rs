@@ -59,7 +59,9 @@ impl PacketRules for NamespaceNetwork {
         Box::pin(async move {
             if let Some(queue) = &self.queue {
                 let of_links = states.iter().filter_map(|(path, state)| Some((link(path)?, *state)));
-                of_links.for_each(|(link, state)| queue.set(link, state));
+                for (link, state) in of_links {
+                    queue.set(link, state);
+                }
             }
             self.router
                 .set(&Vec::from_iter(states.iter().map(|(path, state)| (*path, Rule::of(*state)))))

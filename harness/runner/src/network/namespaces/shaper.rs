@@ -84,7 +84,9 @@ impl Shaper {
                 self.waiting.insert((if of == link { latest } else { turn.0 }, turn.1), (of, action));
             }
         }
-        replayed.into_iter().for_each(|bytes| _ = self.put(now, link, Action::Copy(bytes)));
+        for bytes in replayed {
+            _ = self.put(now, link, Action::Copy(bytes));
+        }
     }
 
     pub(super) fn shaped(&self, link: Link) -> Shaped {
@@ -178,7 +180,9 @@ mod tests {
         fn under(change: LinkChange) -> Self {
             let mut test = Self(Shaper::new(1), Instant::now());
             test.set(0, &[change]);
-            (0..3).for_each(|id| test.0.offer(LINK, Packet { id, bytes: bytes(id as u8) }, test.1));
+            for id in 0..3 {
+                test.0.offer(LINK, Packet { id, bytes: bytes(id as u8) }, test.1);
+            }
             test
         }
 

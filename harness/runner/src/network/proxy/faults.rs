@@ -54,7 +54,9 @@ impl ProxyNetwork {
         let counted = || (change, links.iter().map(|link| (*link, self.counters(*link))).collect());
         let mut changes = lock(&self.changes);
         changes.insert(fault, counted());
-        links.iter().try_for_each(|link| self.apply(*link, &changes))?;
+        for link in links.iter() {
+            self.apply(*link, &changes)?;
+        }
         // Messages that were delivered before the rule do not count.
         changes.insert(fault, counted());
         Ok(Outcome { evidence: json!({"links": links.len(), "rule": change}), ..Outcome::default() })
@@ -70,7 +72,9 @@ impl ProxyNetwork {
         };
         let seen: Vec<_> =
             links.into_iter().map(|(link, before)| (link, before, self.counters(link))).collect();
-        seen.iter().try_for_each(|(link, ..)| self.apply(*link, &changes))?;
+        for (link, ..) in seen.iter() {
+            self.apply(*link, &changes)?;
+        }
         Ok(evaluate(change, self.wiring.transport, &seen))
     }
 

@@ -155,7 +155,9 @@ impl Frames {
     pub fn release_held(&mut self, due: Instant, queue: &mut Queue) {
         if !self.inside {
             self.types.clear();
-            self.held.drain(..).for_each(|message| queue.push(due, message));
+            for message in self.held.drain(..) {
+                queue.push(due, message);
+            }
         }
     }
 

@@ -72,7 +72,9 @@ impl Proxies {
 
     /// Lets all links carry any protocol, not only lines. Cuts, delays and limits of the bandwidth then keep it intact.
     pub fn carry_streams(&self) {
-        self.links.values().for_each(|entry| entry.link.is_stream.store(true, Relaxed));
+        for entry in self.links.values() {
+            entry.link.is_stream.store(true, Relaxed);
+        }
     }
 
     /// The address that node `from` must use for node `to`.

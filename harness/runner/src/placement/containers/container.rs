@@ -194,7 +194,9 @@ impl Container {
     }
 
     fn set_asked(&self, asked: bool) {
-        lock(&self.latest).iter_mut().for_each(|latest| latest.asked = asked);
+        for latest in lock(&self.latest).iter_mut() {
+            latest.asked = asked;
+        }
     }
 
     async fn wait_for_end(&self) -> Option<Exit> {

@@ -88,7 +88,11 @@ impl Agent {
                 Ok(Some(Call::Ask(id, request))) => {
                     under_way.insert(id, tasks.spawn(Arc::clone(&self).answer(id, *request)));
                 }
-                Ok(Some(Call::Cancel(id))) => under_way.get(&id).into_iter().for_each(|task| task.abort()),
+                Ok(Some(Call::Cancel(id))) => {
+                    for task in under_way.get(&id) {
+                        task.abort();
+                    }
+                }
                 Ok(None) => break Ok(()),
                 Err(_) => break Err(io::Error::other("the lease has expired")),
             }

@@ -230,7 +230,9 @@ impl Shared {
         if process.pid.is_some() && process.pid != before.pid {
             mirror.note_start();
         }
-        chunks.iter().try_for_each(|chunk| mirror.write(chunk))?;
+        for chunk in chunks.iter() {
+            mirror.write(chunk)?;
+        }
         if let Some(caller) = lock(&self.waiting).remove(&id) {
             let _ = caller.send(result);
         }

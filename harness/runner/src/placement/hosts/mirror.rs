@@ -97,7 +97,9 @@ impl Mirror {
     /// Keeps the lines around the present end of the log.
     pub(super) fn note_start(&mut self) {
         let length = fs::metadata(self.directory.join(LOG)).map_or(0, |log| log.len());
-        self.caps.get_mut(LOG).into_iter().for_each(|cap| cap.keep_restart(length));
+        for cap in self.caps.get_mut(LOG) {
+            cap.keep_restart(length);
+        }
     }
 
     /// The name comes from another machine, so it is checked.

@@ -119,7 +119,9 @@ fn no_process_survives_if_the_controller_and_its_guards_are_killed_together() {
     let victims = [named("ordalia-guard"), vec![pid]].concat();
     // They are stopped first, so that none can react to the end of another.
     for signal in [Signal::SIGSTOP, Signal::SIGKILL] {
-        victims.iter().for_each(|victim| kill(Pid::from_raw(*victim), signal).unwrap());
+        for victim in victims.iter() {
+            kill(Pid::from_raw(*victim), signal).unwrap();
+        }
     }
     controller.wait().unwrap();
     eventually("no program runs", || !all.iter().any(|pid| runs(*pid) && has_name(*pid, "sleep")));

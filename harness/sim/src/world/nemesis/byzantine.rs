@@ -16,7 +16,9 @@ impl World<'_> {
     }
 
     pub(super) fn end_byzantine(&mut self, nodes: &[NodeId], fault: u64) -> Outcome {
-        nodes.iter().for_each(|id| self.remove_filter(*id, |order| order.fault == fault));
+        for id in nodes.iter() {
+            self.remove_filter(*id, |order| order.fault == fault);
+        }
         Outcome::on(&self.injectors.byzantine.remove(&fault).unwrap_or_default(), "byzantine")
     }
 

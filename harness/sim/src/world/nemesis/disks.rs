@@ -18,11 +18,15 @@ impl World<'_> {
             DiskFault::Restart { delay_ms } => {
                 self.begin_disk_fault(fault, nodes, DiskFault::Slow { delay_ms });
                 let hit: Vec<NodeId> = nodes.iter().copied().filter(|id| self.kill(*id, "killed")).collect();
-                hit.iter().for_each(|id| self.start(*id));
+                for id in hit.iter() {
+                    self.start(*id);
+                }
                 Outcome::on(&hit, "restarted")
             }
             DiskFault::Full | DiskFault::WriteError | DiskFault::SyncError => {
-                nodes.iter().for_each(|id| self.nodes[id.index()].full_by.push(fault));
+                for id in nodes.iter() {
+                    self.nodes[id.index()].full_by.push(fault);
+                }
                 Outcome::default()
             }
             DiskFault::Flip => {
@@ -57,7 +61,9 @@ impl World<'_> {
                 Outcome { effective, evidence: json!({ "writes_slowed": slowed }), error: None }
             }
             DiskFault::Full | DiskFault::WriteError | DiskFault::SyncError => {
-                nodes.iter().for_each(|id| self.nodes[id.index()].full_by.retain(|by| *by != fault));
+                for id in nodes.iter() {
+                    self.nodes[id.index()].full_by.retain(|by| *by != fault);
+                }
                 Outcome::on(&self.start_ended(fault, nodes), "ended_on_a_write")
             }
             DiskFault::Flip => self.end_kill(fault, nodes),

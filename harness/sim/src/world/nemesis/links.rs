@@ -11,8 +11,16 @@ impl World<'_> {
     pub(super) fn begin_change(&mut self, fault: u64, links: &[Link], change: LinkChange) -> Outcome {
         let timed = usize::try_from(fault).ok().and_then(|fault| self.settings.schedule.faults.get(fault));
         match timed.is_some_and(|timed| timed.until.is_some()) {
-            true => links.iter().for_each(|link| self.network.change_until_trigger(*link, fault, change)),
-            false => links.iter().for_each(|link| self.network.change(*link, fault, change)),
+            true => {
+                for link in links.iter() {
+                    self.network.change_until_trigger(*link, fault, change);
+                }
+            }
+            false => {
+                for link in links.iter() {
+                    self.network.change(*link, fault, change);
+                }
+            }
         }
         // A cut is always effective. Every other fault must affect a message.
         let is_cut = matches!(change, LinkChange::Cut(_));

@@ -111,7 +111,9 @@ impl World<'_> {
         let administrator = &mut self.injectors.administrator;
         if administrator.open.take_if(|open| is_answer && call > open.after_call).is_some() {
             administrator.outside.clone_from(&administrator.absent);
-            administrator.removed.values_mut().for_each(|removed| removed.extend(&administrator.absent));
+            for removed in administrator.removed.values_mut() {
+                removed.extend(&administrator.absent);
+            }
         }
     }
 }

@@ -65,12 +65,16 @@ impl World<'_> {
             self.injectors =
                 Injectors::new(&self.settings.schedule.led_by(self.cluster_view().roles().leader));
         }
-        self.injectors.nemesis.planned().for_each(|fault| self.advance_fault(fault, Input::Start));
+        for fault in self.injectors.nemesis.planned() {
+            self.advance_fault(fault, Input::Start);
+        }
     }
 
     /// Ends all faults. No fault begins after that.
     pub(super) fn stop_faults(&mut self) {
-        self.injectors.nemesis.planned().for_each(|fault| self.advance_fault(fault, Input::Stop));
+        for fault in self.injectors.nemesis.planned() {
+            self.advance_fault(fault, Input::Stop);
+        }
     }
 
     /// A node reported a trace event, which may fire a trigger. Faults that wait for it begin at once, before the

@@ -13,7 +13,9 @@ impl World<'_> {
     }
 
     pub(super) fn end_kill(&mut self, fault: u64, nodes: &[NodeId]) -> Outcome {
-        nodes.iter().for_each(|node| self.allow_start(*node, fault));
+        for node in nodes.iter() {
+            self.allow_start(*node, fault);
+        }
         Outcome::default()
     }
 
@@ -23,7 +25,9 @@ impl World<'_> {
     }
 
     pub(super) fn end_pause(&mut self, fault: u64, nodes: &[NodeId]) -> Outcome {
-        nodes.iter().for_each(|node| self.resume(*node, fault));
+        for node in nodes.iter() {
+            self.resume(*node, fault);
+        }
         Outcome::default()
     }
 
@@ -56,7 +60,9 @@ impl World<'_> {
     pub(super) fn start_ended(&mut self, fault: u64, nodes: &[NodeId]) -> Vec<NodeId> {
         let was_ended = |id: &NodeId| self.nodes[id.index()].killed_by.contains(&fault);
         let ended: Vec<NodeId> = nodes.iter().copied().filter(was_ended).collect();
-        ended.iter().for_each(|id| self.allow_start(*id, fault));
+        for id in ended.iter() {
+            self.allow_start(*id, fault);
+        }
         ended
     }
 

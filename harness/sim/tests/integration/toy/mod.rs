@@ -86,7 +86,9 @@ impl Node for Toy {
                     out.persist(record);
                 }
                 out.trace("append", record.to_string());
-                self.peers.iter().for_each(|peer| out.send(*peer, Message::Written));
+                for peer in self.peers.iter() {
+                    out.send(*peer, Message::Written);
+                }
                 out.reply(ticket, Ok(request));
             }
         }
@@ -109,7 +111,9 @@ impl Toy {
         if self.pings.is_multiple_of(PINGS) {
             out.trace("become-candidate", "");
         }
-        self.peers.iter().for_each(|peer| out.send(*peer, Message::Ping));
+        for peer in self.peers.iter() {
+            out.send(*peer, Message::Ping);
+        }
     }
 }
 

@@ -62,7 +62,9 @@ fn make(
     let mut all = defaults.clone();
     all.extend(given.clone());
     let mut plan = TestPlan::default();
-    all.iter().for_each(|(key, choice)| choice.setting.clone().apply(*key, &mut plan));
+    for (key, choice) in all.iter() {
+        choice.setting.clone().apply(*key, &mut plan);
+    }
     let missing = |what: &str, example: &str| {
         reader.source.wrong(line, format!("expected {what}, here or in [defaults], such as {example}"))
     };

@@ -21,9 +21,9 @@ impl PlanCatalog for Fake {
             false => Err(PlanError::new(setting, unknown(what, name, known.iter().copied()))),
         };
         named("target", "target", &plan.target, &["kv", "barrier"])?;
-        plan.options
-            .keys()
-            .try_for_each(|name| named("options", "option of kv", name, &["reads", "snapshot-every"]))?;
+        for name in plan.options.keys() {
+            named("options", "option of kv", name, &["reads", "snapshot-every"])?;
+        }
         named(
             "workload",
             "workload",

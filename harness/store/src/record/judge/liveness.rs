@@ -47,7 +47,9 @@ pub(super) fn judge_liveness(
     }
     if heal.problems.is_empty() && may_be_mistake_of_client(info, final_phase) {
         let missing = judgement.findings.iter_mut().filter(|finding| finding.kind != SETTLED_LATE);
-        missing.for_each(|finding| finding.valid = Verdict::Unknown);
+        for finding in missing {
+            finding.valid = Verdict::Unknown;
+        }
         judgement.valid =
             judgement.findings.iter().map(|finding| finding.valid).max().unwrap_or(Verdict::Valid);
     }

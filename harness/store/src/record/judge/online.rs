@@ -19,7 +19,9 @@ pub(super) fn follow(
         Paired::Completed(_, one) if sees(&one) => checker.completed(&one),
         _ => {}
     });
-    open.iter().filter(|(_, one)| sees(one)).for_each(|(_, one)| checker.completed(one));
+    for (_, one) in open.iter().filter(|(_, one)| sees(one)) {
+        checker.completed(one);
+    }
     checker.finish(&|keys| excerpt(history, keys))
 }
 

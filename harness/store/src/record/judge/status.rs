@@ -276,7 +276,11 @@ impl<'a> StatusJudge<'a> {
             (0, _) => self
                 .judgement
                 .detail(NOT_COMPARED, "no two nodes gave the hash of their state at the same index"),
-            _ => self.left_out().into_iter().for_each(|why| self.judgement.detail(LEFT_OUT, why)),
+            _ => {
+                for why in self.left_out() {
+                    self.judgement.detail(LEFT_OUT, why);
+                }
+            }
         }
     }
 

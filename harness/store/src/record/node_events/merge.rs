@@ -172,10 +172,9 @@ fn read_incarnations(
                 if incarnations.is_empty() {
                     incarnations.push(Incarnation::default());
                 }
-                incarnations
-                    .last_mut()
-                    .into_iter()
-                    .for_each(|incarnation| incarnation.events.push((last_ns, stored.clone())));
+                for incarnation in incarnations.last_mut() {
+                    incarnation.events.push((last_ns, stored.clone()));
+                }
             }
         }
         Ok(())

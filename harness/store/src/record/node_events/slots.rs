@@ -121,7 +121,9 @@ impl Slots {
         let slots: Vec<u16> =
             self.slots.range((actor, 0)..=(actor, u16::MAX)).map(|((_, slot), _)| *slot).collect();
         let events = slots.iter().filter_map(|slot| self.complete_open(actor, *slot, "crashed")).collect();
-        slots.iter().for_each(|slot| drop(self.slots.remove(&(actor, *slot))));
+        for slot in slots.iter() {
+            drop(self.slots.remove(&(actor, *slot)));
+        }
         events
     }
 

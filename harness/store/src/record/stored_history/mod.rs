@@ -89,13 +89,21 @@ impl StoredHistory {
         let mut first = Some(Vec::new());
         let recorded = stream_history(file, &mut |mut block| match &mut first {
             Some(events) if events.len() + block.len() <= most_loaded => events.append(&mut block),
-            _ => first.take().into_iter().flatten().chain(block).for_each(|event| survey.add(&event)),
+            _ => {
+                for event in first.take().into_iter().flatten().chain(block) {
+                    survey.add(&event);
+                }
+            }
         })?;
         let is_torn = recorded.torn_tail;
         if let Some(events) = first {
             match pair(&events) {
                 Ok(operations) => return Ok(Self { is_torn, ..History { events, operations }.into() }),
-                Err(_) => events.into_iter().for_each(|event| survey.add(&event)),
+                Err(_) => {
+                    for event in events {
+                        survey.add(&event);
+                    }
+                }
             }
         }
         let Survey { pairing, faults, unpaired, mut history } = survey;

@@ -60,7 +60,9 @@ pub(super) fn invariants() -> Invariant<CausalBroadcast> {
             if past.length > node.delivered.len() {
                 // A crash has taken back the last deliveries.
                 past = Past { counts: vec![0; past.counts.len()], ..Past::default() };
-                node.delivered.iter().for_each(|message| past.add(message));
+                for message in node.delivered.iter() {
+                    past.add(message);
+                }
             }
             for message in &node.delivered[past.length..] {
                 if message.sender == changed {

@@ -149,7 +149,9 @@ impl Node for CausalBroadcast {
             is_durable: crashes(&config.options) == Crashes::Recovery,
             bugs: Bugs::among(&config.bugs),
         };
-        disk.records.into_iter().for_each(|message| node.apply(message));
+        for message in disk.records {
+            node.apply(message);
+        }
         if REPAIR.text(&config.options) == "on" {
             out.set_timer(Repair, REPAIR_INTERVAL);
         }
@@ -172,7 +174,9 @@ impl Node for CausalBroadcast {
                 );
             }
             Input::Timer(Repair) => {
-                self.peers.iter().for_each(|peer| out.send(*peer, Message::Have(self.vector[peer.index()])));
+                for peer in self.peers.iter() {
+                    out.send(*peer, Message::Have(self.vector[peer.index()]));
+                }
                 out.set_timer(Repair, REPAIR_INTERVAL);
             }
             Input::Message { message: Message::Have(_), .. } | Input::HttpReply { .. } => {}
@@ -257,7 +261,9 @@ impl CausalBroadcast {
             (true, false) => out.write_behind(message.clone()),
             (false, _) => {}
         }
-        learned(message.dot(), Value::Null).into_iter().for_each(|event| out.node_event(event));
+        for event in learned(message.dot(), Value::Null) {
+            out.node_event(event);
+        }
         self.apply(message);
     }
 

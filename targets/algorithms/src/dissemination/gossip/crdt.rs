@@ -94,7 +94,9 @@ mod tests {
             (0..4_usize.pow(6)).map(|digits| [0, 2, 4, 6, 8, 10].map(|shift| (digits >> shift) & 3));
         let counter = |sequence: [usize; 6]| {
             let mut replica = Replica::default();
-            sequence.into_iter().for_each(|at| replica.merge(updates[at].0, &updates[at].1, bugs));
+            for at in sequence {
+                replica.merge(updates[at].0, &updates[at].1, bugs);
+            }
             replica.counter()
         };
         sequences.filter(|sequence| (0..4).all(|at| sequence.contains(&at))).map(counter).collect()

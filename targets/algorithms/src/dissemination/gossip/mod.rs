@@ -297,7 +297,9 @@ impl Gossip {
         while self.updates.contains_key(&(dot.0, *count + 1)) {
             *count += 1;
         }
-        learned(dot, ROUND_MS.into()).into_iter().for_each(|event| out.node_event(event));
+        for event in learned(dot, ROUND_MS.into()) {
+            out.node_event(event);
+        }
         true
     }
 }

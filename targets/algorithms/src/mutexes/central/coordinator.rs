@@ -76,7 +76,9 @@ impl CentralMutex {
         let Some(Coordinator { token: Token(epoch, _), ref joined, .. }) = self.coordinator else { return };
         out.set_timer(Timer::Tick, DELAY);
         let missing: Vec<NodeId> = self.nodes.iter().copied().filter(|node| !joined.contains(node)).collect();
-        missing.into_iter().for_each(|node| self.send(node, Message::TakeOver(epoch), env, out));
+        for node in missing {
+            self.send(node, Message::TakeOver(epoch), env, out);
+        }
         self.grant(env, out);
     }
 
@@ -93,9 +95,9 @@ impl CentralMutex {
             Call::Refused => return self.take_over(epoch, env, out),
             Call::Joined(waiting) => {
                 if coordinator.joined.insert(from) {
-                    waiting
-                        .into_iter()
-                        .for_each(|(number, key)| coordinator.queue(key).requests.push_back((from, number)));
+                    for (number, key) in waiting {
+                        coordinator.queue(key).requests.push_back((from, number));
+                    }
                 }
             }
             Call::Request(number, key) => coordinator.queue(key).requests.push_back((from, number)),
@@ -117,6 +119,8 @@ impl CentralMutex {
             grants.push((node, Message::Grant(number, *token)));
         }
         queues.retain(|_, queue| !queue.requests.is_empty());
-        grants.into_iter().for_each(|(node, grant)| self.send(node, grant, env, out));
+        for (node, grant) in grants {
+            self.send(node, grant, env, out);
+        }
     }
 }

@@ -228,7 +228,9 @@ impl RicartAgrawala {
         self.clock = self.clock.saturating_add(1);
         let stamp = Stamp(self.clock, self.id);
         out.send_all(&self.peers, &Message::Request { key: key.clone(), clock: self.clock });
-        self.owed.values_mut().for_each(|owed| *owed += 1);
+        for owed in self.owed.values_mut() {
+            *owed += 1;
+        }
         out.set_timer(Timer::Expire(stamp), REQUEST_TIMEOUT);
         // Only a client that holds a lock can be part of a deadlock.
         if self.own.values().any(|own| own.owner == owner) {

@@ -138,7 +138,9 @@ fn a_multi_is_atomic() {
     assert_eq!(names(&tree, "/a"), ["s0000000000"]);
     let planted = |bug: Option<Bug>| {
         let mut bugs = Bugs::default();
-        bug.into_iter().for_each(|bug| bugs.plant(bug));
+        if let Some(bug) = bug {
+            bugs.plant(bug);
+        }
         let action = Action::Multi(vec![set("/a", json!(3), Some(0))], Writer::default());
         Command { action, bugs }
     };

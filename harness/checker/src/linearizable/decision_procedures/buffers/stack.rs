@@ -260,6 +260,8 @@ fn merge(nested: &[Placed], mut passing: Vec<Pair>) -> Vec<usize> {
         }
         order.push(placed.call as usize);
     }
-    passing.for_each(|pair| add(pair, &mut order));
+    for pair in passing {
+        add(pair, &mut order);
+    }
     order
 }

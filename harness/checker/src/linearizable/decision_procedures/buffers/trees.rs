@@ -155,7 +155,7 @@ mod tests {
                 let lowest = counts.get(start..end).and_then(|counts| counts.iter().min().copied());
                 let change = change.max(-lowest.unwrap_or(0));
                 coverage.add(start, end, change);
-                (start..end).for_each(|at| counts[at] += change);
+                for at in start..end { counts[at] += change; }
             }
             if struck < count {
                 coverage.strike_out(struck);
@@ -172,7 +172,7 @@ mod tests {
         #[test]
         fn the_maximum_of_each_range_is_found(numbers in proptest::collection::vec(0u64..9, 1..20)) {
             let mut greatest = Greatest::new(numbers.len());
-            numbers.iter().enumerate().for_each(|(at, number)| greatest.set(at, *number));
+            for (at, number) in numbers.iter().enumerate() { greatest.set(at, *number); }
             for start in 0..numbers.len() {
                 for end in start..=numbers.len() {
                     let most = numbers[start..end].iter().copied().max().filter(|most| *most > 0);

@@ -63,7 +63,9 @@ impl Schedule {
     fn new(ends: Vec<Option<u64>>, updates: &[usize]) -> Self {
         let is_placed = vec![false; ends.len()];
         let mut is_update = vec![false; ends.len()];
-        updates.iter().for_each(|update| is_update[*update] = true);
+        for update in updates.iter() {
+            is_update[*update] = true;
+        }
         let mut ends: Vec<_> =
             ends.into_iter().enumerate().filter_map(|(call, end)| Some((end?, call))).collect();
         ends.sort_unstable_by_key(|end| std::cmp::Reverse(*end));
@@ -113,7 +115,9 @@ impl<M: Model> Pass<'_, M> {
         let Self { model, task, state, schedule, invoked, waiting, crashed } = self;
         let is_idle = |call: usize| model.step(state, &task.calls[call].op).as_ref() == Some(&*state);
         waiting.retain(|call| !schedule.is_placed[*call]);
-        waiting.extract_if(.., |call| is_idle(*call)).for_each(|call| schedule.place(call));
+        for call in waiting.extract_if(.., |call| is_idle(*call)) {
+            schedule.place(call);
+        }
         while let Some(call) =
             task.calls.get(*invoked).filter(|call| schedule.due().is_none_or(|(end, _)| call.invoke < end))
         {

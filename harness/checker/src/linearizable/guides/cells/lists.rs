@@ -14,7 +14,9 @@ impl Lists {
     /// So many lists. Each entry is the number of a list, and its next item.
     pub(super) fn of(count: usize, entries: impl DoubleEndedIterator<Item = (usize, usize)> + Clone) -> Self {
         let mut starts = vec![0; count + 1];
-        entries.clone().for_each(|(list, _)| starts[list] += 1);
+        for (list, _) in entries.clone() {
+            starts[list] += 1;
+        }
         for list in 1..=count {
             starts[list] += starts[list - 1];
         }

@@ -143,7 +143,9 @@ impl<'a> Order<'a> {
             && let Some(Placed { call, replaced, .. }) = self.placed.pop()
         {
             self.is_placed[call] = false;
-            replaced.into_iter().for_each(|value| self.held[self.cells.cell(value)] = value);
+            if let Some(value) = replaced {
+                self.held[self.cells.cell(value)] = value;
+            }
             if call < invoked {
                 self.wait(call);
             }

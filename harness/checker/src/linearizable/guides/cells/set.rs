@@ -34,7 +34,9 @@ pub(crate) fn of_set(
         }));
     }
     let mut initial = Vec::from_iter((0..elements.lifetimes.len() as u32).map(|element| 2 * element));
-    task.init.iter().for_each(|element| initial[element.number() as usize] = value(element, true));
+    for element in task.init.iter() {
+        initial[element.number() as usize] = value(element, true);
+    }
     Ok(Box::new(Cells::new(calls, initial, 2)))
 }
 
@@ -68,7 +70,9 @@ impl Elements {
         let mut lifetimes =
             vec![Lifetime { first: None, added: 0, gone: u64::MAX }; largest.number() as usize + 1];
         let mut coming = Vec::from_iter(task.init.iter());
-        coming.iter().for_each(|element| lifetimes[element.number() as usize].first = Some(0));
+        for element in coming.iter() {
+            lifetimes[element.number() as usize].first = Some(0);
+        }
         for call in &task.calls {
             let (SetOp::Add(element) | SetOp::Remove(element)) = call.op else { continue };
             let lifetime = &mut lifetimes[element.number() as usize];

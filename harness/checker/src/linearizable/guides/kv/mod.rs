@@ -42,14 +42,18 @@ pub(crate) fn observed_strings(task: &Task<Kv>) -> Option<HashSet<Text>> {
 /// What the appends of each piece do, if that is certain. All strings that nobody sees are one more value.
 fn appends_as_accesses(strings: &Strings) -> Option<Vec<Access>> {
     let mut accesses = vec![Some(Access::Write(strings.states.len() as u32)); strings.pieces.len()];
-    strings.states.iter().flat_map(|state| &state.ways).for_each(|way| accesses[way.piece as usize] = None);
+    for way in strings.states.iter().flat_map(|state| &state.ways) {
+        accesses[way.piece as usize] = None;
+    }
     let mut counts = vec![0; strings.pieces.len()];
     let mut is_needed = vec![false; strings.states.len()];
     for call in &strings.calls {
         match &call.op {
             Step::Append(piece) => counts[*piece as usize] += 1,
             Step::Whole(access) if call.complete.is_some() => {
-                access.needs().iter().for_each(|state| is_needed[*state as usize] = true);
+                for state in access.needs().iter() {
+                    is_needed[*state as usize] = true;
+                }
             }
             Step::Whole(_) => {}
         }

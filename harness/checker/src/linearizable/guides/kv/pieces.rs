@@ -57,7 +57,9 @@ impl Pieces {
             }
         }
         let mut ranks = vec![0; strings.states.len()];
-        strings.shortest_first.iter().enumerate().for_each(|(rank, state)| ranks[*state] = rank);
+        for (rank, state) in strings.shortest_first.iter().enumerate() {
+            ranks[*state] = rank;
+        }
         Self { strings, writes, appends, ranks }
     }
 

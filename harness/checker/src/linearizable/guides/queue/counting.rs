@@ -42,10 +42,13 @@ pub(super) fn contradiction(queue: &Queue) -> Option<u64> {
     let (puts, takes): (Vec<&Span>, Vec<&Span>) = all.partition(|span| matches!(span.op, BufferOp::Put(_)));
     // For each value the invocations of its puts, the first one last.
     let mut invocations = vec![Vec::new(); queue.values];
-    sorted(puts, |put| u64::MAX - put.from)
-        .for_each(|put| invocations[put.value().unwrap_or(0)].push(put.from));
+    for put in sorted(puts, |put| u64::MAX - put.from) {
+        invocations[put.value().unwrap_or(0)].push(put.from);
+    }
     let mut spare = Vec::from_iter(invocations.iter().map(|puts| puts.len() as i64));
-    queue.takes.iter().filter_map(Span::value).for_each(|value| spare[value] -= 1);
+    for value in queue.takes.iter().filter_map(Span::value) {
+        spare[value] -= 1;
+    }
     let mut balance = Balance { excess: vec![0; queue.values], spare, uncovered: 0, overdrawn: 0 };
     let mut puts = sorted(queue.puts.iter().collect(), |put| put.by).peekable();
     let mut takes = sorted(takes, |take| take.from).peekable();
@@ -56,7 +59,9 @@ pub(super) fn contradiction(queue: &Queue) -> Option<u64> {
             balance.change(put.value().unwrap_or(0), 1);
         }
         while let Some(other) = takes.next_if(|other| other.from <= take.by) {
-            other.value().into_iter().for_each(|value| balance.change(value, -1));
+            for value in other.value() {
+                balance.change(value, -1);
+            }
             balance.uncovered -= i64::from(other.op == BufferOp::TakeUnknown);
         }
         if balance.uncovered > 0 || balance.overdrawn > 0 {

@@ -71,7 +71,9 @@ pub(crate) fn of_queue(
     }
     for spans in [&mut queue.puts, &mut queue.takes] {
         let by_completion = sorted_by((0..spans.len()).collect(), &|at| spans[at].by);
-        (0..).zip(by_completion).for_each(|(rank, at)| spans[at].rank = rank);
+        for (rank, at) in (0..).zip(by_completion) {
+            spans[at].rank = rank;
+        }
     }
     Ok(Box::new(queue))
 }

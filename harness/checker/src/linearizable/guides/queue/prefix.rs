@@ -191,7 +191,9 @@ impl<'a> Successors<'a> {
             let choice = std::mem::take(self.choice(put));
             if let (BufferOp::Put(value), true) = (put.op, choice.put.is_some() && choice.tried != Some(0)) {
                 let takes = self.crashed(prefix, BufferOp::Take(value), deadline).into_iter().chain(unknown);
-                takes.for_each(|take| found(Pair { put: Part::Completed(at), take }));
+                for take in takes {
+                    found(Pair { put: Part::Completed(at), take });
+                }
             }
         }
         for value in prefix.takes.spans(&queue.takes).filter_map(|(_, take)| take.value()) {

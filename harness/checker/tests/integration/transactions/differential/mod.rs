@@ -114,7 +114,9 @@ fn sample(histories: u64, has_timestamps: bool) {
 
 #[test]
 fn all_histories_of_two_transactions() {
-    [[0, 1], [10, 11], [0, 10]].into_iter().for_each(|keys| exhaust(2, keys));
+    for keys in [[0, 1], [10, 11], [0, 10]] {
+        exhaust(2, keys);
+    }
 }
 
 #[second_tier]
@@ -141,9 +143,9 @@ fn long_searches_end_with_a_certificate() {
 #[test]
 #[ignore = "takes minutes"]
 fn all_histories_of_four_transactions_on_registers_and_of_three_on_lists() {
-    [(3, [0, 1]), (3, [10, 11]), (3, [0, 10]), (4, [0, 1])]
-        .into_iter()
-        .for_each(|(count, keys)| exhaust(count, keys));
+    for (count, keys) in [(3, [0, 1]), (3, [10, 11]), (3, [0, 10]), (4, [0, 1])] {
+        exhaust(count, keys);
+    }
 }
 
 #[test]

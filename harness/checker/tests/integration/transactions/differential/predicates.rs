@@ -129,7 +129,9 @@ impl World {
                 let versions = versions.chain([Vec::new()]).filter(|seen| !self.matches(query, *key, seen));
                 let mut with = Vec::new();
                 for seen in versions {
-                    worlds.iter_mut().for_each(|world| world[id].ops[at] = Op::Read(*key, seen.clone()));
+                    for world in worlds.iter_mut() {
+                        world[id].ops[at] = Op::Read(*key, seen.clone());
+                    }
                     with.extend(worlds.clone());
                 }
                 worlds = Some(with).filter(|worlds| worlds.len() <= MOST_EXPLANATIONS)?;

@@ -69,7 +69,9 @@ impl<S: Scheduler> Follower<'_, S> {
             self.pause((begun.elapsed() / 30).clamp(PAUSES[0], PAUSES[1]));
             (activity, missing) = self.poll_patiently()?;
         }
-        self.end_job().err().iter().for_each(|error| note!("the job may be left: {error:#}"));
+        for error in self.end_job().err().iter() {
+            note!("the job may be left: {error:#}");
+        }
         Ok(true)
     }
 

@@ -91,6 +91,8 @@ pub fn text_of(path: &Path) -> Result<&str, Failure> {
 /// Counts equal states.
 pub fn counted(states: impl Iterator<Item = String>) -> BTreeMap<String, usize> {
     let mut counts = BTreeMap::new();
-    states.for_each(|state| *counts.entry(state).or_default() += 1);
+    for state in states {
+        *counts.entry(state).or_default() += 1;
+    }
     counts
 }

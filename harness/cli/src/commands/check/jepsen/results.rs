@@ -39,7 +39,11 @@ impl Results {
                 _ if is_in_string => {}
                 '{' => open.push(String::new()),
                 '}' => maps.extend(open.pop().map(|text| Entries { text, is_outermost: open.is_empty() })),
-                _ => open.last_mut().into_iter().for_each(|text| text.push(letter)),
+                _ => {
+                    for text in open.last_mut() {
+                        text.push(letter);
+                    }
+                }
             }
         }
         Self(maps)

@@ -81,7 +81,9 @@ impl HostDriver {
 
     fn set_now(&mut self, now: Duration) {
         let span = now - self.now;
-        self.machines.iter().for_each(|machine| machine.host.advance_clock(span));
+        for machine in self.machines.iter() {
+            machine.host.advance_clock(span);
+        }
         self.now = now;
     }
 
