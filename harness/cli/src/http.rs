@@ -15,7 +15,7 @@ use tokio::net::TcpListener;
 /// The time that a client has for the head of a request.
 const HEAD_TIME: Duration = Duration::from_secs(10);
 /// The maximum number of connections. Beyond it the oldest is closed, so slow clients cannot keep others out.
-const MOST_CONNECTIONS: usize = 256;
+const MAX_CONNECTIONS: usize = 256;
 
 /// Listens at an address that `flag` has set.
 pub async fn listen(address: SocketAddr, flag: &str) -> Result<TcpListener, Failure> {
@@ -37,7 +37,7 @@ pub async fn serve(listener: TcpListener, router: Router) {
             continue;
         };
         connections.retain(|connection| !connection.is_finished());
-        if connections.len() == MOST_CONNECTIONS {
+        if connections.len() == MAX_CONNECTIONS {
             connections.remove(0).abort();
         }
         let mut http = http1::Builder::new();

@@ -57,7 +57,7 @@ struct Tail {
 
 impl Tail {
     /// The most that is read at a time, so that a flood of lines does not hold up the clients.
-    const MOST_BYTES: u64 = 1 << 20;
+    const MAX_BYTES: u64 = 1 << 20;
 
     /// Whether the text is among the bytes that the log has got since the last call.
     fn finds(&mut self, mut log: File, text: &[u8]) -> io::Result<bool> {
@@ -66,7 +66,7 @@ impl Tail {
             self.offset = 0;
         }
         log.seek(SeekFrom::Start(self.offset))?;
-        self.offset += log.take(Self::MOST_BYTES).read_to_end(&mut self.recent)? as u64;
+        self.offset += log.take(Self::MAX_BYTES).read_to_end(&mut self.recent)? as u64;
         let is_found = memchr::memmem::find(&self.recent, text).is_some();
         self.recent.drain(..self.recent.len().saturating_sub(text.len().saturating_sub(1)));
         Ok(is_found)

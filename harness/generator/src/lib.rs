@@ -17,5 +17,5 @@ pub use generator::{Context, Generator, Next, Op, Thread};
 pub use interpreter::{Interpreter, Invocation, Poll, SuspendedLoad};
 pub use probe::Probe;
 pub use routing::Routing;
-pub use shape::{Bursts, LoadShape, MOST_KEYS};
+pub use shape::{Bursts, LoadShape, MAX_KEYS};
 pub use workload::{Completion, Reply, Workload, WorkloadInfo, WorkloadSettings, unsupported};

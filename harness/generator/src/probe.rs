@@ -19,13 +19,13 @@ use crate::{Context, Generator, Next, Op, SuspendedLoad, Thread, Workload};
 const THREADS: usize = 3;
 
 /// The most nodes that are asked. Only simulated clusters have more.
-const MOST_NODES: usize = 100;
+const MAX_NODES: usize = 100;
 
 /// The most operations in a row that a thread sends to one node. Some threads never invoke all kinds.
 const LONGEST_VISIT: u64 = 30;
 
 /// The shortest time limit, so that a very short limit for liveness leaves time for some operations.
-const LEAST_LIMIT_NS: u64 = 1_000_000_000;
+const MIN_LIMIT_NS: u64 = 1_000_000_000;
 
 /// If too few operations have failed to be sure, the probe goes on for this multiple of its time limit.
 const OVERTIME: u64 = 3;
@@ -35,7 +35,7 @@ const PAUSE_DIVISOR: u64 = 50;
 const LONGEST_PAUSE_NS: u64 = 100_000_000;
 
 /// How often the clock of the load is put forward to get one operation.
-const MOST_SKIPS: usize = 100;
+const MAX_SKIPS: usize = 100;
 
 /// The operations of one thread at one node. A thread stays while it succeeds, because a lock or a session may belong to
 /// the node.
@@ -85,7 +85,7 @@ impl<'w> Probe<'w> {
         kinds.retain(|_, invoked| checkers.iter().any(|checker| checker.requires(invoked.f)));
         let threads: BTreeSet<Thread> = (0..THREADS).chain(kinds.values().map(|kind| kind.thread)).collect();
         let nodes: Vec<NodeId> =
-            Group::for_clients(groups).into_iter().filter(|node| can_run(*node)).take(MOST_NODES).collect();
+            Group::for_clients(groups).into_iter().filter(|node| can_run(*node)).take(MAX_NODES).collect();
         let unasked = |node: &NodeId| ProbedNode { name: node.to_string(), attempts: BTreeMap::new() };
         let results = Probed {
             took_ns: 0,
@@ -100,7 +100,7 @@ impl<'w> Probe<'w> {
             threads: threads.into_iter().collect(),
             nodes,
             visits: BTreeMap::new(),
-            limit_ns: limit_ns.max(LEAST_LIMIT_NS),
+            limit_ns: limit_ns.max(MIN_LIMIT_NS),
             progress_ns: 0,
             invoked_ns: 0,
             results,
@@ -133,7 +133,7 @@ impl<'w> Probe<'w> {
 
     /// The next operation of the load for one of these threads, without waiting for its time.
     fn generate(&mut self, context: &Context<'_>, free: &[Thread]) -> Option<(Op, Thread)> {
-        for _ in (0..MOST_SKIPS).take_while(|_| !free.is_empty()) {
+        for _ in (0..MAX_SKIPS).take_while(|_| !free.is_empty()) {
             let time = context.time.saturating_add(self.ahead_ns);
             match self.load.next(&Context { time, free, threads: context.threads }) {
                 Next::Op { op, thread, .. } => return Some((op, thread)),

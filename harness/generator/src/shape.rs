@@ -4,16 +4,16 @@ use ordalia_history::Value;
 use serde::{Deserialize, Serialize};
 
 /// The most objects in use at a time.
-pub const MOST_KEYS: u64 = 10_000;
+pub const MAX_KEYS: u64 = 10_000;
 
 /// The largest padded value, in bytes.
-const MOST_BYTES: u64 = 1 << 20;
+const MAX_BYTES: u64 = 1 << 20;
 
 /// The most reads and writes in one transaction.
-const MOST_STEPS: u64 = 1_000;
+const MAX_STEPS: u64 = 1_000;
 
 /// The highest limit for the writes of one key.
-const MOST_WRITES: u64 = 1_000_000_000;
+const MAX_WRITES: u64 = 1_000_000_000;
 
 /// The longest time from one burst to the next: an hour.
 const LONGEST_LULL_MS: u64 = 3_600_000;
@@ -61,10 +61,10 @@ impl LoadShape {
             }
             _ => Ok(()),
         };
-        within("keys", self.keys, MOST_KEYS)?;
-        within("value-size", self.value_bytes, MOST_BYTES)?;
-        within("max-txn-length", self.max_txn_length, MOST_STEPS)?;
-        within("max-writes-per-key", self.max_writes_per_key, MOST_WRITES)?;
+        within("keys", self.keys, MAX_KEYS)?;
+        within("value-size", self.value_bytes, MAX_BYTES)?;
+        within("max-txn-length", self.max_txn_length, MAX_STEPS)?;
+        within("max-writes-per-key", self.max_writes_per_key, MAX_WRITES)?;
         let Some(Bursts { every_ms, for_ms }) = self.bursts else { return Ok(()) };
         within("every_ms of bursts", Some(every_ms), LONGEST_LULL_MS)?;
         within("for_ms of bursts", Some(for_ms), every_ms)
@@ -72,14 +72,14 @@ impl LoadShape {
 
     /// The number of objects in use at a time, at least one. `usual` is that of the workload.
     pub fn keys_or(&self, usual: u64) -> u64 {
-        self.keys.unwrap_or(usual).clamp(1, MOST_KEYS)
+        self.keys.unwrap_or(usual).clamp(1, MAX_KEYS)
     }
 
     /// The value as it is written: padded to its length, if one is given. Different values stay different.
     pub fn padded(&self, value: Value) -> Value {
         let Some(bytes) = self.value_bytes else { return value };
         let text = value.as_str().map_or_else(|| value.to_string(), ToOwned::to_owned);
-        let missing = (bytes.min(MOST_BYTES) as usize).saturating_sub(text.len());
+        let missing = (bytes.min(MAX_BYTES) as usize).saturating_sub(text.len());
         Value::String(text + &"-".repeat(missing))
     }
 }
@@ -91,8 +91,8 @@ mod tests {
     #[test]
     fn values_can_be_as_long_as_the_limit_and_no_longer() {
         let of = |bytes| LoadShape { value_bytes: Some(bytes), ..LoadShape::default() };
-        assert_eq!(of(MOST_BYTES).padded(7.into()).as_str().map(str::len), Some(1 << 20));
-        assert!(of(MOST_BYTES).check().is_ok() && of(MOST_BYTES + 1).check().is_err());
+        assert_eq!(of(MAX_BYTES).padded(7.into()).as_str().map(str::len), Some(1 << 20));
+        assert!(of(MAX_BYTES).check().is_ok() && of(MAX_BYTES + 1).check().is_err());
     }
 
     #[test]
@@ -106,6 +106,6 @@ mod tests {
     #[test]
     fn the_number_of_keys_is_that_of_the_workload_unless_it_is_given() {
         let keys = |keys| LoadShape { keys, ..LoadShape::default() }.keys_or(12);
-        assert_eq!([keys(None), keys(Some(3)), keys(Some(0)), keys(Some(u64::MAX))], [12, 3, 1, MOST_KEYS]);
+        assert_eq!([keys(None), keys(Some(3)), keys(Some(0)), keys(Some(u64::MAX))], [12, 3, 1, MAX_KEYS]);
     }
 }

@@ -1,7 +1,7 @@
 //! Reads the integers that most of a large history consists of.
 
 /// The most digits of which every number fits in 64 bits.
-const MOST_DIGITS: usize = 19;
+const MAX_DIGITS: usize = 19;
 
 /// The decimal number with which a text begins, and its length. `None` if there is none, if it has a leading zero, or if it has
 /// more than 19 digits.
@@ -13,7 +13,7 @@ pub(crate) fn leading_integer(text: &[u8]) -> Option<(u64, usize)> {
         number = number.wrapping_mul(10).wrapping_add(digit.into());
         length = length + 1;
     }
-    (length == 1 || (2..=MOST_DIGITS).contains(&length) && text[0] != b'0').then_some((number, length))
+    (length == 1 || (2..=MAX_DIGITS).contains(&length) && text[0] != b'0').then_some((number, length))
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@
 use serde_json::{Value, json};
 
 /// The most digits of an integer. With so many, no sum overflows.
-const MOST_DIGITS: usize = 18;
+const MAX_DIGITS: usize = 18;
 /// The lengths that stand for an operand that is no list.
 const NIL: i64 = -1;
 const INTEGER: i64 = -2;
@@ -195,7 +195,7 @@ impl<const IS_EDN: bool> Parser<'_, IS_EDN> {
             integer = integer.wrapping_mul(10).wrapping_add((digit - b'0').into());
             length = length + 1;
         }
-        if !(1..=MOST_DIGITS).contains(&length) || text[0] == b'0' && (length > 1 || is_negative) {
+        if !(1..=MAX_DIGITS).contains(&length) || text[0] == b'0' && (length > 1 || is_negative) {
             return None;
         }
         self.rest = &text[length..];

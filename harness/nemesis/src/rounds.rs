@@ -11,7 +11,7 @@ use crate::script::Script;
 use crate::{CutMode, Delay, Fault, Kill, Link, Partition, PartitionShape, Pause, Role, Targets, TimedFault};
 
 /// The most rounds of a scenario.
-const MOST_ROUNDS: u64 = 5;
+const MAX_ROUNDS: u64 = 5;
 /// The ranges for the length of a round: often shorter than an election, about as long, or long enough for a new leader to commit.
 const LENGTHS_MS: [(u64, u64); 3] = [(150, 750), (450, 1050), (750, 1500)];
 const CALM_MS: (u64, u64) = (600, 1500);
@@ -100,7 +100,7 @@ impl Script<'_> {
     /// Adds a few rounds, and returns their end.
     fn scenario(&mut self, from_ms: u64, style: &Style) -> u64 {
         let mut at_ms = from_ms;
-        for _ in 0..self.rng.between(1, MOST_ROUNDS) {
+        for _ in 0..self.rng.between(1, MAX_ROUNDS) {
             let for_ms = self.round(at_ms, style);
             if style.deposes && self.rng.one_in(2) {
                 self.depose(at_ms, for_ms, style);

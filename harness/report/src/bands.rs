@@ -34,7 +34,7 @@ pub(crate) struct Rows {
 }
 
 /// The most rows of labels. If they need more, they are shortened.
-const MOST_ROWS: usize = 6;
+const MAX_ROWS: usize = 6;
 
 /// Pixels between one label and the next.
 const GAP: f64 = 8.0;
@@ -55,18 +55,18 @@ pub fn text_width(text: &str, size: f64) -> f64 {
 /// rows, the labels are shortened, then left out.
 pub(crate) fn stagger(spans: &[Span], edge: f64, size: f64) -> Rows {
     let full = place(spans, edge, size, |span| span.label.clone());
-    if full.count <= MOST_ROWS {
+    if full.count <= MAX_ROWS {
         return full;
     }
     let short = place(spans, edge, size, |span| span.short.clone());
-    if short.count <= MOST_ROWS {
+    if short.count <= MAX_ROWS {
         return short;
     }
     let mut bare = place(spans, edge, size, |_| String::new());
     for placed in &mut bare.placed {
-        placed.row = placed.row.min(MOST_ROWS - 1);
+        placed.row = placed.row.min(MAX_ROWS - 1);
     }
-    bare.count = bare.count.min(MOST_ROWS);
+    bare.count = bare.count.min(MAX_ROWS);
     bare
 }
 
@@ -102,7 +102,7 @@ mod tests {
         let spans: Vec<Span> =
             (0..40).map(|at| span(f64::from(at) * 25.0, f64::from(at) * 25.0 + 40.0, "kill n2")).collect();
         let rows = stagger(&spans, 1000.0, 11.0);
-        assert!(rows.count <= MOST_ROWS);
+        assert!(rows.count <= MAX_ROWS);
         for (a, first) in rows.placed.iter().enumerate() {
             for second in &rows.placed[a + 1..] {
                 let apart = first.text_left + text_width(&first.text, 11.0) <= second.text_left;
@@ -125,8 +125,8 @@ mod tests {
                 .collect()
         };
         let short = stagger(&close(90, 10.0), 1000.0, 11.0);
-        assert!(short.count <= MOST_ROWS && short.placed.iter().all(|placed| placed.text == "#1"));
+        assert!(short.count <= MAX_ROWS && short.placed.iter().all(|placed| placed.text == "#1"));
         let bare = stagger(&close(900, 1.0), 1000.0, 11.0);
-        assert!(bare.count <= MOST_ROWS && bare.placed.iter().all(|placed| placed.text.is_empty()));
+        assert!(bare.count <= MAX_ROWS && bare.placed.iter().all(|placed| placed.text.is_empty()));
     }
 }

@@ -9,7 +9,7 @@ use crate::load::Loaded;
 use crate::{format, markup, violation};
 
 /// The most failing keys of a long history that are drawn.
-const MOST_KEYS: usize = 20;
+const MAX_KEYS: usize = 20;
 
 /// The operations on the first failing keys of a history.
 #[derive(Debug)]
@@ -27,7 +27,7 @@ impl Excerpt {
         let invocations = std::mem::take(&mut visualization.invocations);
         keys.retain(|key| key.verdict == Verdict::Invalid && key.stuck.is_some());
         keys.sort_by_key(|key| (key.minimal.is_empty(), key.failure.is_none(), key.stuck));
-        keys.truncate(MOST_KEYS);
+        keys.truncate(MAX_KEYS);
         keys.shrink_to_fit();
 
         let names: HashSet<_> = keys.iter().map(|key| &key.key).collect();

@@ -11,7 +11,7 @@ use crate::scatter::Points;
 use crate::throughput::Completions;
 
 /// The most different errors that are counted with their texts. A text may have a number that never repeats.
-const MOST_ERROR_TEXTS: usize = 10_000;
+const MAX_ERROR_TEXTS: usize = 10_000;
 
 /// Operations by outcome.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -146,7 +146,7 @@ impl Statistics {
         }
         self.completions.add(one);
         self.points.add(one);
-        let has_room = self.error_texts.len() < MOST_ERROR_TEXTS;
+        let has_room = self.error_texts.len() < MAX_ERROR_TEXTS;
         let text = one.error.as_ref().map(ToString::to_string);
         if let Some(text) = text.filter(|text| has_room || self.error_texts.contains_key(text)) {
             *self.error_texts.entry(text).or_default() += 1;

@@ -6,14 +6,14 @@ use ordalia_node::{NodeId, Status};
 use ordalia_store::record::{ConfinedPath, RecordError, StatusSample, each_json_line};
 
 /// The most changes that are read. They take about 150 MB.
-const MOST_CHANGES: usize = 1_000_000;
+const MAX_CHANGES: usize = 1_000_000;
 
 /// The samples of a file that the report shows, in their order: those with a new role or term of a node, and the last ones.
 pub(crate) fn changes(path: &ConfinedPath) -> Result<Vec<StatusSample>, RecordError> {
     let mut changes = Changes::default();
     each_json_line(path, "a node's status", |sample| changes.add(sample))?;
-    if changes.kept.len() > MOST_CHANGES {
-        let expected = format!("at most {MOST_CHANGES} changes of a role or a term");
+    if changes.kept.len() > MAX_CHANGES {
+        let expected = format!("at most {MAX_CHANGES} changes of a role or a term");
         return Err(RecordError::TooLarge { path: path.path().to_owned(), expected });
     }
     Ok(changes.finish())
@@ -38,7 +38,7 @@ impl Changes {
         let node = sample.node;
         let before = self.last.remove(&sample.node);
         if before.as_ref().is_none_or(|(_, before)| state(before) != state(&sample))
-            && self.kept.len() <= MOST_CHANGES
+            && self.kept.len() <= MAX_CHANGES
         {
             let status = state(&sample).map(|(role, term)| Status { term, ..Status::of(role) });
             self.kept.push((self.count, StatusSample { time: sample.time, node, status, pid: None }));

@@ -210,7 +210,7 @@ impl SimSettings {
 
     /// Whether the cluster is so large that its trace and its links would fill the memory.
     pub fn is_large(&self) -> bool {
-        self.nodes > TestPlan::MOST_PROCESSES
+        self.nodes > TestPlan::MAX_PROCESSES
     }
 
     /// Whether an invariant or an assertion is checked.

@@ -14,7 +14,7 @@ use rustix::fs::{Mode, OFlags, ResolveFlags, open, openat2};
 use crate::call::{Length, Offset, WRITES, Write};
 
 /// The kernel refuses a call with more vectors.
-const MOST_VECTORS: u64 = 1024;
+const MAX_VECTORS: u64 = 1024;
 
 /// Memory is mapped in multiples of this size.
 const PAGE_BYTES: u64 = 4096;
@@ -113,7 +113,7 @@ impl Caller {
         let length = match write.length {
             Length::Bytes(length) => length,
             Length::Vectors { address, count } => {
-                let words = self.read_words(address, 2 * count.min(MOST_VECTORS) as usize)?;
+                let words = self.read_words(address, 2 * count.min(MAX_VECTORS) as usize)?;
                 words.into_iter().skip(1).step_by(2).fold(0, u64::saturating_add)
             }
         };

@@ -15,7 +15,7 @@ use crate::data::{Entry, Inode};
 use crate::{DataDirectory, SupervisorError};
 
 /// The most bytes that a truncation takes from the used part of a file.
-const MOST_CUT: u64 = 4096;
+const MAX_CUT: u64 = 4096;
 
 /// Patterns for files in a data directory, such as `wal/*.log` or `**/*.sst`. Without any, all files match.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -168,7 +168,7 @@ impl Victim {
     }
 
     fn truncate(self, rng: &mut ChaCha8Rng) -> io::Result<Damaged> {
-        let mut used = vec![0; rng.random_range(1..=self.used.min(MOST_CUT)) as usize];
+        let mut used = vec![0; rng.random_range(1..=self.used.min(MAX_CUT)) as usize];
         let inode = Inode::of(&self.entry.metadata);
         let offset = self.used - used.len() as u64;
         self.file.read_exact_at(&mut used, offset)?;

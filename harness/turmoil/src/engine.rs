@@ -62,11 +62,11 @@ pub(crate) fn fault_model<S: Service>() -> FaultModel {
 }
 
 /// Each step of turmoil visits each pair of hosts for each host.
-const MOST_NODES: u16 = 25;
+const MAX_NODES: u16 = 25;
 
 fn check_size<S: Service>(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), String> {
-    if nodes > MOST_NODES {
-        return Err(format!("expected at most {MOST_NODES} nodes in turmoil, found {nodes}"));
+    if nodes > MAX_NODES {
+        return Err(format!("expected at most {MAX_NODES} nodes in turmoil, found {nodes}"));
     }
     at_least(S::SIZES.iter().copied().min().unwrap_or(1), nodes, "Service::SIZES has no smaller cluster")
 }

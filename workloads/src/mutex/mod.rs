@@ -30,7 +30,7 @@ const SLOW_EVERY_NS: u64 = 4_000_000_000;
 const ABANDONED_NS: u64 = 4_000_000_000;
 /// The usual number of locks, and the most: with more of them, clients would not compete.
 const LOCKS: u64 = 2;
-const MOST_LOCKS: u64 = 8;
+const MAX_LOCKS: u64 = 8;
 
 /// The workload. Its requests are those of [`Lock`].
 pub struct Mutex {
@@ -139,7 +139,7 @@ impl Workload for Mutex {
         let rest_ns = settings.rate.map_or(0, |rate| (2e9 * settings.threads as f64 / rate) as u64);
         Box::new(generators::each_thread(move |thread| Client {
             rng: rng(settings.seed, thread),
-            locks: settings.shape.keys_or(LOCKS + u64::from(takes_two)).min(MOST_LOCKS),
+            locks: settings.shape.keys_or(LOCKS + u64::from(takes_two)).min(MAX_LOCKS),
             takes_two,
             rest_ns,
             slow_ns: if thread == 0 && !takes_two { SLOW_EVERY_NS / 2 } else { u64::MAX },

@@ -13,7 +13,7 @@ use ordalia_history::{Operation, Outcome};
 use super::final_reads;
 
 /// The most possible sums that are kept.
-const MOST_SUMS: usize = 100_000;
+const MAX_SUMS: usize = 100_000;
 
 pub(super) struct FinalSum;
 
@@ -74,7 +74,7 @@ fn possible_sums(seen: &View<'_>) -> Option<BTreeSet<i64>> {
     };
     let certain = BTreeSet::from([deltas(Outcome::Ok).fold(0, i64::saturating_add)]);
     deltas(Outcome::Info).try_fold(certain, |sums, delta| {
-        (sums.len() <= MOST_SUMS)
+        (sums.len() <= MAX_SUMS)
             .then(|| sums.iter().flat_map(|sum| [*sum, sum.saturating_add(delta)]).collect())
     })
 }

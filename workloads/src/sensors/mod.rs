@@ -38,7 +38,7 @@ const ARRIVAL: Duration = Duration::from_secs(4);
 const ROUND: Duration = Duration::from_secs(10);
 
 /// The minimum number of rounds for a verdict. It is low because frequent faults leave time for few rounds.
-const LEAST_ROUNDS: usize = 3;
+const MIN_ROUNDS: usize = 3;
 
 /// The generators and checkers of the workload `sensors`.
 #[derive(Clone, Copy, Debug)]
@@ -66,7 +66,7 @@ impl Workload for Sensors {
             // Sensors that lost their session in a late fault come back while the first rounds pass.
             Box::new(retried(plan::short_period())),
             Box::new(generators::sleep(nanos(RECOVERY))),
-            Box::new(UntilCounterGrows::new(LEAST_ROUNDS, timeout_ns)),
+            Box::new(UntilCounterGrows::new(MIN_ROUNDS, timeout_ns)),
             // `configuration` checks this value at each sensor that is still active after the value was due.
             Box::new(retried(plan::second_short_period())),
             Box::new(generators::sleep(nanos(ARRIVAL))),
@@ -116,7 +116,7 @@ impl Workload for Sensors {
                 Box::new(checkers::LinearizableCounter),
                 Box::new(checkers::LinearizableConfiguration),
                 Box::new(checkers::SessionsKept::default()),
-                Box::new(checkers::Progress { bound: ROUND, min_rounds: LEAST_ROUNDS }),
+                Box::new(checkers::Progress { bound: ROUND, min_rounds: MIN_ROUNDS }),
             ],
             stats.expecting(["configure", "counter_read"]).sparing(["configuration_read"]),
         )

@@ -16,7 +16,7 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 /// How many objects a thread may remember although they are no longer in use.
-const MOST_RETIRED: u64 = 256;
+const MAX_RETIRED: u64 = 256;
 
 /// The objects of a workload.
 #[derive(Clone)]
@@ -109,7 +109,7 @@ impl Draws {
     /// Removes the objects that are no longer in use from what the thread knows, when there are many of them.
     pub(crate) fn forget_retired<T>(&self, known: &mut BTreeMap<String, T>) {
         let Keys { active, stay, .. } = self.keys;
-        if known.len() as u64 > 3 * active + MOST_RETIRED {
+        if known.len() as u64 > 3 * active + MAX_RETIRED {
             let first = (self.done / stay).saturating_sub(1) * active;
             known.retain(|name, _| {
                 name.trim_start_matches('k').parse().is_ok_and(|number: u64| number >= first)

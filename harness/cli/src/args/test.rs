@@ -7,7 +7,7 @@ use std::time::Duration;
 use clap::Args;
 use ordalia::Failure;
 use ordalia::sweep::processors;
-use ordalia_generator::MOST_KEYS;
+use ordalia_generator::MAX_KEYS;
 use ordalia_store::plan::{Concurrency, Mode, Rate, TestPlan, bytes, span};
 
 /// A target, its planted bugs and its options.
@@ -90,7 +90,7 @@ pub struct LoadArgs {
     #[arg(short, long)]
     pub rate: Option<Rate>,
     /// Number of objects in use at a time [default: depends on the workload; simulated: random for each seed]
-    #[arg(long, alias = "key-count", value_name = "NUMBER", value_parser = clap::value_parser!(u64).range(1..=MOST_KEYS))]
+    #[arg(long, alias = "key-count", value_name = "NUMBER", value_parser = clap::value_parser!(u64).range(1..=MAX_KEYS))]
     pub keys: Option<u64>,
     /// Length of written values [default: a few bytes; simulated: random for each seed]
     #[arg(long,  value_name = "BYTES", value_parser = bytes::parse)]

@@ -20,7 +20,7 @@ use crate::streams::lock;
 const ELECTION: Duration = Duration::from_secs(10);
 
 /// The deepest nesting of a value. JSON readers have a limit, and each message adds levels of its own.
-const MOST_DEPTH: usize = 32;
+const MAX_DEPTH: usize = 32;
 
 /// The answer to an [`Action`].
 #[derive(Serialize, Deserialize)]
@@ -150,8 +150,8 @@ impl Operator {
     /// Creates the order for an operation. Refuses values that the target cannot return, or a correct store would look wrong.
     pub(super) fn order(&self, node: NodeId, op: Op) -> Result<Order, String> {
         let value = if self.keeps_text { canonical(op.value) } else { op.value };
-        if depth(&value) > MOST_DEPTH {
-            return Err(format!("expected a value with at most {MOST_DEPTH} levels of nesting"));
+        if depth(&value) > MAX_DEPTH {
+            return Err(format!("expected a value with at most {MAX_DEPTH} levels of nesting"));
         }
         if op.f == "write" && value.is_null() || op.f == "cas" && (value[0].is_null() || value[1].is_null()) {
             return Err("expected a value, found null, which means that a key is absent; put creates a key"

@@ -15,7 +15,7 @@ use tokio::net::UnixListener;
 use super::{Operator, Reply};
 use crate::args::Action;
 
-const MOST_BYTES: u64 = 1 << 20;
+const MAX_BYTES: u64 = 1 << 20;
 
 /// The path of the socket through the open directory, because the path of a socket has at most 107 bytes.
 fn path_in(directory: &File) -> String {
@@ -57,7 +57,7 @@ impl Drop for Socket {
 
 async fn answer(mut stream: tokio::net::UnixStream, operator: Arc<Operator>) -> anyhow::Result<()> {
     let mut request = Vec::new();
-    (&mut stream).take(MOST_BYTES).read_to_end(&mut request).await?;
+    (&mut stream).take(MAX_BYTES).read_to_end(&mut request).await?;
     let action = serde_json::from_slice(&request)?;
     stream.write_all(&serde_json::to_vec(&operator.act(&action).await)?).await?;
     if matches!(action, Action::Down) {

@@ -7,12 +7,12 @@ use super::layout::{encoded, frame, table};
 use super::{Asked, Page, Site, run};
 
 /// The size of the largest history, in bytes, that a request may make the server load.
-const MOST_BYTES: u64 = 16 << 20;
+const MAX_BYTES: u64 = 16 << 20;
 
 pub(super) fn page(site: &Site, asked: &Asked) -> Page {
     let runs = [site.run(asked.text("a"))?, site.run(asked.text("b"))?];
     let are_small =
-        runs.iter().filter_map(|run| run.file("history.jsonl").bytes()).all(|bytes| bytes <= MOST_BYTES);
+        runs.iter().filter_map(|run| run.file("history.jsonl").bytes()).all(|bytes| bytes <= MAX_BYTES);
     let content = html! {
         div.pair {
             @for (side, run) in ["A", "B"].into_iter().zip(&runs) { div { h2 { (side) } p { (run.name) } (run::head(site, run)) } }

@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 
 /// The deepest nesting, and the most bytes that aliases may repeat. A small file could otherwise take all memory.
 const DEEPEST: usize = 64;
-const MOST_REPEATED: usize = 1 << 24;
+const MAX_REPEATED: usize = 1 << 24;
 
 /// A line, from 1, and what is wrong there.
 type Mistake = (usize, String);
@@ -89,7 +89,7 @@ impl<'t> Reader<'t> {
             return self.wrong("this alias is within its own anchor");
         };
         self.repeated += value.to_string().len();
-        match self.repeated > MOST_REPEATED || level + depth(value) > DEEPEST {
+        match self.repeated > MAX_REPEATED || level + depth(value) > DEEPEST {
             true => self.wrong("the aliases repeat too much"),
             false => Ok(value.clone()),
         }

@@ -28,7 +28,7 @@ const LIMIT: Duration = Duration::from_secs(10);
 const PAUSE_NS: u64 = 1_000_000;
 
 /// The most names of operations. More would be arguments that belong in the value.
-const MOST_NAMES: usize = 100;
+const MAX_NAMES: usize = 100;
 
 /// The workload of the user. It has only the checker `stats`; [`judged_by`](super::judged_by) adds the others.
 pub struct OwnWorkload {
@@ -141,10 +141,10 @@ fn op(Invocation { f, key, value }: Invocation) -> Result<Op, String> {
         None if f.is_empty() => {
             return Err("expected the name of an operation in \"f\", found an empty one".to_owned());
         }
-        None if names.len() < MOST_NAMES => f.leak(),
+        None if names.len() < MAX_NAMES => f.leak(),
         None => {
             return Err(format!(
-                "expected at most {MOST_NAMES} names of operations, found {f:?} too; arguments belong in \"value\""
+                "expected at most {MAX_NAMES} names of operations, found {f:?} too; arguments belong in \"value\""
             ));
         }
     };

@@ -12,7 +12,7 @@ use crate::clients::plain;
 use crate::excerpt;
 
 /// The most entries of a trace, which take about 30 MB.
-const MOST_EVENTS: u64 = 200_000;
+const MAX_EVENTS: u64 = 200_000;
 
 pub(super) struct Trace {
     /// `None` when it is full, closed or broken. The verdict does not depend on it.
@@ -36,7 +36,7 @@ impl Trace {
     pub fn add(&mut self, what: impl FnOnce() -> Happened) {
         let Some(file) = &mut self.file else { return };
         self.events += 1;
-        let is_full = self.events == MOST_EVENTS;
+        let is_full = self.events == MAX_EVENTS;
         let last = || Happened::Traced {
             term: None,
             node: NodeId::new(1),

@@ -13,11 +13,11 @@ use crate::{Context, Generator, Next, Op, Thread, Workload};
 const ROUND_INTERVAL_NS: u64 = 500_000_000;
 
 /// How often the reads that failed are repeated, if others were answered.
-const MOST_REPETITIONS: u32 = 5;
+const MAX_REPETITIONS: u32 = 5;
 
 /// How many repetitions follow those without a pause, as long as nodes refuse. Each refusal sends a client on to the next
 /// node, but during a pause it returns to its own. So only these reach the one node that serves in a large cluster.
-const MOST_REDIRECTIONS: u32 = 25;
+const MAX_REDIRECTIONS: u32 = 25;
 
 /// The final operations of a workload. `invoked` is the number of operations of the load. If none of the final
 /// operations is answered, they are repeated until the time limit. With a limit of 0 they are invoked once.
@@ -90,7 +90,7 @@ impl Reads {
     /// Whether no read is left to repeat, and none that is in progress can become one.
     fn are_settled(&self) -> bool {
         let is_answered = |(keys, _): &(Vec<Value>, Op)| self.answered.contains(keys);
-        let most = MOST_REPETITIONS + if self.is_refused { MOST_REDIRECTIONS } else { 0 };
+        let most = MAX_REPETITIONS + if self.is_refused { MAX_REDIRECTIONS } else { 0 };
         self.repetitions >= most || self.failed.is_empty() && self.open.values().all(is_answered)
     }
 
@@ -121,7 +121,7 @@ impl Generator for FinalPhase<'_> {
                 return Next::Pending { until: None };
             }
             let again_ns = self.begun_ns.saturating_add(ROUND_INTERVAL_NS);
-            if context.time < again_ns && self.reads.repetitions < MOST_REPETITIONS {
+            if context.time < again_ns && self.reads.repetitions < MAX_REPETITIONS {
                 return Next::Pending { until: Some(again_ns) };
             }
             self.begun_ns = context.time;

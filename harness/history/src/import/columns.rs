@@ -17,11 +17,11 @@ use crate::read_error::excerpt;
 use crate::{EventType, Name, ParseError, Reading, Setting};
 
 /// The most different fields of a file.
-const MOST_COLUMNS: usize = 10_000;
+const MAX_COLUMNS: usize = 10_000;
 /// The most different values of an ignored field that are remembered.
-const MOST_VALUES: usize = 1024;
+const MAX_VALUES: usize = 1024;
 /// The most different names of operations that are remembered.
-const MOST_NAMES: usize = 64;
+const MAX_NAMES: usize = 64;
 
 /// One field of a file.
 pub(super) struct Column {
@@ -107,8 +107,8 @@ impl<'a> Columns<'a> {
         if let Some(at) = self.by_name.get(name) {
             return Ok(*at);
         }
-        if self.all.len() == MOST_COLUMNS {
-            return Err(ParseError::form(line, format!("at most {MOST_COLUMNS} different fields"), "more"));
+        if self.all.len() == MAX_COLUMNS {
+            return Err(ParseError::form(line, format!("at most {MAX_COLUMNS} different fields"), "more"));
         }
         let plain = folded(name);
         let is_dismissed = self.import.ignored.iter().any(|ignored| folded(ignored) == plain);
@@ -270,7 +270,7 @@ impl<'a> Columns<'a> {
 }
 
 fn remember(names: &mut Vec<Name>, f: &Name) {
-    if names.len() < MOST_NAMES && !names.iter().any(|name| name.is_copy_of(f)) && !names.contains(f) {
+    if names.len() < MAX_NAMES && !names.iter().any(|name| name.is_copy_of(f)) && !names.contains(f) {
         names.push(f.clone());
     }
 }
@@ -302,7 +302,7 @@ impl Column {
             ignored.goes_back |= ignored.last_number.replace(number).is_some_and(|last| number < last);
         }
         ignored.has_others |= !(value.is_string() || value.is_i64() || value.is_u64());
-        if ignored.hashes.len() < MOST_VALUES {
+        if ignored.hashes.len() < MAX_VALUES {
             ignored.hashes.insert(FixedState::default().hash_one(value));
         }
         if let Some((_, key)) =
@@ -335,7 +335,7 @@ impl Column {
     /// Whether the name of the column says nothing, and the column divides all operations into groups, as keys and sessions do.
     fn has_groups(&self, completions: u64) -> bool {
         let Ignored { count, ref hashes, has_others, .. } = self.ignored;
-        let repeats = hashes.len() < MOST_VALUES && 4 * hashes.len() as u64 <= 3 * count;
+        let repeats = hashes.len() < MAX_VALUES && 4 * hashes.len() as u64 <= 3 * count;
         self.suggests == Suggests::Nothing
             && self.role.is_none()
             && self.varies()

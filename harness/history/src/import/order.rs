@@ -51,7 +51,7 @@ impl Collector {
         self.events.push(event);
         let (bytes, most) = self.limit;
         if bytes(&self.events) + SORTING_BYTES * self.times.len() as u64 > most
-            || self.events.len() > PackedHistory::MOST_EVENTS
+            || self.events.len() > PackedHistory::MAX_EVENTS
         {
             return Err(ParseError::Refused { line, why: crate::too_large(most) });
         }

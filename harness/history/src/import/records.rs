@@ -22,7 +22,7 @@ use crate::read_error::excerpt;
 use crate::{Dropped, Event, EventType, Format, Name, Numbering, OpError, ParseError, Process, Recorded};
 
 /// The most names in [`Records::stated_ok`].
-const MOST_STATED: usize = 16;
+const MAX_STATED: usize = 16;
 
 pub(super) struct Records<'a> {
     format: Format,
@@ -149,7 +149,7 @@ impl<'a> Records<'a> {
 
     /// Notes that the type of a draft has said that an operation of this name was ok.
     fn note_stated_ok(&mut self, f: &Name, line: u64) -> Result<(), ParseError> {
-        if self.stated_ok.len() < MOST_STATED {
+        if self.stated_ok.len() < MAX_STATED {
             self.stated_ok.push(f.clone());
         }
         let stated_by = Some(self.columns.find("type", line)?);

@@ -48,9 +48,9 @@ impl Differences {
 
 impl PackedHistory {
     /// The most events of a history.
-    pub const MOST_EVENTS: usize = NONE as usize;
+    pub const MAX_EVENTS: usize = NONE as usize;
 
-    /// Pairs the events, as [`pair`](crate::pair) does. There must be at most [`Self::MOST_EVENTS`].
+    /// Pairs the events, as [`pair`](crate::pair) does. There must be at most [`Self::MAX_EVENTS`].
     ///
     /// # Errors
     /// Fails at the first event that does not follow from the events before it; see [`PairError`].

@@ -11,7 +11,7 @@ use crate::read_error::excerpt;
 use crate::source::MAX_FORM_BYTES;
 
 /// The largest JSON file of dbcop, in bytes. Such a file is one value, which is read as a whole.
-const MOST_JSON: u64 = 2 * MAX_FORM_BYTES as u64;
+const MAX_JSON: u64 = 2 * MAX_FORM_BYTES as u64;
 
 pub(super) fn begins(head: &[u8]) -> bool {
     let has = |word: &str| memmem::find(head, word.as_bytes()).is_some();
@@ -72,10 +72,10 @@ impl Parts {
 }
 
 fn json(input: impl Read, txns: Txns<'_>) -> Result<(), ParseError> {
-    let all: Value = serde_json::from_reader(input.take(MOST_JSON)).map_err(|error| {
+    let all: Value = serde_json::from_reader(input.take(MAX_JSON)).map_err(|error| {
         ParseError::form(
             error.line() as u64,
-            format!("JSON of at most {} MiB", MOST_JSON >> 20),
+            format!("JSON of at most {} MiB", MAX_JSON >> 20),
             error.to_string(),
         )
     })?;

@@ -7,7 +7,7 @@ use serde_json::{Map, Value, json};
 use crate::ParseError;
 
 /// The most operations of a transaction.
-const MOST_OPERATIONS: usize = 1 << 24;
+const MAX_OPERATIONS: usize = 1 << 24;
 
 /// A transaction. Those of one session come in their order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -44,10 +44,10 @@ impl SessionTxn {
     }
 
     pub(super) fn add(&mut self, op: SessionOp, line: u64) -> Result<(), ParseError> {
-        if self.ops.len() == MOST_OPERATIONS {
+        if self.ops.len() == MAX_OPERATIONS {
             return Err(ParseError::form(
                 line,
-                format!("at most {MOST_OPERATIONS} operations in a transaction"),
+                format!("at most {MAX_OPERATIONS} operations in a transaction"),
                 "more",
             ));
         }

@@ -4,7 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 /// The maximum number of values of a setting.
-const MOST_VALUES: usize = 100;
+const MAX_VALUES: usize = 100;
 
 /// A setting with its values: `nodes=3,5,7`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -25,13 +25,13 @@ impl FromStr for By {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let wrong =
-            || format!("expected a setting with up to {MOST_VALUES} whole numbers, such as nodes=3,5,7");
+            || format!("expected a setting with up to {MAX_VALUES} whole numbers, such as nodes=3,5,7");
         let (setting, values) = text.split_once('=').ok_or_else(wrong)?;
         let values = values.split(',').map(|value| value.trim().parse().map_err(|_| wrong()));
         let mut values: Vec<u64> = values.collect::<Result<_, _>>()?;
         values.sort_unstable();
         values.dedup();
-        (values.len() <= MOST_VALUES).then(|| Self { setting: setting.to_owned(), values }).ok_or_else(wrong)
+        (values.len() <= MAX_VALUES).then(|| Self { setting: setting.to_owned(), values }).ok_or_else(wrong)
     }
 }
 

@@ -14,9 +14,9 @@ use crate::Failure;
 
 /// The repetitions from which a rate is computed, and the most if these do not tell a fault from chance.
 const REPEATS: u8 = 10;
-const MOST_REPEATS: u8 = 30;
+const MAX_REPEATS: u8 = 30;
 /// The most runs of each smaller test.
-const MOST_TRIES: u8 = 8;
+const MAX_TRIES: u8 = 8;
 /// A simpler test with the same faults is taken only if it fails so often in a row, because the rate is worth more than it.
 const IN_A_ROW: u8 = 4;
 /// A test is reliable if it fails in so many of its [`REPEATS`].
@@ -159,7 +159,7 @@ impl Strategy {
     fn is_rarer_than(&self, trials: &mut dyn Trials, larger: &Candidate) -> Result<bool, Stop> {
         let mut with_faults = Repeats::default();
         let mut without_faults = Repeats::default();
-        for count in (REPEATS..=MOST_REPEATS).step_by(REPEATS.into()) {
+        for count in (REPEATS..=MAX_REPEATS).step_by(REPEATS.into()) {
             measure(trials, larger, count, &mut with_faults)?;
             if with_faults.failed < count / REPEATS * RELIABLE {
                 return Ok(false);
@@ -175,7 +175,7 @@ impl Strategy {
     /// Looks for a test with fewer faults, with as many tries as the rate of the present one needs.
     fn take_subset(&mut self, trials: &mut dyn Trials) -> Result<bool, Stop> {
         // A test with the same rate is then missed with a probability of about a tenth.
-        let tries = (2 * REPEATS / self.repeats.failed.max(1)).min(MOST_TRIES);
+        let tries = (2 * REPEATS / self.repeats.failed.max(1)).min(MAX_TRIES);
         let [compact, original] =
             [Timing::Compact, Timing::Original].map(|timing| self.smallest.subsets(timing));
         Ok(self.take_any(trials, &[self.smallest.guesses(), compact].concat(), tries)?
@@ -235,7 +235,7 @@ impl Strategy {
     /// Repeats the smallest test with all of its faults, and without each.
     pub(super) fn blame(&mut self, trials: &mut dyn Trials) -> Result<(), Stop> {
         self.controls = vec![Repeats::default(); self.test.faults.len()];
-        for count in (REPEATS..=MOST_REPEATS).step_by(REPEATS.into()) {
+        for count in (REPEATS..=MAX_REPEATS).step_by(REPEATS.into()) {
             measure(trials, &self.test, count, &mut self.repeats)?;
             if self.repeats.failed == 0 {
                 break;

@@ -67,7 +67,7 @@ impl RealTest {
             false => (resolved, usual, None),
         };
         let one_on_each_host = u16::try_from(plan.hosts.len()).ok().filter(|hosts| {
-            (1..=TestPlan::MOST_PROCESSES).contains(hosts) && entry.check_size(*hosts, &plan.options).is_ok()
+            (1..=TestPlan::MAX_PROCESSES).contains(hosts) && entry.check_size(*hosts, &plan.options).is_ok()
         });
         let nodes = plan.nodes.or(nodes).or(one_on_each_host).unwrap_or(entry.nodes());
         entry.check_size(nodes, &plan.options)?;

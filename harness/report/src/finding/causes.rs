@@ -9,7 +9,7 @@ use serde::Deserialize;
 use super::{Explanation, end};
 use crate::format;
 
-const MOST_FAULTS: usize = 3;
+const MAX_FAULTS: usize = 3;
 
 impl<'a> Explanation<'a> {
     /// All faults that began before the finding was evident. A skipped fault has no duration.
@@ -50,7 +50,7 @@ impl<'a> Explanation<'a> {
         faults.retain(|fault| self.finding.can_be_caused_by(fault));
         let healed = |fault: &FaultWindow| fault.end_ns.unwrap_or(u64::MAX);
         let since = faults.iter().map(|fault| healed(fault)).max().unwrap_or(0).min(self.start_ns);
-        if faults.len() > MOST_FAULTS || !self.loaded.info.as_ref().is_some_and(|info| info.simulated) {
+        if faults.len() > MAX_FAULTS || !self.loaded.info.as_ref().is_some_and(|info| info.simulated) {
             faults.retain(|fault| healed(fault) >= since);
         }
         let shown_ns = self.failing().map_or(self.end_ns, |one| one.invoked_ns);
@@ -59,7 +59,7 @@ impl<'a> Explanation<'a> {
             // Slow links are the least likely cause, even while they last.
             (mildness == 3, healed(fault) < shown_ns, mildness, fault.start_ns.abs_diff(self.start_ns))
         });
-        faults.truncate(MOST_FAULTS);
+        faults.truncate(MAX_FAULTS);
         faults
     }
 

@@ -22,9 +22,9 @@ use crate::load::Loaded;
 use crate::{Reporter, format, violation};
 
 /// The most operations that are shown.
-const MOST_OPERATIONS: usize = 7;
+const MAX_OPERATIONS: usize = 7;
 /// The longest sentence of a story, in characters.
-const MOST_CHARACTERS: usize = 480;
+const MAX_CHARACTERS: usize = 480;
 
 /// The main finding of a run, with the operations that it cites.
 pub(crate) struct Explanation<'a> {
@@ -59,7 +59,7 @@ fn core<'a>(loaded: &'a Loaded, finding: &Finding) -> Vec<&'a Operation> {
     let last = violation.and_then(|found| found.order.into_iter().rfind(|one| one.outcome == Outcome::Ok));
     let mut seen = BTreeSet::new();
     let all = cited.filter_map(|index| loaded.operation(*index)).chain(minimal).chain(last);
-    let mut core: Vec<_> = all.filter(|one| seen.insert(one.invoke_index)).take(MOST_OPERATIONS).collect();
+    let mut core: Vec<_> = all.filter(|one| seen.insert(one.invoke_index)).take(MAX_OPERATIONS).collect();
     core.sort_by_key(|one| one.invoke_index);
     core
 }
@@ -109,12 +109,12 @@ impl<'a> Explanation<'a> {
 
     /// What happened, as a sentence.
     pub fn happened(&self) -> String {
-        format::sentence(&format::shorten(&self.finding.sentence(), MOST_CHARACTERS))
+        format::sentence(&format::shorten(&self.finding.sentence(), MAX_CHARACTERS))
     }
 
     /// The reasons of a judgement that the story does not tell already.
     pub fn other_reasons(&self, judgement: &Judgement) -> Vec<String> {
-        let is_whole = self.finding.sentence().chars().count() <= MOST_CHARACTERS;
+        let is_whole = self.finding.sentence().chars().count() <= MAX_CHARACTERS;
         judgement.reasons_without(Some(self.finding).filter(|_| is_whole))
     }
 
@@ -126,7 +126,7 @@ impl<'a> Explanation<'a> {
             .filter_map(|name| name.parse().ok())
             .collect::<BTreeSet<_>>()
             .into_iter()
-            .take(MOST_OPERATIONS)
+            .take(MAX_OPERATIONS)
             .collect()
     }
 

@@ -13,7 +13,7 @@ use crate::{format, markup};
 const STYLE: &str = include_str!("style.css");
 /// The most transactions of an example, and the most operations of one that force no edge.
 const MOST: usize = 40;
-const MOST_OPERATIONS: usize = 12;
+const MAX_OPERATIONS: usize = 12;
 
 #[derive(Deserialize)]
 struct Details {
@@ -88,7 +88,7 @@ fn transaction(txn: &Shown, [first, last]: [u64; 2], names: Names) -> Markup {
                 b { (txn.name) } " " span.quiet { (names.at(txn.process, txn.node.as_deref())) ", " (txn.outcome) }
                 div.ops {
                     @for (at, (text, matters)) in txn.operations.iter().enumerate() {
-                        @if *matters || at < MOST_OPERATIONS { code.forces[*matters] { (text) } } @else if at == MOST_OPERATIONS { "…" }
+                        @if *matters || at < MAX_OPERATIONS { code.forces[*matters] { (text) } } @else if at == MAX_OPERATIONS { "…" }
                     }
                 }
             }

@@ -13,7 +13,7 @@ use crate::summary::{Recovery, recoveries};
 use crate::{format, palette};
 
 /// The number of faults that have a row in any case, and the most rows of later faults.
-const MOST_ROWS: usize = 500;
+const MAX_ROWS: usize = 500;
 
 /// A row for each fault. Of a long run, only the first faults and those with a problem are listed.
 pub(super) fn section(loaded: &Loaded) -> Markup {
@@ -38,7 +38,7 @@ pub(super) fn section(loaded: &Loaded) -> Markup {
                 @if listed.len() < loaded.windows.len() {
                     p.note {
                         (format::count(listed.len() as u64)) " of " (format::many(loaded.windows.len(), "fault"))
-                        " are listed: the first " (MOST_ROWS) ", and as many later ones if they had an error or no effect. "
+                        " are listed: the first " (MAX_ROWS) ", and as many later ones if they had an error or no effect. "
                         a href="../faults.jsonl" { "faults.jsonl" } " has all."
                     }
                 }
@@ -54,8 +54,8 @@ fn listed(loaded: &Loaded) -> Vec<&FaultWindow> {
     let problems =
         loaded.faults.iter().filter(|record| record.effective == Some(false) || record.error.is_some());
     let problems: BTreeSet<u64> = problems.map(|record| record.fault).collect();
-    let later = loaded.windows.iter().skip(MOST_ROWS).filter(|window| problems.contains(&window.fault));
-    loaded.windows.iter().take(MOST_ROWS).chain(later.take(MOST_ROWS)).collect()
+    let later = loaded.windows.iter().skip(MAX_ROWS).filter(|window| problems.contains(&window.fault));
+    loaded.windows.iter().take(MAX_ROWS).chain(later.take(MAX_ROWS)).collect()
 }
 
 /// How the cluster recovered after all faults were healed.

@@ -90,7 +90,7 @@ pub(crate) fn render(
 
 /// The heading of the page.
 fn header(loaded: &Loaded, title: &str) -> Markup {
-    const MOST_OPTIONS: usize = 3;
+    const MAX_OPTIONS: usize = 3;
     html! {
         header {
             p.kicker { "Ordalia · test report" }
@@ -101,7 +101,7 @@ fn header(loaded: &Loaded, title: &str) -> Markup {
                     @if !info.target.bugs.is_empty() { " · planted bugs: " strong { (info.target.bugs.join(", ")) } }
                     @for (name, value) in &info.target.options {
                         // The simulator draws many numbers. They are in the settings.
-                        @if info.target.options.len() <= MOST_OPTIONS || value.parse::<f64>().is_err() { " · " (name) " " (value) }
+                        @if info.target.options.len() <= MAX_OPTIONS || value.parse::<f64>().is_err() { " · " (name) " " (value) }
                     }
                     " · " (info.started)
                 }

@@ -15,7 +15,7 @@ use crate::terms::{Leadership, Outage, State, leaderships, outages, segments, te
 const LOG_LINES: usize = 12;
 
 /// The most terms that are listed for a node.
-const MOST_TERMS: usize = 30;
+const MAX_TERMS: usize = 30;
 
 /// Leaders and terms over time, with a warning if two nodes led in one term.
 pub(super) fn leaders_section(loaded: &Loaded, plot: Option<&Plot>) -> Markup {
@@ -145,8 +145,8 @@ fn terms_led(leaderships: &[Leadership]) -> String {
     let name = |(term, length): &(Option<u64>, u64)| {
         format!("{} ({})", or_dash(term.map(|term| term.to_string())), format::length(*length))
     };
-    let mut all: Vec<String> = terms.iter().take(MOST_TERMS).map(name).collect();
-    all.extend((terms.len() > MOST_TERMS).then(|| format!("and {} more", terms.len() - MOST_TERMS)));
+    let mut all: Vec<String> = terms.iter().take(MAX_TERMS).map(name).collect();
+    all.extend((terms.len() > MAX_TERMS).then(|| format!("and {} more", terms.len() - MAX_TERMS)));
     if all.is_empty() { "–".to_owned() } else { all.join(", ") }
 }
 

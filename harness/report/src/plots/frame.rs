@@ -108,7 +108,7 @@ pub enum Mark {
 }
 
 /// The most faults that shade a plot. More would hide it, so they get only bars above it.
-const MOST_SHADING: usize = 150;
+const MAX_SHADING: usize = 150;
 
 /// The geometry of one plot over time.
 pub struct Frame {
@@ -145,7 +145,7 @@ impl Frame {
         let end_of = |fault: &FaultWindow| fault.end_ns.map_or(f64::MAX, |end| end as f64);
         let shown =
             faults.iter().filter(|fault| fault.start_ns as f64 <= end_ns && end_of(fault) >= start_ns);
-        let is_crowded = shown.clone().count() > MOST_SHADING;
+        let is_crowded = shown.clone().count() > MAX_SHADING;
         let rows = Rows::default();
         let mut frame = Self { across: None, start_ns, end_ns, height, rows, bands: Vec::new(), is_crowded };
         let mut spans = Vec::new();

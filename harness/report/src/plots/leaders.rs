@@ -14,7 +14,7 @@ use crate::{ReportError, format};
 const ROW: f64 = 30.0;
 
 /// The most bars in a row. A long run has more states than a row has pixels.
-const MOST_BARS: u64 = 2_000;
+const MAX_BARS: u64 = 2_000;
 
 /// The plot, if there are status samples or outages.
 pub(super) fn draw(loaded: &Loaded) -> Result<Option<Plot>, ReportError> {
@@ -52,10 +52,10 @@ pub(super) fn draw(loaded: &Loaded) -> Result<Option<Plot>, ReportError> {
         .map(Some)
 }
 
-/// All segments if they are few, and otherwise those that last over one of [`MOST_BARS`] evenly spaced moments.
+/// All segments if they are few, and otherwise those that last over one of [`MAX_BARS`] evenly spaced moments.
 fn visible(segments: &[Segment], end_ns: u64) -> impl Iterator<Item = &Segment> {
-    let are_few = segments.len() as u64 <= MOST_BARS;
-    let step_ns = end_ns / MOST_BARS + 1;
+    let are_few = segments.len() as u64 <= MAX_BARS;
+    let step_ns = end_ns / MAX_BARS + 1;
     segments.iter().filter(move |segment| are_few || segment.start_ns / step_ns != segment.end_ns / step_ns)
 }
 

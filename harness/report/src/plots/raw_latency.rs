@@ -13,7 +13,7 @@ use crate::scatter::{Dot, OUTCOMES, thin};
 use crate::{ReportError, format};
 
 /// The most points drawn, not counting extremes. Each takes about ten bytes of the page.
-const MOST_POINTS: usize = 24_000;
+const MAX_POINTS: usize = 24_000;
 
 /// The height of the plotting area, in pixels.
 const HEIGHT: f64 = 340.0;
@@ -34,7 +34,7 @@ pub(super) fn draw(loaded: &Loaded, finding: Option<&Explanation<'_>>) -> Result
         series,
     };
     let dots: Vec<Dot> = points.map(dot).collect();
-    let kept = thin(&dots, MOST_POINTS);
+    let kept = thin(&dots, MAX_POINTS);
     let thinned = match kept.len() < dots.len() {
         _ if !statistics.is_exact => {
             " The run is long, so each spot has only one point of each colour and shape. Outliers are kept."

@@ -28,17 +28,17 @@ use crate::packing::packed;
 use crate::{ReportError, write};
 
 /// The most events on a page, and the most numbers in their vector clocks.
-const MOST_EVENTS: usize = 40_000;
-const MOST_CLOCKS: usize = 1_500_000;
+const MAX_EVENTS: usize = 40_000;
+const MAX_CLOCKS: usize = 1_500_000;
 
 /// The most numbers in the vector clocks of a whole run: half a gigabyte of memory.
-const MOST_CLOCKS_OF_RUN: usize = 1 << 27;
+const MAX_CLOCKS_OF_RUN: usize = 1 << 27;
 
 /// The most bytes of packed data. If there are more, fewer events are drawn.
-const MOST_BYTES: usize = 3_600_000;
+const MAX_BYTES: usize = 3_600_000;
 
 /// The most events in the file for ShiViz, which is slow with more.
-const MOST_FOR_SHIVIZ: usize = 3_000;
+const MAX_FOR_SHIVIZ: usize = 3_000;
 
 /// Writes the diagram into the report's directory if the run has a trace, and returns whether it did. A trace that
 /// cannot be read is noted in `loaded.missing`.
@@ -59,7 +59,7 @@ pub(crate) fn draw(
     let diagram = Diagram::of(&loaded.trace, &loaded.nodes(), loaded.load_start());
     let events = diagram.events.len();
     let processes = diagram.lanes.count();
-    if events.saturating_mul(processes) > MOST_CLOCKS_OF_RUN {
+    if events.saturating_mul(processes) > MAX_CLOCKS_OF_RUN {
         let size = format!("{} of {processes} nodes and clients", many(events, "event"));
         loaded.missing.push(format!("There is no space–time diagram, because the run is too large: {size}."));
         return Ok(false);
@@ -75,16 +75,16 @@ fn render(loaded: &Loaded, reporter: &crate::Reporter<'_>, diagram: &Diagram) ->
     let clocks = Clocks::of(diagram.lanes.count(), &diagram.steps);
     let focus = focus(loaded);
     let times: Vec<i64> = diagram.events.iter().map(|event| event.at).collect();
-    let mut most = MOST_EVENTS.min(MOST_CLOCKS / diagram.lanes.count().max(1)).max(1);
+    let mut most = MAX_EVENTS.min(MAX_CLOCKS / diagram.lanes.count().max(1)).max(1);
     let (shown, data) = loop {
         let shown = cut(&times, focus.start, focus.end, most);
         let data = packed(&Data::of(diagram, &clocks, loaded, &focus, shown.clone()));
-        if data.len() <= MOST_BYTES || most < 100 {
+        if data.len() <= MAX_BYTES || most < 100 {
             break (shown, data);
         }
         most /= 2;
     };
     let page = page::render(loaded, reporter, diagram, &focus, &shown, &data).into_string();
-    let for_shiviz = cut(&times, focus.start, focus.end, MOST_FOR_SHIVIZ);
+    let for_shiviz = cut(&times, focus.start, focus.end, MAX_FOR_SHIVIZ);
     (page, shiviz::log(diagram, for_shiviz))
 }

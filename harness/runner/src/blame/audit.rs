@@ -13,7 +13,7 @@ use crate::target::ClientKind;
 use crate::world::World;
 
 /// The load ends early after so many suspect errors. A single one may come just before the first answer that fits.
-const MOST_SUSPECTS: usize = 10;
+const MAX_SUSPECTS: usize = 10;
 /// The most characters of a request or an answer in a message.
 const SHOWN: usize = 200;
 
@@ -91,13 +91,13 @@ impl<'a> Audit<'a> {
         suspects.push(suspect);
         suspects.retain(|one| self.doubt(one).is_some());
         // Some systems deny requests until they have elected a leader.
-        let is_hopeless = suspects.len() >= MOST_SUSPECTS && error.kind != ACCESS_DENIED;
+        let is_hopeless = suspects.len() >= MAX_SUSPECTS && error.kind != ACCESS_DENIED;
         if is_hopeless && !self.is_load_over {
             for last in suspects.last() {
                 self.abort(last);
             }
         }
-        suspects.truncate(MOST_SUSPECTS);
+        suspects.truncate(MAX_SUSPECTS);
         self.suspects = suspects;
     }
 

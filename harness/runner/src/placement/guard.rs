@@ -29,7 +29,7 @@ use nix::unistd::{self, ForkResult, Pid};
 use crate::placement::pid_namespace::PidNamespace;
 
 /// Files are closed one by one up to this number if the system has no `close_range` (before Linux 5.9).
-const MOST_FILES: i32 = 1 << 16;
+const MAX_FILES: i32 = 1 << 16;
 
 /// The ids of the processes that a guard leaves to the controller.
 #[derive(Clone, Copy, Debug)]
@@ -140,7 +140,7 @@ fn close_files(first: i32) {
     // SAFETY: this process uses none of the files that were open before the fork.
     unsafe {
         if libc::syscall(libc::SYS_close_range, first, libc::c_uint::MAX, 0) != 0 {
-            for file in first..MOST_FILES {
+            for file in first..MAX_FILES {
                 libc::close(file);
             }
         }

@@ -39,7 +39,7 @@ const AS_NOBODY: &str = "--reuid 65534 --regid 65534 --clear-groups --inh-caps +
                          --ambient-caps +dac_override --securebits +no_setuid_fixup";
 
 /// The most bytes of the output of a command that are kept.
-const MOST_OUTPUT: u64 = 1 << 20;
+const MAX_OUTPUT: u64 = 1 << 20;
 
 /// The [`Placement`] of nodes as child processes of the controller. Dropping it kills all processes and blocks until they
 /// are gone, which takes milliseconds.
@@ -168,7 +168,7 @@ impl Placement for Local {
             let mut bytes = Vec::new();
             let (_, pipes) = own.start(node, &LaunchSpec { piped: true, ..command }).await?;
             if let Some(mut output) = pipes.map(|(_, output)| output) {
-                let kept = (&mut output).take(MOST_OUTPUT).read_to_end(&mut bytes).await;
+                let kept = (&mut output).take(MAX_OUTPUT).read_to_end(&mut bytes).await;
                 let rest = tokio::io::copy(&mut output, &mut tokio::io::sink()).await;
                 kept.and(rest).map_err(PlacementError::Controller)?;
             }

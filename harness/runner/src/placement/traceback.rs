@@ -7,7 +7,7 @@ use std::path::Path;
 /// At most this many bytes at the beginning of a log are searched.
 const SEARCHED_BYTES: u64 = 1 << 20;
 /// A longer traceback is cut.
-const MOST_LINES: usize = 24;
+const MAX_LINES: usize = 24;
 
 /// How the runtimes of Python, Go, Java and Ruby begin a traceback.
 const HEADERS: [&str; 6] = [
@@ -32,7 +32,7 @@ pub fn first_traceback(log: &Path) -> Vec<String> {
 
 fn find<'a>(lines: &'a [&'a str]) -> &'a [&'a str] {
     let Some(start) = (0..lines.len()).find(|at| begins_traceback(&lines[*at..])) else { return &[] };
-    let lines = &lines[start..lines.len().min(start + MOST_LINES)];
+    let lines = &lines[start..lines.len().min(start + MAX_LINES)];
     // Frames are indented. Go has up to three lines before the first one, and Python names the error after the last one.
     let mut last_frame = 0;
     while let Some(distance) = lines[last_frame + 1..].iter().take(4).position(|line| is_indented(line)) {

@@ -113,17 +113,17 @@ const READABLE: usize = 6;
 const SEEDS: u64 = 8;
 
 /// The largest number of seeds for a smaller test.
-const MOST_SEEDS: u64 = 512;
+const MAX_SEEDS: u64 = 512;
 
 impl Shrinker<'_> {
     /// Increases the number of seeds for each smaller test: always to a few, and to many if the test is not readable
     /// yet. A defect that needs a rare order of events is missed by most seeds. False if more seeds are not worth the
     /// effort.
     fn try_harder(&mut self) -> bool {
-        if self.seeds >= SEEDS && (self.is_readable() || self.seeds >= MOST_SEEDS) {
+        if self.seeds >= SEEDS && (self.is_readable() || self.seeds >= MAX_SEEDS) {
             return false;
         }
-        self.seeds = (self.seeds * 4).clamp(SEEDS, MOST_SEEDS);
+        self.seeds = (self.seeds * 4).clamp(SEEDS, MAX_SEEDS);
         true
     }
 

@@ -73,7 +73,7 @@ impl Swarm {
         let draws = self.correlated(seed, &independent).unwrap_or(independent);
         let nodes =
             plan.nodes.or(self.schedule.as_ref().map(|schedule| schedule.nodes)).unwrap_or(draws.nodes);
-        let clients = match nodes > TestPlan::MOST_PROCESSES {
+        let clients = match nodes > TestPlan::MAX_PROCESSES {
             true => Concurrency::Total(CLIENTS_IF_LARGE),
             false => Concurrency::PerNode(draws.clients_per_node),
         };
@@ -136,7 +136,7 @@ impl Swarm {
             (self.fault_model)(options);
         let mut scope = self.scope_under(&assumes);
         // A fault names each of its links, and a large cluster has up to a million.
-        scope.claimed.retain(|kind| !(nodes > TestPlan::MOST_PROCESSES && kind.is_of_links()));
+        scope.claimed.retain(|kind| !(nodes > TestPlan::MAX_PROCESSES && kind.is_of_links()));
         let kinds = draws.kinds.iter().copied().filter(|kind| scope.claimed.contains(kind));
         let presets = draws.presets.iter().copied().filter(|preset| scope.claims(*preset)).collect();
         let swept = Profile { presets, at_triggers: draws.at_triggers, ..Profile::of(kinds) };

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use ordalia_history::verdict::quantile;
 
 /// The most operations of a run whose latencies are all kept.
-const MOST_EXACT: usize = 500_000;
+const MAX_EXACT: usize = 500_000;
 
 /// The leading bits of a latency that choose its bucket. The middle of a bucket is within 2⁻⁸ of each latency in it.
 const BITS: u32 = 8;
@@ -32,7 +32,7 @@ impl Latencies {
     /// Whether the quantiles of a run with so many operations are exact. If not, they are within 0.4 %, and only the maximum
     /// is exact.
     pub fn are_exact(operations: usize) -> bool {
-        operations <= MOST_EXACT
+        operations <= MAX_EXACT
     }
 
     /// An empty collection for some of the latencies of a run with so many operations.
@@ -90,8 +90,8 @@ mod tests {
 
     #[test]
     fn the_quantiles_of_a_histogram_are_close_and_its_maximum_is_exact() {
-        let mut exact = Latencies::for_run(MOST_EXACT);
-        let mut counted = Latencies::for_run(MOST_EXACT + 1);
+        let mut exact = Latencies::for_run(MAX_EXACT);
+        let mut counted = Latencies::for_run(MAX_EXACT + 1);
         assert_eq!(counted.quantiles([0.5]), None);
         for ns in (0..20_000_u64).map(|at| at * at * at / 7).chain([(1 << 50) - 1]) {
             exact.add(ns);

@@ -6,7 +6,7 @@
 //! with replacement [`RESAMPLES`] times, and the outer 2.5 % of the medians on each side are cut off.
 //!
 //! With 5 pairs the interval goes from the smallest to the largest difference. It contains the true median in 15 of 16
-//! cases. With fewer pairs, 95 % cannot be reached, so below [`LEAST_PAIRS`] no difference is called significant.
+//! cases. With fewer pairs, 95 % cannot be reached, so below [`MIN_PAIRS`] no difference is called significant.
 
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 pub const RESAMPLES: usize = 10_000;
 
 /// The minimum number of pairs for a significant difference.
-pub const LEAST_PAIRS: usize = 5;
+pub const MIN_PAIRS: usize = 5;
 
 /// The confidence level of intervals.
 pub const LEVEL: f64 = 0.95;
@@ -25,7 +25,7 @@ pub const LEVEL: f64 = 0.95;
 const NORMAL_QUANTILE: f64 = 1.96;
 
 /// The size of the largest sample that [`median_with_interval`] resamples.
-pub const MOST_RESAMPLED: usize = 100;
+pub const MAX_RESAMPLED: usize = 100;
 
 /// A confidence interval.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
@@ -95,13 +95,13 @@ pub fn bootstrap_median(values: &[f64], seed: u64) -> Option<Interval> {
 
 /// The median of a sample with its confidence interval. `None` for an empty list.
 ///
-/// Up to [`MOST_RESAMPLED`] values, the interval is that of [`bootstrap_median`] with the seed 0. Beyond, resampling would take
+/// Up to [`MAX_RESAMPLED`] values, the interval is that of [`bootstrap_median`] with the seed 0. Beyond, resampling would take
 /// hours for a million values, and is not needed: the rank of a resampled median is close to normal, with a standard deviation
 /// of √n / 2.
 pub fn median_with_interval(mut values: Vec<f64>) -> Option<(f64, Interval)> {
     values.retain(|value| value.is_finite());
     values.sort_unstable_by(f64::total_cmp);
-    let interval = if values.len() <= MOST_RESAMPLED {
+    let interval = if values.len() <= MAX_RESAMPLED {
         bootstrap_median(&values, 0)?
     } else {
         let half_width = NORMAL_QUANTILE / 2.0 / (values.len() as f64).sqrt();
@@ -141,9 +141,9 @@ pub fn paired_difference(pairs: &[(f64, f64)], seed: u64) -> Difference {
     };
     let interval = bootstrap_median(&differences, seed);
     let excludes_0 = interval.is_some_and(|interval| !interval.contains(0.0));
-    let why_not = (pairs.len() < LEAST_PAIRS).then(|| {
+    let why_not = (pairs.len() < MIN_PAIRS).then(|| {
         let found = pairs.len();
-        let least = LEAST_PAIRS;
+        let least = MIN_PAIRS;
         format!("{found} pairs are too few for a significant difference; expected at least {least}")
     });
     Difference {
@@ -199,7 +199,7 @@ mod tests {
 
     #[test]
     fn the_interval_of_a_large_sample_is_within_one_rank_of_the_bootstrap() {
-        let values: Vec<f64> = (0..=MOST_RESAMPLED).map(|rank| rank as f64).collect();
+        let values: Vec<f64> = (0..=MAX_RESAMPLED).map(|rank| rank as f64).collect();
         let resampled = bootstrap_median(&values, 0).unwrap();
         let (median, interval) = median_with_interval(values).unwrap();
         assert_eq!(median, 50.0);

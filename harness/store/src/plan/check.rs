@@ -11,7 +11,7 @@ impl TestPlan {
     pub const SIZES: RangeInclusive<u16> = 1..=1000;
 
     /// A cluster with more nodes is large. Only the simulator runs it, and it records neither its trace nor its links.
-    pub const MOST_PROCESSES: u16 = 99;
+    pub const MAX_PROCESSES: u16 = 99;
 
     /// Checks all values, whether they are from the command line, from the file of a campaign or from a stored run:
     /// each must be one that the command line accepts. So no time overflows, and no number asks for all memory.
@@ -24,9 +24,9 @@ impl TestPlan {
             return Err(PlanError::new("nodes", format!("nodes: {why}, found {nodes}")));
         }
         if let Some(nodes) =
-            self.nodes.filter(|nodes| self.mode == Mode::Real && *nodes > Self::MOST_PROCESSES)
+            self.nodes.filter(|nodes| self.mode == Mode::Real && *nodes > Self::MAX_PROCESSES)
         {
-            let why = format!("expected at most {} real processes, found {nodes}", Self::MOST_PROCESSES);
+            let why = format!("expected at most {} real processes, found {nodes}", Self::MAX_PROCESSES);
             return Err(PlanError::new("nodes", format!("nodes: {why}; the simulator runs larger clusters")));
         }
         for (setting, span) in [

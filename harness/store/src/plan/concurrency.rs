@@ -19,7 +19,7 @@ impl Concurrency {
     pub const MOST: usize = 10_000;
 
     /// The maximum per node, with which the largest cluster stays within the total.
-    const MOST_PER_NODE: usize = 100;
+    const MAX_PER_NODE: usize = 100;
 
     /// The total number for a cluster of this size.
     pub fn of(self, nodes: u16) -> usize {
@@ -49,12 +49,12 @@ impl FromStr for Concurrency {
             None => (text, false),
         };
         match digits.parse() {
-            Ok(number @ 1..=Self::MOST_PER_NODE) if per_node => Ok(Concurrency::PerNode(number)),
+            Ok(number @ 1..=Self::MAX_PER_NODE) if per_node => Ok(Concurrency::PerNode(number)),
             Ok(number @ 1..=Self::MOST) if !per_node => Ok(Concurrency::Total(number)),
             _ => Err(format!(
                 "expected 1 to {} clients, or 1n to {}n for that many clients per node, found {text:?}",
                 Self::MOST,
-                Self::MOST_PER_NODE
+                Self::MAX_PER_NODE
             )),
         }
     }

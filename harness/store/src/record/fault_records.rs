@@ -6,7 +6,7 @@ use crate::record::reading::each_json_line_within_limit;
 use crate::record::{ConfinedPath, FaultRecord, RecordError};
 
 /// The number of records that keep their evidence in any case. A fault has up to four records.
-const MOST_WITH_EVIDENCE: usize = 2_000;
+const MAX_WITH_EVIDENCE: usize = 2_000;
 
 /// Reads `faults.jsonl`. A missing file counts as empty.
 ///
@@ -18,7 +18,7 @@ const MOST_WITH_EVIDENCE: usize = 2_000;
 pub fn read_fault_records(path: &ConfinedPath) -> Result<Vec<FaultRecord>, RecordError> {
     let mut records = Vec::new();
     each_json_line_within_limit(path, "what a fault did", |mut record: FaultRecord| {
-        if records.len() >= MOST_WITH_EVIDENCE && record.effective != Some(false) {
+        if records.len() >= MAX_WITH_EVIDENCE && record.effective != Some(false) {
             record.evidence = Value::Null;
         }
         records.push(record);

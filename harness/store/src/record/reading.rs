@@ -11,17 +11,17 @@ use serde::de::DeserializeOwned;
 use crate::record::{ConfinedPath, RecordError};
 
 /// The largest file that is read as a whole, after decompression, in MiB. The trace of a usual simulated run has 15.
-const MOST_MIB: u64 = 256;
+const MAX_MIB: u64 = 256;
 
 /// The environment variable that replaces this limit.
-const MOST_MIB_VARIABLE: &str = "ORDALIA_MAX_FILE_MIB";
+const MAX_MIB_VARIABLE: &str = "ORDALIA_MAX_FILE_MIB";
 
 /// The longest line, in MiB; the same as in histories.
 const LONGEST_LINE_MIB: u64 = 32;
 
 /// The limit for a whole file, in MiB.
 fn most_mib() -> u64 {
-    std::env::var(MOST_MIB_VARIABLE).ok().and_then(|text| text.parse().ok()).unwrap_or(MOST_MIB)
+    std::env::var(MAX_MIB_VARIABLE).ok().and_then(|text| text.parse().ok()).unwrap_or(MAX_MIB)
 }
 
 fn bytes(mib: u64) -> u64 {
@@ -29,7 +29,7 @@ fn bytes(mib: u64) -> u64 {
 }
 
 fn too_large(path: &ConfinedPath) -> RecordError {
-    let expected = format!("at most {} MiB ({MOST_MIB_VARIABLE} replaces this limit)", most_mib());
+    let expected = format!("at most {} MiB ({MAX_MIB_VARIABLE} replaces this limit)", most_mib());
     RecordError::TooLarge { path: path.path().to_owned(), expected }
 }
 

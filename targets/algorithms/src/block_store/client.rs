@@ -13,7 +13,7 @@ use crate::block_store::{Block, Data, File, Message, Out, Timer};
 const RETRY: Duration = Duration::from_millis(280);
 const ATTEMPTS: u32 = 3;
 /// The most blocks of a file.
-const MOST_BLOCKS: usize = 1_024;
+const MAX_BLOCKS: usize = 1_024;
 
 #[derive(Debug)]
 pub(crate) struct Operation {
@@ -35,9 +35,9 @@ impl DataNode {
             KvRequest::Write { key, value } => (key, value.to_string()),
             _ => return out.refuse(ticket, ErrorCode::NotSupported, "files are read and written"),
         };
-        if text.len() > MOST_BLOCKS * self.block_size {
+        if text.len() > MAX_BLOCKS * self.block_size {
             let why = format!(
-                "expected at most {MOST_BLOCKS} blocks of {} bytes, found {} bytes",
+                "expected at most {MAX_BLOCKS} blocks of {} bytes, found {} bytes",
                 self.block_size,
                 text.len()
             );

@@ -153,7 +153,7 @@ impl Ledger {
     }
 }
 
-const MOST_WORK: InvariantInfo = InvariantInfo {
+const MAX_WORK: InvariantInfo = InvariantInfo {
     name: "most-work",
     source: "Nakamoto 2008, §4",
     about: "a miner follows the branch with the most work that it knows",
@@ -161,7 +161,7 @@ const MOST_WORK: InvariantInfo = InvariantInfo {
 };
 
 pub(crate) fn most_work() -> Invariant<Chain> {
-    Invariant::new(MOST_WORK, |cluster: &dyn Cluster<Chain>, changed| {
+    Invariant::new(MAX_WORK, |cluster: &dyn Cluster<Chain>, changed| {
         let Some(Chain { ledger, finality: None, .. }) = cluster.node(changed) else { return Ok(()) };
         let own = ledger.blocks[&ledger.tip()].work;
         // Older branches were compared when they were new.

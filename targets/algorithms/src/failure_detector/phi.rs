@@ -18,7 +18,7 @@ use crate::failure_detector::{Bug, Bugs, PERIOD};
 /// The number of intervals that are kept.
 const WINDOW: usize = 50;
 /// The least deviation, in seconds. Without it, a very regular network would make the smallest delay look like a crash.
-const LEAST_DEVIATION: f64 = 0.07;
+const MIN_DEVIATION: f64 = 0.07;
 
 pub(crate) const PHI_ACCRUES: InvariantInfo = InvariantInfo {
     name: "phi-accrues",
@@ -39,7 +39,7 @@ pub(crate) struct Arrivals {
 impl Arrivals {
     /// Starts as if a heartbeat came at this time, so that a peer that never sends one is suspected too.
     pub fn new(last: Duration) -> Self {
-        Self { last, intervals: VecDeque::new(), mean: PERIOD.as_secs_f64(), deviation: LEAST_DEVIATION }
+        Self { last, intervals: VecDeque::new(), mean: PERIOD.as_secs_f64(), deviation: MIN_DEVIATION }
     }
 
     /// Adds a heartbeat. An outage, and the burst of old heartbeats after it, say nothing about the usual intervals.
@@ -54,7 +54,7 @@ impl Arrivals {
         self.mean = self.intervals.iter().sum::<f64>() / count;
         let variance =
             self.intervals.iter().map(|interval| (interval - self.mean).powi(2)).sum::<f64>() / count;
-        self.deviation = variance.sqrt().max(LEAST_DEVIATION);
+        self.deviation = variance.sqrt().max(MIN_DEVIATION);
     }
 
     pub fn phi(&self, now: Duration, bugs: Bugs) -> f64 {

@@ -8,7 +8,7 @@ use crate::paxos::{Ballot, Message, Out, Paxos, Proposal, Record, Slot, Value};
 use crate::state_machine::{CommandId, Machine, Outcome};
 
 /// A node that lacks more slots gets the whole state.
-const MOST_VALUES: usize = 200;
+const MAX_VALUES: usize = 200;
 
 impl Paxos {
     /// Executes what the node has accepted from this leader. A value of another ballot may not be the chosen one.
@@ -32,7 +32,7 @@ impl Paxos {
 
     pub(crate) fn catch_up(&self, after: Slot) -> Message {
         match after.checked_sub(self.acceptor.floor).and_then(|known| self.log.get(known as usize..)) {
-            Some(values) if values.len() <= MOST_VALUES => Message::Chosen(after, values.to_vec()),
+            Some(values) if values.len() <= MAX_VALUES => Message::Chosen(after, values.to_vec()),
             _ => Message::Snapshot(self.machine.clone()),
         }
     }

@@ -29,7 +29,7 @@ const REJOIN: OptionInfo = OptionInfo::one_of(
 const PATIENCE: u32 = 80;
 
 /// A follower that has ignored so many `Prepare`s of its leader in a row has been forgotten by it.
-const MOST_IGNORED: u32 = 8;
+const MAX_IGNORED: u32 = 8;
 
 /// A message of the library in a session.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -68,8 +68,8 @@ impl Core {
             PaxosMsg::AcceptSync(_) | PaxosMsg::AcceptDecide(_) | PaxosMsg::Decide(_) => self.ignored = 0,
             _ => {}
         }
-        let is_forgotten = self.ignored == MOST_IGNORED;
-        self.ignored %= MOST_IGNORED;
+        let is_forgotten = self.ignored == MAX_IGNORED;
+        self.ignored %= MAX_IGNORED;
         is_forgotten
     }
 }

@@ -30,7 +30,7 @@ use super::zk_session::{ZkError, ZkSession};
 /// The time limit of a request.
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// The minimum time after which a session without requests is removed. ZooKeeper has ended it long before.
-const LEAST_IDLE: Duration = Duration::from_secs(60);
+const MIN_IDLE: Duration = Duration::from_secs(60);
 
 /// The state of a session.
 #[derive(Debug)]
@@ -88,7 +88,7 @@ async fn try_open(hub: &Arc<Hub>, timeout_ms: u64, request: &BridgeRequest) -> R
     Ok(Session {
         hub: Arc::clone(hub),
         number: terms::session_number(zk.id()),
-        idle: LEAST_IDLE.max(span * 10),
+        idle: MIN_IDLE.max(span * 10),
         zk,
         marker,
         watches: Watches::default(),

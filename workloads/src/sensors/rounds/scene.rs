@@ -1,13 +1,13 @@
 //! The data within a view. Each list is limited, so that the plot stays small.
 
-use super::view::MOST_SHAPES;
+use super::view::MAX_SHAPES;
 use super::{Absence, Attempt, Bar, Change, Compared, Leadership, Pass, Release, Rounds, View};
 
 /// The limits of the shorter lists.
-const MOST_RELEASES: usize = 2_000;
-const MOST_MEANS: usize = 3_000;
-const MOST_LEADERSHIPS: usize = 400;
-const MOST_CHANGES: usize = 2_000;
+const MAX_RELEASES: usize = 2_000;
+const MAX_MEANS: usize = 3_000;
+const MAX_LEADERSHIPS: usize = 400;
+const MAX_CHANGES: usize = 2_000;
 
 /// What is drawn.
 pub(crate) struct Scene<'a> {
@@ -36,7 +36,7 @@ impl<'a> Scene<'a> {
     /// Selects the data within a view.
     pub(crate) fn of(rounds: &'a Rounds, view: &View) -> Self {
         let mut cut = Cut { left_out: 0 };
-        let share = MOST_SHAPES / view.lanes.len().max(1) + 1;
+        let share = MAX_SHAPES / view.lanes.len().max(1) + 1;
         let lanes = view.lanes.iter().filter_map(|at| lane(rounds, view, *at, share, &mut cut)).collect();
         let leaderships = rounds.leaderships.iter().filter(|one| view.holds(one.start_ns, one.end_ns));
         let releases = rounds.releases.iter().filter(|one| view.holds(one.start_ns, one.start_ns));
@@ -46,11 +46,11 @@ impl<'a> Scene<'a> {
         let changes = rounds.changes.iter().filter(|one| view.holds(one.at_ns, one.at_ns));
         Self {
             lanes,
-            leaderships: cut.take(leaderships, MOST_LEADERSHIPS),
-            releases: cut.take(releases, MOST_RELEASES),
-            means: cut.take(means, MOST_MEANS),
-            attempts: cut.take(attempts, MOST_MEANS),
-            changes: cut.take(changes, MOST_CHANGES),
+            leaderships: cut.take(leaderships, MAX_LEADERSHIPS),
+            releases: cut.take(releases, MAX_RELEASES),
+            means: cut.take(means, MAX_MEANS),
+            attempts: cut.take(attempts, MAX_MEANS),
+            changes: cut.take(changes, MAX_CHANGES),
             left_out: cut.left_out,
         }
     }

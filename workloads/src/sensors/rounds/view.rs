@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use super::{Activity, Agreement, Ending, Rounds};
 
 /// The most bars and marks in a plot. If there are more, rounds far from the failure are omitted.
-pub(crate) const MOST_SHAPES: usize = 66_000;
+pub(crate) const MAX_SHAPES: usize = 66_000;
 
 /// The most lanes in a plot.
-const MOST_LANES: usize = 250;
+const MAX_LANES: usize = 250;
 
 /// The most rounds that are legible over the whole width.
 const LEGIBLE_ROUNDS: usize = 24;
@@ -60,10 +60,10 @@ fn focus(rounds: &Rounds) -> Option<(u64, &'static str)> {
 
 /// The whole run, or as many rounds around the focus as a plot can show.
 fn whole(rounds: &Rounds, focus: Option<u64>, end_ns: u64) -> View {
-    let lanes = lanes(rounds, focus, MOST_LANES);
+    let lanes = lanes(rounds, focus, MAX_LANES);
     let mut view = View { start_ns: 0, end_ns, lanes, about: None, left_out: Vec::new() };
     let total: usize = rounds.spans.values().map(|span| span.shapes).sum();
-    if let Some(focus) = focus.filter(|_| total > MOST_SHAPES) {
+    if let Some(focus) = focus.filter(|_| total > MAX_SHAPES) {
         let numbers: Vec<u64> = rounds.spans.keys().copied().collect();
         let (from, to) = about(rounds, &numbers, focus);
         (view.start_ns, view.end_ns) = extent(rounds, &numbers[from..=to]);
@@ -85,12 +85,12 @@ fn about(rounds: &Rounds, numbers: &[u64], focus: u64) -> (usize, usize) {
     let mut to = middle;
     let mut sum = shapes(middle);
     loop {
-        let before = from.checked_sub(1).filter(|at| sum + shapes(*at) <= MOST_SHAPES);
+        let before = from.checked_sub(1).filter(|at| sum + shapes(*at) <= MAX_SHAPES);
         if let Some(at) = before {
             from = at;
             sum = sum + shapes(at);
         }
-        let after = Some(to + 1).filter(|at| *at < numbers.len() && sum + shapes(*at) <= MOST_SHAPES);
+        let after = Some(to + 1).filter(|at| *at < numbers.len() && sum + shapes(*at) <= MAX_SHAPES);
         if let Some(at) = after {
             to = at;
             sum = sum + shapes(at);
@@ -201,7 +201,7 @@ mod tests {
         assert!(close.is_some_and(|close| close.holds(896_000, 896_900) && !close.holds(894_000, 894_900)));
         assert!(views(&long(60), 1_000_000).0.left_out.is_empty());
         // A single round with too many shapes is still chosen.
-        assert_eq!(about(&long(MOST_SHAPES + 1), &(0..1_000).collect::<Vec<_>>(), 7), (7, 7));
+        assert_eq!(about(&long(MAX_SHAPES + 1), &(0..1_000).collect::<Vec<_>>(), 7), (7, 7));
     }
 
     #[test]
@@ -216,7 +216,7 @@ mod tests {
             end_ns: 9,
         });
         let (whole, close) = views(&rounds, 1_000_000);
-        assert_eq!(whole.lanes.len(), MOST_LANES);
+        assert_eq!(whole.lanes.len(), MAX_LANES);
         let close = close.unwrap();
         assert_eq!(close.lanes.len(), CLOSE_LANES);
         assert!(close.lanes.is_sorted() && [555, 777].iter().all(|at| close.lanes.contains(at)));

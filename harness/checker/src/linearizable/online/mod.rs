@@ -52,7 +52,7 @@ const SHORTEST_SEARCH: Duration = Duration::from_millis(50);
 const WINDOWS_PER_SWEEP: usize = 8;
 
 /// If the keys in use hold more than so many windows of operations, all of them are cut like idle ones.
-const MOST_WINDOWS: usize = 64;
+const MAX_WINDOWS: usize = 64;
 
 /// What is known of a key.
 enum Stage<'a> {
@@ -207,7 +207,7 @@ impl<'a> Online<'a> {
             Stage::Followed(window) => window.len(),
             _ => 0,
         };
-        let is_crowded = self.in_use.iter().map(held).sum::<usize>() > MOST_WINDOWS * self.context.size;
+        let is_crowded = self.in_use.iter().map(held).sum::<usize>() > MAX_WINDOWS * self.context.size;
         for at in std::mem::take(&mut self.in_use) {
             let is_recent = std::mem::take(&mut self.keys[at].is_recent);
             if is_crowded || !is_recent {

@@ -13,7 +13,7 @@ use crate::linearizable::BudgetTracker;
 const PATIENCE: usize = 32;
 
 /// The most crashed operations that are kept, in windows.
-const MOST_CRASHED: usize = 32;
+const MAX_CRASHED: usize = 32;
 
 /// How many of the latest crashed operations the first search may use. Most of the older ones never take effect.
 const RECENT_CRASHED: usize = 32;
@@ -134,7 +134,7 @@ impl<'a> Window<'a> {
                 let operation = operation.clone();
                 let is_used = used.is_some();
                 self.uncertain.push(Uncertain { operation, is_open: false, is_awaited: false, is_used });
-                self.forget_crashed(MOST_CRASHED * context.size);
+                self.forget_crashed(MAX_CRASHED * context.size);
             }
         }
         Ok(())

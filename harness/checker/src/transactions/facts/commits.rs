@@ -11,7 +11,7 @@ use crate::transactions::groups::Groups;
 use crate::transactions::history::Timestamp;
 
 /// The most writers of a key with one timestamp. Each has an edge to each writer with the next timestamp.
-const MOST_TIES: usize = 32;
+const MAX_TIES: usize = 32;
 
 impl Facts<'_> {
     /// The commit timestamp of the writer of a version, if it orders the version.
@@ -50,7 +50,7 @@ impl Facts<'_> {
 
     /// The versions of a key with one timestamp, and those with the next one.
     pub fn successions(&self) -> impl Iterator<Item = [&[Id]; 2]> {
-        let tie = |at| &self.ties.get(at)[..self.ties.get(at).len().min(MOST_TIES)];
+        let tie = |at| &self.ties.get(at)[..self.ties.get(at).len().min(MAX_TIES)];
         self.neighbours().map(move |at| [tie(at - 1), tie(at)])
     }
 
@@ -63,9 +63,9 @@ impl Facts<'_> {
     /// Why the timestamps are not used in full, if too many are equal.
     pub fn coarse_timestamps(&self) -> Option<String> {
         let mut ties = self.neighbours().flat_map(|at| [at - 1, at]).map(|at| self.ties.get(at));
-        let tie = ties.find(|tie| tie.len() > MOST_TIES)?;
+        let tie = ties.find(|tie| tie.len() > MAX_TIES)?;
         Some(format!(
-            "{} of key {} have the same commit timestamp, and at most {MOST_TIES} are supported; use a finer timestamp",
+            "{} of key {} have the same commit timestamp, and at most {MAX_TIES} are supported; use a finer timestamp",
             many(tie.len(), "writer"),
             self.history.key_name(self.history.key_of(tie[0]))
         ))

@@ -17,7 +17,7 @@ use crate::transactions::groups::Groups;
 use crate::transactions::{Id, NONE};
 
 /// The most reads that are inferred; they take about 500 MB with their edges. Testing a version costs a part of one.
-pub(super) const MOST_INFERRED: usize = 1 << 23;
+pub(super) const MAX_INFERRED: usize = 1 << 23;
 const TESTS_PER_READ: usize = 32;
 
 /// How the versions of a key relate to a predicate. A transaction leaves out its own version, so one more is kept of each kind
@@ -129,7 +129,7 @@ fn is_register(history: &Transactions, key: Id) -> bool {
 
 impl<'a> Inference<'a> {
     fn is_exhausted(&self) -> bool {
-        self.work > MOST_INFERRED * TESTS_PER_READ
+        self.work > MAX_INFERRED * TESTS_PER_READ
     }
 
     /// A read of the value that `init` has given to a key is a read of its initial version.

@@ -13,7 +13,7 @@ use crate::transactions::groups::push;
 use crate::transactions::{Id, NONE};
 
 /// The graph has three bits less than an [`Id`] for its vertices, and several vertices for each transaction.
-const MOST_OPERATIONS: usize = 1 << 27;
+const MAX_OPERATIONS: usize = 1 << 27;
 /// The name of the operation that says which rows exist at first.
 pub(crate) const INIT: &str = "init";
 
@@ -33,7 +33,7 @@ pub enum EventError {
     #[error("{0}")]
     Malformed(String),
     /// The history is too large for the checker.
-    #[error("expected at most {MOST_OPERATIONS} transactions and micro-operations")]
+    #[error("expected at most {MAX_OPERATIONS} transactions and micro-operations")]
     TooLarge,
 }
 
@@ -227,7 +227,7 @@ impl Builder {
     fn begin(&mut self, name: Process, outcome: Outcome) -> Result<&mut Txn, EventError> {
         let history = &mut self.tables.history;
         let id = history.count();
-        if history.ops.items() + history.txns.len() > MOST_OPERATIONS {
+        if history.ops.items() + history.txns.len() > MAX_OPERATIONS {
             return Err(EventError::TooLarge);
         }
         let (process, last) = self.processes.entry(name).or_insert_with(|| {

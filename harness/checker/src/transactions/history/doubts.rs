@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use ordalia_history::Value;
 use ordalia_history::verdict::text::{self, count, many};
 
-use super::absence::MOST_INFERRED;
+use super::absence::MAX_INFERRED;
 use super::{Predicate, Transactions, short};
 use crate::transactions::Id;
 
@@ -85,7 +85,7 @@ impl Transactions {
         doubts.extend(self.is_inference_cut.then(|| {
             format!(
                 "the predicate reads cover too many rows (about {} absent ones are judged); use fewer keys, or independent objects",
-                count(MOST_INFERRED as u64)
+                count(MAX_INFERRED as u64)
             )
         }));
         doubts

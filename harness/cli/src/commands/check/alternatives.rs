@@ -6,7 +6,7 @@ use ordalia_checker::{Checker as _, History, Verdict};
 use ordalia_history::Value;
 
 use self::Property::{Checker, Model};
-use super::hints::{MOST_EVENTS, budget};
+use super::hints::{MAX_EVENTS, budget};
 use super::loaded::Loaded;
 use super::make;
 use super::properties::shares_revisions;
@@ -64,7 +64,7 @@ impl Property {
 /// Names the first alternative to a guessed model or checker with which the history is valid.
 pub fn hint(catalog: &Catalog, guessed: &str, history: &Loaded, initial: Option<&Value>) -> Option<String> {
     let mut candidates = ALTERNATIVES.iter().filter(|(of, ..)| of.contains(&guessed)).peekable();
-    candidates.peek().filter(|_| history.event_count() <= MOST_EVENTS)?;
+    candidates.peek().filter(|_| history.event_count() <= MAX_EVENTS)?;
     let history = history.listed();
     let (_, property, what) =
         candidates.find(|(_, property, _)| property.holds(catalog, &history, initial))?;

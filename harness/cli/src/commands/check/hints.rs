@@ -14,7 +14,7 @@ use super::{alternatives, any_initial, make};
 use crate::streams::note;
 
 /// The longest history, in events, that is copied and checked again to try a hint.
-pub(super) const MOST_EVENTS: usize = 500_000;
+pub(super) const MAX_EVENTS: usize = 500_000;
 const TIME: Duration = Duration::from_secs(2);
 
 pub(super) fn budget() -> Budget {
@@ -30,7 +30,7 @@ struct Trial<'a> {
 
 /// The flags with which a history that is not linearizable would be.
 pub fn of(history: &Loaded, model: &str, initial: Option<&Value>) -> Vec<String> {
-    if history.event_count() > MOST_EVENTS {
+    if history.event_count() > MAX_EVENTS {
         return Vec::new();
     }
     let trial = Trial { history: &history.listed(), model, initial };

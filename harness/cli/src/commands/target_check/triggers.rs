@@ -13,7 +13,7 @@ use tokio::time::{Instant, timeout_at};
 use super::line;
 
 /// The shortest time for which triggers are watched. A check without faults can end before a node was asked at all.
-const LEAST_TIME: Duration = Duration::from_secs(2);
+const MIN_TIME: Duration = Duration::from_secs(2);
 
 /// Runs the steps of a check, and then prints a line for each trigger.
 pub(super) async fn watch_during<T>(target: &dyn Target, steps: impl Future<Output = T>) -> T {
@@ -36,7 +36,7 @@ pub(super) async fn watch_during<T>(target: &dyn Target, steps: impl Future<Outp
         never = watch_all => match never {},
         result = steps => result,
     };
-    let _ = timeout_at(begun + LEAST_TIME, watchers).await;
+    let _ = timeout_at(begun + MIN_TIME, watchers).await;
     for name in names {
         match fired.borrow().get(name.as_str()) {
             Some((node, after)) => {

@@ -19,7 +19,7 @@ use crate::catalog::{Startable, TargetEntry};
 use crate::{Catalog, Failure};
 
 /// The most nodes of a cluster whose size is drawn.
-const MOST_NODES: u16 = 5;
+const MAX_NODES: u16 = 5;
 
 /// The profile of a test, by name.
 pub(super) struct Chosen {
@@ -110,7 +110,7 @@ fn with_cluster(catalog: &Catalog, own: &TargetEntry, plan: TestPlan, seed: u64)
     let rate = plan.rate.or(Some(Rate(None)));
     let simulated = TestPlan { time_limit, rate, executable: None, hosts: Vec::new(), ..plan.clone() };
     let Ok(tests) =
-        SimTests::with_all_workloads(catalog, &simulated).map(|tests| tests.with_at_most(MOST_NODES))
+        SimTests::with_all_workloads(catalog, &simulated).map(|tests| tests.with_at_most(MAX_NODES))
     else {
         return plan;
     };

@@ -15,7 +15,7 @@ use super::rules::QUEUED;
 const HEADER: usize = 20;
 
 /// The most packets that the kernel keeps. Further ones pass undisturbed, so that a delay never becomes a loss.
-const MOST_PACKETS: u32 = 16_384;
+const MAX_PACKETS: u32 = 16_384;
 
 /// Our queue in the network namespace in which it was opened. Tokio has no type for netlink, and drives any socket for datagrams
 /// like one of UDP.
@@ -39,7 +39,7 @@ impl Queue {
         let attributes: [(i32, &[u8]); 5] = [
             (libc::NFQA_CFG_CMD, &[libc::NFQNL_CFG_CMD_BIND as u8, 0, 0, 0]),
             (libc::NFQA_CFG_PARAMS, &[0, 0, 0xff, 0xff, libc::NFQNL_COPY_PACKET as u8]),
-            (libc::NFQA_CFG_QUEUE_MAXLEN, &MOST_PACKETS.to_be_bytes()),
+            (libc::NFQA_CFG_QUEUE_MAXLEN, &MAX_PACKETS.to_be_bytes()),
             (libc::NFQA_CFG_MASK, &fail_open),
             (libc::NFQA_CFG_FLAGS, &fail_open),
         ];

@@ -29,7 +29,7 @@ use crate::target::Async;
 const PERIOD: Duration = Duration::from_millis(50);
 
 /// The most requests with which the logs are brought up to date at once. A node may write faster than the link is.
-const MOST_TAILS: usize = 64;
+const MAX_TAILS: usize = 64;
 
 /// The number of lines of `ssh` in an error. Its warning about a changed key has so many.
 const SHOWN_LINES: usize = 14;
@@ -122,7 +122,7 @@ impl Connection {
 
     /// Copies what the logs have now.
     pub(super) async fn catch_up(&self) -> Result<(), PlacementError> {
-        for _ in 0..MOST_TAILS {
+        for _ in 0..MAX_TAILS {
             if !self.call::<bool>(Request::Tail).await? {
                 break;
             }

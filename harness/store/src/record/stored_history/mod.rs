@@ -20,10 +20,10 @@ use crate::record::history::stream_history;
 use crate::record::{ConfinedPath, JudgeError};
 
 /// The most events of a history that is loaded without need. With their operations they take about 90 MB.
-const MOST_LOADED_EVENTS: usize = 200_000;
+const MAX_LOADED_EVENTS: usize = 200_000;
 
 /// The largest file that is loaded without need, in bytes. Large values make a few events large.
-const MOST_LOADED_BYTES: u64 = 32 << 20;
+const MAX_LOADED_BYTES: u64 = 32 << 20;
 
 /// The history of a stored run, as it was when it was opened. Events that are appended later are ignored.
 #[derive(Debug, Default)]
@@ -75,8 +75,8 @@ impl StoredHistory {
     /// # Errors
     /// Fails if the file cannot be read, or is not a history.
     pub fn open_valid_part(file: &ConfinedPath) -> Result<Self, ReadError> {
-        let is_large = file.bytes().is_some_and(|bytes| bytes > MOST_LOADED_BYTES);
-        Self::open_with_limit(file, if is_large { 0 } else { MOST_LOADED_EVENTS })
+        let is_large = file.bytes().is_some_and(|bytes| bytes > MAX_LOADED_BYTES);
+        Self::open_with_limit(file, if is_large { 0 } else { MAX_LOADED_EVENTS })
     }
 
     /// Does what [`open_valid_part`](Self::open_valid_part) does, but loads the history only if it has at most `most_loaded`

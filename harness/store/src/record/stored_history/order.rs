@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, VecDeque};
 use ordalia_history::{Operation, Paired};
 
 /// The most operations that wait for an earlier one.
-pub(super) const MOST_WAITING: usize = 4_096;
+pub(super) const MAX_WAITING: usize = 4_096;
 
 /// The operations that many later invocations overtake, and those without a completion, by their positions.
 #[derive(Debug, Default)]
@@ -17,7 +17,7 @@ pub(super) struct Stragglers(BTreeMap<usize, Operation>);
 impl Stragglers {
     /// `invoked` is the number of invocations before the completion of the operation.
     pub fn add_if_late(&mut self, at: usize, operation: Operation, invoked: usize) {
-        if invoked - at > MOST_WAITING {
+        if invoked - at > MAX_WAITING {
             self.0.insert(at, operation);
         }
     }

@@ -1,7 +1,7 @@
 use ordalia_history::{EventType, Process, Value};
 use tempfile::TempDir;
 
-use super::order::MOST_WAITING;
+use super::order::MAX_WAITING;
 use super::*;
 use crate::record::write_history;
 
@@ -38,11 +38,11 @@ fn a_pass_has_the_order_of_invocation_and_does_not_wait_for_stragglers() {
     let slow = 2;
     let endless = 3;
     let first = [(slow, EventType::Invoke), (endless, EventType::Invoke)].into_iter();
-    let steps = first.chain(overlapping(MOST_WAITING / 2)).chain([(slow, EventType::Ok)]);
+    let steps = first.chain(overlapping(MAX_WAITING / 2)).chain([(slow, EventType::Ok)]);
     let events = events(steps.chain(overlapping(2)));
     let (_directory, history) = stored(&events);
     assert_eq!(visited(&history), pair(&events).unwrap());
-    assert_eq!(history.operation_count(), MOST_WAITING + 6);
+    assert_eq!(history.operation_count(), MAX_WAITING + 6);
 
     let mut order = InvocationOrder::new(&history.stragglers);
     let mut first_visit = None;

@@ -23,12 +23,12 @@ const LABEL_GAP: f64 = 14.0;
 const MAX_VALUE_LENGTH: usize = 18;
 
 /// The most names drawn.
-const MOST_NAMES: usize = 6;
+const MAX_NAMES: usize = 6;
 
 /// The names with a row.
 pub(super) fn names<'a>(scene: &Scene<'a>) -> Vec<&'a str> {
     let names: BTreeSet<&str> = scene.changes.iter().map(|change| change.name.as_str()).collect();
-    names.into_iter().take(MOST_NAMES).collect()
+    names.into_iter().take(MAX_NAMES).collect()
 }
 
 /// Draws the rows of all configured names.

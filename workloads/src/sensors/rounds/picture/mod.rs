@@ -19,7 +19,7 @@ const FILE: &str = "rounds.svg";
 const CLOSE_FILE: &str = "rounds-close.svg";
 
 /// The most shapes with a tooltip each.
-const MOST_TITLED: usize = 9_000;
+const MAX_TITLED: usize = 9_000;
 
 /// The space between two parts.
 const GAP: f64 = 10.0;
@@ -83,7 +83,7 @@ fn picture(run: &Run<'_>, rounds: &Rounds, view: &View, style: &Style) -> Result
     let names = config::names(&scene);
     let layout = Layout::new(scene.lanes.len(), leader_rows.count, names.len(), panel.is_some(), style.room);
     let frame = Frame::new(view.start_ns, view.end_ns, layout.height, run.faults);
-    let titled = scene.shapes() <= MOST_TITLED;
+    let titled = scene.shapes() <= MAX_TITLED;
     let above = html! {
         (strips::marked_rounds(&frame, &layout, rounds, view))
         (strips::release_lines(&frame, &layout, rounds, &scene))

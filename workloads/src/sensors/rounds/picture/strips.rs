@@ -12,7 +12,7 @@ pub(super) const LEADER_ROW: f64 = 19.0;
 /// The height of the row of released rounds.
 pub(super) const RELEASED_ROW: f64 = 17.0;
 /// The most rows of leaders.
-const MOST_ROWS: usize = 4;
+const MAX_ROWS: usize = 4;
 
 /// The lanes with their legend.
 pub(super) fn with_key(lanes: &Markup) -> Markup {
@@ -41,7 +41,7 @@ pub(super) fn leader_rows(scene: &Scene<'_>) -> LeaderRows {
     let mut rows = Vec::new();
     for leadership in &scene.leaderships {
         let free = ends.iter().position(|end| *end <= leadership.start_ns);
-        let row = free.unwrap_or(ends.len()).min(MOST_ROWS - 1);
+        let row = free.unwrap_or(ends.len()).min(MAX_ROWS - 1);
         match ends.get_mut(row) {
             Some(end) => *end = leadership.end_ns.max(*end),
             None => ends.push(leadership.end_ns),

@@ -16,7 +16,7 @@ const KEYS: [u64; 2] = [0, 1];
 /// The value that `init` gives to a key.
 const FIRST: u64 = 100;
 /// Histories with more explanations take too long.
-const MOST_EXPLANATIONS: usize = 64;
+const MAX_EXPLANATIONS: usize = 64;
 
 /// Transactions on registers in which every read has its version. The events show only a part of that.
 #[derive(Clone)]
@@ -134,7 +134,7 @@ impl World {
                     }
                     with.extend(worlds.clone());
                 }
-                worlds = Some(with).filter(|worlds| worlds.len() <= MOST_EXPLANATIONS)?;
+                worlds = Some(with).filter(|worlds| worlds.len() <= MAX_EXPLANATIONS)?;
             }
         }
         Some(

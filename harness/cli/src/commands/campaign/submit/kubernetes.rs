@@ -12,7 +12,7 @@ use super::scheduler::{Activity, Job, LOG_LINES, Scheduler, call, counted};
 const TEXT_VARIABLE: &str = "ORDALIA_CAMPAIGN";
 
 /// The most bytes of that text. Linux limits a variable to 128 KiB.
-const MOST_TEXT_BYTES: usize = 120_000;
+const MAX_TEXT_BYTES: usize = 120_000;
 
 /// How often Kubernetes replaces the pod of a shard.
 const RETRIES: u32 = 2;
@@ -43,9 +43,9 @@ impl<'a> Kubernetes<'a> {
         campaign: &'a Campaign<'a>,
     ) -> Result<Self, Failure> {
         match campaign.text.len() {
-            ..=MOST_TEXT_BYTES => Ok(Self { job, settings, campaign }),
+            ..=MAX_TEXT_BYTES => Ok(Self { job, settings, campaign }),
             found => Err(Failure::usage(format!(
-                "--on kubernetes: expected a campaign's file of at most {MOST_TEXT_BYTES} bytes, found {found}"
+                "--on kubernetes: expected a campaign's file of at most {MAX_TEXT_BYTES} bytes, found {found}"
             ))),
         }
     }

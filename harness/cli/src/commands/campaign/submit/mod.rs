@@ -30,7 +30,7 @@ use crate::storage;
 use crate::streams::{note, stdout};
 
 /// The most characters of the campaign's name in that of its job. Kubernetes allows 63 in the name of a pod's host.
-const MOST_NAME: usize = 32;
+const MAX_NAME: usize = 32;
 
 /// Runs a campaign as an array job of Slurm.
 pub fn on_slurm(campaign: &Campaign<'_>, args: &CampaignArgs) -> Outcome {
@@ -103,7 +103,7 @@ fn job(
     let results = &campaign.results;
     let place = if storage::is_url(results) { results.clone() } else { std::path::absolute(results)? };
     let id = checksum(format!("{}/{submission}", place.display()).as_bytes());
-    let name: String = campaign.plan.name.chars().take(MOST_NAME).collect();
+    let name: String = campaign.plan.name.chars().take(MAX_NAME).collect();
     let mut flags = Command::new([]);
     flags.flag("--results", scheduler::text_of(results)?);
     flags.flag("--submission", submission);

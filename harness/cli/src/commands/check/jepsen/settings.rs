@@ -15,7 +15,7 @@ use super::results::Results;
 use crate::commands::check::levels;
 
 /// The most bytes that are read of the log and of the results.
-const MOST_BYTES: u64 = 1 << 20;
+const MAX_BYTES: u64 = 1 << 20;
 
 /// The keys of a test that name the levels that it expects. `:isolation` is not one: it is what the clients ask for.
 const LEVEL_KEYS: [&str; 3] = [":expected-consistency-model", ":consistency-models", ":consistency-model"];
@@ -91,7 +91,7 @@ fn head(directory: &Path, name: &str) -> String {
     let mut bytes = Vec::new();
     if let Some(file) = find(directory, name).and_then(|file| ordalia_history::open(&file).ok()) {
         // What was read before an error is still of use.
-        let _ = file.take(MOST_BYTES).read_to_end(&mut bytes);
+        let _ = file.take(MAX_BYTES).read_to_end(&mut bytes);
     }
     String::from_utf8_lossy(&bytes).into_owned()
 }
