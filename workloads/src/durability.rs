@@ -84,7 +84,7 @@ impl Workload for Durability {
         let key = request_key(op);
         let from = op.value[0].clone();
         let to = op.value[1].clone();
-        Body::of(&match op.f {
+        Body::new(&match op.f {
             "cas" => KvRequest::Cas { key, create_if_not_exists: from.is_null(), from, to },
             _ => KvRequest::Read { key },
         })
@@ -123,7 +123,7 @@ impl Checker for Durable {
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["lost", "failed-but-applied"]);
+        let mut findings = Findings::new(&["lost", "failed-but-applied"]);
         for of in by_key(&seen.operations) {
             let key = || of_key(of.key);
             let Some(fates) = fates(&of) else {

@@ -45,7 +45,7 @@ impl Workload for Echoes {
     }
 
     fn request(&self, op: &Op, _: u64) -> Body {
-        Body::of(&Echo { echo: &op.value })
+        Body::new(&Echo { echo: &op.value })
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {

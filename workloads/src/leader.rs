@@ -56,7 +56,7 @@ impl Workload for Leader {
     }
 
     fn request(&self, _: &Op, _: u64) -> Body {
-        Body::of(&LeaderRequest::ClusterLeader)
+        Body::new(&LeaderRequest::ClusterLeader)
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
@@ -112,7 +112,7 @@ impl Checker for SameLeader {
 
     /// A node is without a leader if it knows none, or one that is down. Each new epoch is an election.
     fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
-        let outages = Outages::of(&run.history.events);
+        let outages = Outages::new(&run.history.events);
         let is_without = |read: &Operation| {
             read.output[1].as_str().is_none_or(|leader| outages.kill(leader, read.invoked_ns).is_some())
         };

@@ -85,7 +85,7 @@ impl Workload for Lock {
     fn request(&self, op: &Op, process: u64) -> Body {
         let key = request_key(op);
         let owner = owner(process);
-        Body::of(&match op.f {
+        Body::new(&match op.f {
             "release" => LockRequest::Release { key, owner, token: op.value.as_u64().unwrap_or_default() },
             _ => LockRequest::Acquire { key, owner },
         })

@@ -71,7 +71,7 @@ impl Workload for Payments {
     }
 
     fn request(&self, op: &Op, _: u64) -> Body {
-        Body::of(
+        Body::new(
             &payment(&op.value).map_or(LedgerRequest::Ledger, |(coin, to)| LedgerRequest::Pay { coin, to }),
         )
     }
@@ -116,7 +116,7 @@ impl Checker for NoDoubleSpend {
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["double-spend"]);
+        let mut findings = Findings::new(&["double-spend"]);
         let mut first = BTreeMap::new();
         let mut reported = BTreeSet::new();
         for read in succeeded(seen, "ledger") {
@@ -148,7 +148,7 @@ impl Checker for LedgerGrows {
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["never-confirmed"]);
+        let mut findings = Findings::new(&["never-confirmed"]);
         let due_ns = succeeded(seen, "pay")
             .next_back()
             .map_or(u64::MAX, |last| last.invoked_ns.saturating_add(CONFIRM_NS));

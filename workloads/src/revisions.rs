@@ -184,7 +184,7 @@ impl Workload for Revisions {
 
     fn request(&self, op: &Op, _: u64) -> Body {
         let change = |action, value| RevisionRequest::Change { txn: vec![(action, request_key(op), value)] };
-        Body::of(&match op.f {
+        Body::new(&match op.f {
             "write" => change(Action::Put, op.value.clone()),
             "delete" => change(Action::Delete, Value::Null),
             "txn" => {

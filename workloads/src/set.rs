@@ -86,7 +86,7 @@ struct Fates<'a> {
 }
 
 impl<'a> Fates<'a> {
-    fn of(operations: &'a [Operation]) -> Self {
+    fn new(operations: &'a [Operation]) -> Self {
         let mut fates = Self::default();
         let last_write_ns =
             operations.iter().filter(|one| one.f != "read").map(|write| write.invoked_ns).max();
@@ -161,7 +161,7 @@ impl Checker for LostWrites {
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
-        let Fates { acknowledged, lost, unexpected, unjudged } = Fates::of(&seen.operations);
+        let Fates { acknowledged, lost, unexpected, unjudged } = Fates::new(&seen.operations);
         let mut judgement = Judgement::new(Verdict::Valid);
         let faults = fault_windows(seen.events);
         let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
@@ -207,7 +207,7 @@ impl Checker for LostWrites {
     }
 
     fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
-        let lost = Fates::of(&run.history.operations).lost.len();
+        let lost = Fates::new(&run.history.operations).lost.len();
         vec![Metric::cost("lost", "acknowledged writes that were lost", Unit::Count, lost as f64)]
     }
 }
@@ -239,7 +239,7 @@ mod tests {
                 events.push(Event { key: Some("k0".into()), ..event });
             }
         }
-        Fates::of(&History::new(events).unwrap().operations).lost.len()
+        Fates::new(&History::new(events).unwrap().operations).lost.len()
     }
 
     #[test]

@@ -132,7 +132,7 @@ impl Workload for Store {
     fn request(&self, op: &Op, _: u64) -> Body {
         let key = request_key(op);
         let argument = |at: usize| op.value.get(at).cloned().unwrap_or_default();
-        Body::of(&match op.f {
+        Body::new(&match op.f {
             "write" => KvRequest::Write { key, value: op.value.clone() },
             "delete" => KvRequest::Delete { key },
             "cas" => {

@@ -23,7 +23,7 @@ impl Workload for UniqueIds {
     }
 
     fn request(&self, op: &Op, _: u64) -> Body {
-        Body::of(&json!({"type": op.f}))
+        Body::new(&json!({"type": op.f}))
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {

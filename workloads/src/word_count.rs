@@ -68,7 +68,7 @@ impl Workload for WordCount {
     }
 
     fn request(&self, op: &Op, _: u64) -> Body {
-        Body::of(&CountWords { texts: texts(&op.value).map(str::to_owned).collect() })
+        Body::new(&CountWords { texts: texts(&op.value).map(str::to_owned).collect() })
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
@@ -92,7 +92,7 @@ impl Checker for SequentialOutput {
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["wrong-output"]);
+        let mut findings = Findings::new(&["wrong-output"]);
         let mut jobs =
             seen.operations.iter().filter(|one| one.f == JOB && one.outcome == Outcome::Ok).peekable();
         if jobs.peek().is_none() {

@@ -14,12 +14,12 @@ const VALUE: &str = "check that the write sends {value}, that the read asks for 
 const KEPT: &str = "the data did not survive the kill, and a test with kills will report that. Keep it in {data}, or leave kill out of `faults`";
 
 fn sample(request: &Value, expected: Result<Value, ErrorCode>, remedy: &'static str) -> Sample {
-    let expected = expected.map(|answer| Body::of(&answer));
-    Sample { request: Body::of(request), expected, outdated: Vec::new(), remedy }
+    let expected = expected.map(|answer| Body::new(&answer));
+    Sample { request: Body::new(request), expected, outdated: Vec::new(), remedy }
 }
 
 fn succeeds(request: &Value) -> Sample {
-    sample(request, Ok(json!({"type": format!("{}_ok", Body::of(request).kind())})), REQUEST)
+    sample(request, Ok(json!({"type": format!("{}_ok", Body::new(request).kind())})), REQUEST)
 }
 
 pub(crate) fn of(file: &Description, supports: &[&str]) -> Samples {
@@ -76,7 +76,7 @@ fn of_store(supports: &[&str]) -> Samples {
         ],
         // Twice, for a store that is always one write behind.
         control: vec![succeeds(&write("k3", 0)), succeeds(&write("k3", 0)), holds("k3", 0, VALUE)],
-        update: Some(Body::of(&write("k0", 1))),
+        update: Some(Body::new(&write("k0", 1))),
         after_restart: Some(reads(0, KEPT)),
         ..Samples::default()
     };

@@ -212,7 +212,7 @@ pub async fn status(address: SocketAddr, within: Duration) -> Result<StatusBody,
 /// # Errors
 /// Fails if no reply arrives in time, or if it is malformed.
 pub async fn inspect(address: SocketAddr, within: Duration) -> Result<Option<Inspection>, ClientError> {
-    let request = Body::of(&serde_json::json!({"type": "inspect"}));
+    let request = Body::new(&serde_json::json!({"type": "inspect"}));
     let reply = WireClient::to_any_node(address, within).await?.call(&request, within).await?;
     let body = reply.read::<InspectBody>().map_err(|error| ClientError::Malformed(error.to_string()))?;
     Ok(body.inspection)

@@ -206,7 +206,7 @@ impl<D: Disk, O: FnMut(Vec<Outbound>) -> Result<(), HostError>> Driver<D, O> {
             },
             Inbound::HttpReply { call, outcome } => self.step(Input::HttpReply { call, outcome }),
             Inbound::Inspect { ticket } => {
-                let result = Ok(Body::of(&InspectBody { inspection: self.process.inspect() }));
+                let result = Ok(Body::new(&InspectBody { inspection: self.process.inspect() }));
                 self.queue(Pending::Out(Outbound::Reply { ticket, result }));
                 Ok(())
             }

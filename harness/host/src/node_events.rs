@@ -73,7 +73,7 @@ impl NodeEventLog {
             }
         };
         for event in events {
-            write_line(&mut bytes, &NodeEventLine::of(event, time))?;
+            write_line(&mut bytes, &NodeEventLine::new(event, time))?;
         }
         file.write_all(&bytes)
     }

@@ -167,7 +167,7 @@ mod tests {
         for kind in crate::FaultKind::ALL {
             let custom =
                 vec![crate::CustomKind { name: "compact".to_owned(), selection: crate::Selection::One }];
-            let profile = crate::Profile { custom, ..crate::Profile::of([*kind]) };
+            let profile = crate::Profile { custom, ..crate::Profile::new([*kind]) };
             let drawn = crate::generate(1, 5, 30_000, &profile).to_json();
             let typo = drawn.replacen("\"kind\":", "\"typo\":1,\"kind\":", 1);
             let error = Schedule::from_json(&typo, "s.json").unwrap_err().to_string();

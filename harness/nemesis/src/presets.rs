@@ -210,7 +210,7 @@ mod tests {
         for (usual, slow) in usual.iter().zip(&slow) {
             assert_eq!((slow.at_ms, slow.for_ms), (usual.at_ms * 10, usual.for_ms * 10));
         }
-        assert!(storm(&Subject::of(5), 30_000).is_empty(), "its election timeout is not known");
+        assert!(storm(&Subject::new(5), 30_000).is_empty(), "its election timeout is not known");
     }
 
     #[test]

@@ -65,7 +65,7 @@ pub enum ProfileError {
 impl Default for Profile {
     /// Kills and partitions of every variant, one per 1.5 s.
     fn default() -> Self {
-        Self { is_swept: false, ..Self::of([FaultKind::Kill, FaultKind::Partition]) }
+        Self { is_swept: false, ..Self::new([FaultKind::Kill, FaultKind::Partition]) }
     }
 }
 
@@ -81,7 +81,7 @@ impl Profile {
     /// and so are the kinds that it [declares](crate::Support::declared).
     pub fn usual(scope: &Scope) -> String {
         let claimed =
-            |kinds: [FaultKind; 2]| Self::of(kinds.into_iter().filter(|kind| scope.claimed.contains(kind)));
+            |kinds: [FaultKind; 2]| Self::new(kinds.into_iter().filter(|kind| scope.claimed.contains(kind)));
         let mut usual = claimed([FaultKind::Kill, FaultKind::Partition]);
         usual.kinds.extend(scope.tolerates_byzantine().then(|| (FaultKind::Byzantine, BTreeSet::new())));
         let declared = scope.support.declared.iter().filter(|kind| scope.claimed.contains(kind));
@@ -91,11 +91,11 @@ impl Profile {
 
     /// Creates a profile without faults.
     pub fn none() -> Self {
-        Self { is_swept: false, ..Self::of([]) }
+        Self { is_swept: false, ..Self::new([]) }
     }
 
     /// These kinds in every variant, for a sweep.
-    pub fn of(kinds: impl IntoIterator<Item = FaultKind>) -> Self {
+    pub fn new(kinds: impl IntoIterator<Item = FaultKind>) -> Self {
         Self {
             kinds: kinds.into_iter().map(|kind| (kind, BTreeSet::new())).collect(),
             custom: Vec::new(),

@@ -37,17 +37,17 @@ impl From<&Trigger> for DrawnTrigger {
 
 impl Subject {
     /// A cluster of one group with a leader, without triggers and election timeout.
-    pub fn of(nodes: u16) -> Self {
+    pub fn new(nodes: u16) -> Self {
         let groups = Group::of_all(nodes);
         Self { groups, within_first: true, triggers: Vec::new(), election_timeout: None, byzantine_nodes: 1 }
     }
 
-    /// A cluster like [`Subject::of`], with three triggers and the election timeout for which the presets are written.
+    /// A cluster like [`Subject::new`], with three triggers and the election timeout for which the presets are written.
     #[cfg(test)]
     pub(crate) fn electing(nodes: u16) -> Self {
         let trigger = |name: &str, has_leader| DrawnTrigger { name: name.to_owned(), has_leader };
         let triggers = vec![trigger("election", false), trigger("append", true), trigger("snapshot", true)];
-        Self { triggers, election_timeout: Some(Duration::from_millis(300)), ..Self::of(nodes) }
+        Self { triggers, election_timeout: Some(Duration::from_millis(300)), ..Self::new(nodes) }
     }
 
     /// The nodes of each group that is not empty.

@@ -98,7 +98,7 @@ pub struct Topology {
 
 impl Topology {
     /// Collects the functions of the node type `N`.
-    pub const fn of<N: Node>() -> Self {
+    pub const fn new<N: Node>() -> Self {
         Self {
             groups: N::groups,
             neighbours: N::neighbours,

@@ -82,7 +82,7 @@ pub trait Node: Sized + Debug + 'static {
     /// The role, term and leader that the node reports. Faults that aim at the leader need them. It is read several times
     /// per second, so it should be small. By default the role is `node`, and there is no leader.
     fn status(&self) -> Status {
-        Status::of("node")
+        Status::new("node")
     }
 
     /// The role, term and leader of [`status`](Self::status). The simulator reads them hundreds of times per second, so

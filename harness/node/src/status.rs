@@ -38,7 +38,7 @@ impl Status {
     pub const COMMIT_INDEX: &str = "commit_index";
 
     /// Creates a status that has only a role.
-    pub fn of(role: &str) -> Self {
+    pub fn new(role: &str) -> Self {
         Self { role: role.to_owned(), ..Self::default() }
     }
 

@@ -64,7 +64,7 @@ impl ReplyBody {
             #[serde(flatten)]
             refusal: Refusal,
         }
-        let reply = result.unwrap_or_else(|refusal| Body::of(&Error { r#type: ERROR, refusal }));
+        let reply = result.unwrap_or_else(|refusal| Body::new(&Error { r#type: ERROR, refusal }));
         Self { in_reply_to, reply }
     }
 
@@ -138,7 +138,7 @@ pub enum NodeEventLine {
 
 impl NodeEventLine {
     /// Creates the line for an event at `time`, in nanoseconds of the monotonic clock.
-    pub fn of(event: NodeEvent, time: u64) -> Self {
+    pub fn new(event: NodeEvent, time: u64) -> Self {
         let NodeEvent { slot, kind, f, key, value, error } = event;
         Self::NodeEvent { time, slot, kind, f: f.to_owned(), key, value, error }
     }

@@ -82,10 +82,10 @@ pub struct TargetEntry {
 
 impl TargetEntry {
     /// Creates the entry of the target whose nodes have the type `N`.
-    pub const fn of<N: Node + 'static>() -> Self {
+    pub const fn new<N: Node + 'static>() -> Self {
         Self {
             info: N::INFO,
-            topology: Topology::of::<N>(),
+            topology: Topology::new::<N>(),
             #[cfg(feature = "real")]
             host: Some(ordalia_host::run::<N>),
             #[cfg(feature = "real")]
@@ -128,7 +128,7 @@ impl Catalog {
     /// Adds a target with nodes of type `N`.
     #[must_use]
     pub fn target<N: Node + 'static>(self) -> Self {
-        self.with_entry(TargetEntry::of::<N>())
+        self.with_entry(TargetEntry::new::<N>())
     }
 
     /// Adds a target from its entry.

@@ -108,8 +108,10 @@ impl Reporter<'_> {
             write(&directory.join(LINEARIZATION), &page.render())?;
         }
         let story = run.file(Story::FILE);
-        match finding::Explanation::of(&loaded) {
-            Some(finding) => write(&story, &format!("{:#}\n", serde_json::json!(Story::of(&finding, self))))?,
+        match finding::Explanation::new(&loaded) {
+            Some(finding) => {
+                write(&story, &format!("{:#}\n", serde_json::json!(Story::new(&finding, self))))?
+            }
             // An earlier check, with other limits, may have left one.
             None => drop(story.remove()),
         }
@@ -134,7 +136,7 @@ impl Reporter<'_> {
     /// The finding of a run that is still going on, given a verdict on its history so far. `None` unless that is invalid.
     pub fn story(&self, run: &RunDirectory, verdict: ordalia_history::verdict::TestVerdict) -> Option<Story> {
         let loaded = Loaded { verdict: Some(verdict), ..Loaded::read(run) };
-        Some(Story::of(&finding::Explanation::of(&loaded)?, self))
+        Some(Story::new(&finding::Explanation::new(&loaded)?, self))
     }
 
     /// The summary that the command line prints after a run: the verdict with its reasons, operations by outcome, latency,

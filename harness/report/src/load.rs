@@ -104,7 +104,7 @@ impl Loaded {
             self.windows = FaultRecord::windows(&self.faults);
         }
         self.end_ns = self.last_time().max(history.end_ns()).max(1);
-        self.statistics = Statistics::of(&history, self.end_ns, self.names().concurrency);
+        self.statistics = Statistics::from_history(&history, self.end_ns, self.names().concurrency);
         let is_partial =
             |shown: &&mut Visualization| history.in_memory().is_none() || !shown.invocations.is_empty();
         self.excerpt = self

@@ -20,7 +20,7 @@ pub(crate) struct Logs<'a> {
 
 impl<'a> Logs<'a> {
     /// Reads the recorded lengths of the logs. Without them, lines have no times.
-    pub fn of(loaded: &'a Loaded) -> Self {
+    pub fn new(loaded: &'a Loaded) -> Self {
         let marks = read_json_lines(&loaded.root.join(LogMark::FILE), "the length of a log");
         Self { loaded, marks: marks.unwrap_or_default() }
     }

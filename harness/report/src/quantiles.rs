@@ -39,7 +39,7 @@ pub(crate) struct Quantiles {
 
 impl Quantiles {
     /// The quantiles by nearest rank; `None` without latencies.
-    pub(crate) fn of(latencies: &Latencies) -> Option<Self> {
+    pub(crate) fn new(latencies: &Latencies) -> Option<Self> {
         let [min, p50, p90, p95, p99, p999, max] =
             latencies.quantiles([0.0, 0.5, 0.9, 0.95, 0.99, 0.999, 1.0])?;
         Some(Self { min, p50, p90, p95, p99, p999, max })
@@ -102,7 +102,7 @@ impl LatencyWindows {
 
     /// The quantiles of each window; `None` for an empty one.
     pub(crate) fn quantiles(&self) -> Vec<Option<Quantiles>> {
-        self.windows.iter().map(Quantiles::of).collect()
+        self.windows.iter().map(Quantiles::new).collect()
     }
 }
 

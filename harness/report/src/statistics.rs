@@ -79,7 +79,7 @@ impl Tally {
 
     /// The latency of the ok operations; `None` if none of them has one of this basis.
     pub fn latency(&self, basis: Basis) -> Option<Quantiles> {
-        Quantiles::of(&self.latencies[basis as usize])
+        Quantiles::new(&self.latencies[basis as usize])
     }
 }
 
@@ -110,7 +110,7 @@ impl Default for Statistics {
 
 impl Statistics {
     /// The statistics of a run that ends at `end_ns`, and has `concurrency` clients if that is known.
-    pub fn of(history: &dyn OperationSource, end_ns: u64, concurrency: Option<u64>) -> Self {
+    pub fn from_history(history: &dyn OperationSource, end_ns: u64, concurrency: Option<u64>) -> Self {
         let operations = history.operation_count();
         let mut all = Self::new(operations, end_ns);
         history.each(&mut |one| {
@@ -194,7 +194,7 @@ mod tests {
             operation("read", Outcome::Info, Some("timeout"), 900),
             operation("read", Outcome::Info, Some("timeout"), 900),
         ];
-        let all = Statistics::of(&History { events: Vec::new(), operations }, 1_000, None).by_name;
+        let all = Statistics::from_history(&History { events: Vec::new(), operations }, 1_000, None).by_name;
         assert_eq!(Vec::from_iter(all.keys().map(Name::as_str)), ["read", "write"]);
         assert_eq!(all["read"].counts, Counts { ok: 1, fail: 1, info: 2 });
         assert_eq!(all["read"].errors[&("timeout".to_owned(), "info")], 2);

@@ -40,7 +40,7 @@ impl Changes {
         if before.as_ref().is_none_or(|(_, before)| state(before) != state(&sample))
             && self.kept.len() <= MAX_CHANGES
         {
-            let status = state(&sample).map(|(role, term)| Status { term, ..Status::of(role) });
+            let status = state(&sample).map(|(role, term)| Status { term, ..Status::new(role) });
             self.kept.push((self.count, StatusSample { time: sample.time, node, status, pid: None }));
         }
         if sample.status.is_some() {
@@ -74,7 +74,7 @@ mod tests {
         let terms = [Some(1), Some(1), None, None, Some(1), Some(2), Some(2), Some(2), None, None, None];
         let mut changes = Changes::default();
         for (time, term) in (0..).zip(terms) {
-            let status = term.map(|_| Status { term, ..Status::of("leader").with("commit_index", time) });
+            let status = term.map(|_| Status { term, ..Status::new("leader").with("commit_index", time) });
             changes.add(StatusSample { time, node: NodeId::new(1), status, pid: None });
         }
         let fields = |sample: StatusSample| (sample.time, sample.status.map(|status| status.fields.len()));

@@ -17,7 +17,7 @@ use crate::quantiles::Basis;
 /// Formats the summary of a run as plain text.
 pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &ConfinedPath) -> String {
     let mut lines = Vec::new();
-    let explanation = Explanation::of(loaded);
+    let explanation = Explanation::new(loaded);
     verdict(loaded, explanation.as_ref(), &mut lines);
     let unresponsive = loaded.info.iter().map(|info| &info.unresponsive).filter(|logs| !logs.is_empty());
     lines.extend(unresponsive.map(|logs| ordalia_store::record::NodeLog::describe_all(logs)));
@@ -53,7 +53,7 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Con
     lines.extend(loaded.verdict.as_ref().and_then(not_compared));
     lines.extend(loaded.missing.iter().map(|missing| format!("note        {}", one_line(missing))));
     if let Some(finding) = explanation {
-        lines.push(format!("\nfinding     INVALID\n{}", crate::Story::of(&finding, reporter)));
+        lines.push(format!("\nfinding     INVALID\n{}", crate::Story::new(&finding, reporter)));
     }
     if let Some(minimal) = &loaded.minimal {
         lines.push(format!("minimal     {}", minimal.display()));

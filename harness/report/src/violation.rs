@@ -34,7 +34,7 @@ pub(crate) struct Violation<'a> {
 
 impl<'a> Violation<'a> {
     /// Reads the violation from the verdict; `None` if the history is linearizable or undecided.
-    pub(crate) fn of(loaded: &'a Loaded) -> Option<Self> {
+    pub(crate) fn new(loaded: &'a Loaded) -> Option<Self> {
         let judgement = loaded.verdict.as_ref()?.checkers.get(CHECKER)?;
         if judgement.valid != Verdict::Invalid {
             return None;

@@ -148,7 +148,7 @@ impl Workload for Writes {
         Box::new(generators::ops((0..self.last).map(Self::op)))
     }
     fn request(&self, _: &Op, _: u64) -> Body {
-        Body::of(&serde_json::json!({"type": "write"}))
+        Body::new(&serde_json::json!({"type": "write"}))
     }
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
         match reply {
@@ -243,7 +243,7 @@ fn sensors() -> BuiltIn {
         backing: None,
         executable: std::env::current_exe().unwrap(),
         info: Sensor::INFO,
-        topology: Topology::of::<Sensor>(),
+        topology: Topology::new::<Sensor>(),
         settings: TargetSettings { name: "sensor".to_owned(), ..TargetSettings::default() },
     }
 }

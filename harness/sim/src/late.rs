@@ -35,7 +35,7 @@ pub(crate) enum Kept {
 
 impl<M: Clone> LateMessages<M> {
     /// `None` if the change keeps no messages.
-    pub(crate) fn of(change: LinkChange) -> Option<Self> {
+    pub(crate) fn new(change: LinkChange) -> Option<Self> {
         let keeps = matches!(change, LinkChange::Hold(_) | LinkChange::Replay(_));
         keeps.then(|| Self { change, types: MessageTypes::default(), kept: Vec::new() })
     }

@@ -208,7 +208,7 @@ impl<M: Clone> Network<M> {
 
     /// The same for a fault that ends at a trigger. If it keeps messages, they are [late ones](crate::late).
     pub(crate) fn change_until_trigger(&mut self, link: Link, fault: u64, change: LinkChange) {
-        let Some(late) = LateMessages::of(change) else { return self.change(link, fault, change) };
+        let Some(late) = LateMessages::new(change) else { return self.change(link, fault, change) };
         let at = self.at(link);
         self.connections[at].late.insert(fault, late);
         self.connections[at].compose();

@@ -199,7 +199,7 @@ pub(crate) enum Length {
 }
 
 impl Call {
-    pub(crate) fn of(notification: &Notification) -> Self {
+    pub(crate) fn new(notification: &Notification) -> Self {
         let [a, b, c, d, e, f] = notification.arguments;
         let write = |descriptor: u64, offset, length, flags: u64| {
             Self::Write(Write { descriptor: descriptor as i32, offset, length, flags: flags as i32 })

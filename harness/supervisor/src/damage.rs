@@ -160,7 +160,7 @@ impl Victim {
         let offset = rng.random_range(0..self.used);
         let mut byte = [0];
         self.file.read_exact_at(&mut byte, offset)?;
-        let inode = Inode::of(&self.entry.metadata);
+        let inode = Inode::new(&self.entry.metadata);
         let right = byte[0];
         let wrong = byte[0] ^ 1 << rng.random_range(0..8);
         self.file.write_all_at(&[wrong], offset)?;
@@ -169,7 +169,7 @@ impl Victim {
 
     fn truncate(self, rng: &mut ChaCha8Rng) -> io::Result<Damaged> {
         let mut used = vec![0; rng.random_range(1..=self.used.min(MAX_CUT)) as usize];
-        let inode = Inode::of(&self.entry.metadata);
+        let inode = Inode::new(&self.entry.metadata);
         let offset = self.used - used.len() as u64;
         self.file.read_exact_at(&mut used, offset)?;
         self.file.set_len(offset)?;
@@ -207,7 +207,7 @@ impl Damaged {
     pub(crate) fn repair(&self, data: &DataDirectory) -> io::Result<bool> {
         let open = |inode: Inode| {
             let mut entries = data.entries()?.into_iter();
-            let entry = entries.find(|entry| is_changeable(entry) && Inode::of(&entry.metadata) == inode);
+            let entry = entries.find(|entry| is_changeable(entry) && Inode::new(&entry.metadata) == inode);
             entry
                 .map(|entry| File::options().read(true).write(true).open(data.path().join(entry.path)))
                 .transpose()

@@ -16,7 +16,7 @@ pub(crate) struct Inode {
 }
 
 impl Inode {
-    pub(crate) fn of(metadata: &Metadata) -> Self {
+    pub(crate) fn new(metadata: &Metadata) -> Self {
         Self { device: metadata.dev(), number: metadata.ino() }
     }
 }
@@ -133,12 +133,12 @@ impl DataDirectory {
 
 fn entries(root: &Path) -> io::Result<Vec<Entry>> {
     let mut found = Vec::new();
-    let mut directories = vec![(PathBuf::new(), Inode::of(&root.metadata()?))];
+    let mut directories = vec![(PathBuf::new(), Inode::new(&root.metadata()?))];
     while let Some((directory, parent)) = directories.pop() {
         for entry in fs::read_dir(root.join(&directory))? {
             let (path, metadata) =
                 entry.and_then(|entry| Ok((directory.join(entry.file_name()), entry.metadata()?)))?;
-            directories.extend(metadata.is_dir().then(|| (path.clone(), Inode::of(&metadata))));
+            directories.extend(metadata.is_dir().then(|| (path.clone(), Inode::new(&metadata))));
             found.push(Entry { path, metadata, parent });
         }
     }

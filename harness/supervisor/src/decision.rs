@@ -159,7 +159,7 @@ impl State {
     ) -> io::Result<Decision> {
         let caller = Caller(notification.thread);
         self.unsynced.note_return(caller);
-        match Call::of(notification) {
+        match Call::new(notification) {
             Call::Write(write) => self.write(caller, write, since),
             Call::Allocate { descriptor, erases } => self.allocate(caller, descriptor, erases),
             Call::Resize { file, length } => self.resize(caller, file, length),
@@ -195,7 +195,7 @@ impl State {
 
     /// Decides a call that could not be inspected, although its thread is alive.
     pub(crate) fn decide_unseen(&mut self, notification: &Notification, error: &io::Error) -> Decision {
-        match Call::of(notification) {
+        match Call::new(notification) {
             Call::Start => self.unpatched = Some(error.to_string()),
             // With a closed descriptor or a wrong address, the call does nothing.
             _ if matches!(error.raw_os_error().map(Errno::from_raw), Some(Errno::ENOENT | Errno::EFAULT)) => {

@@ -68,6 +68,6 @@ pub trait Service: 'static {
     /// After an error the node counts as not responding, and the client is dropped.
     async fn status(client: &mut Self::Client) -> Result<Status> {
         let _ = client;
-        Ok(Status::of("node"))
+        Ok(Status::new("node"))
     }
 }

@@ -43,7 +43,7 @@ impl Caller {
         self.connection = Some(connection);
         let served_by = convert::node(response.served_by);
         let answer = convert::outcome(response).map_err(lost)?.map_err(Reply::Refused)?;
-        Ok(Reply::Answer(Body::of(&Qualified { served_by, ..answer.with(Guarantee::Monotonic) })))
+        Ok(Reply::Answer(Body::new(&Qualified { served_by, ..answer.with(Guarantee::Monotonic) })))
     }
 }
 

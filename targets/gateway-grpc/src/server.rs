@@ -58,7 +58,7 @@ impl Node for Sidecar {
                     .map_err(unavailable)?
             }
         };
-        let response = match node.call(&Body::of(&request), TIMEOUT).await {
+        let response = match node.call(&Body::new(&request), TIMEOUT).await {
             Ok(body) => {
                 let Qualified { answer, served_by, .. } =
                     body.read().map_err(|error| Status::internal(error.to_string()))?;

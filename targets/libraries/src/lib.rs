@@ -158,7 +158,7 @@ impl<L: Library> Node for Embedded<L> {
     fn status(&self) -> Status {
         let (term, leader) = self.library.leader();
         let role = leader.map_or("candidate", |leader| if leader == self.id { "leader" } else { "follower" });
-        Status { term: Some(term), leader, ..Status::of(role) }.with("applied_index", self.machine.applied)
+        Status { term: Some(term), leader, ..Status::new(role) }.with("applied_index", self.machine.applied)
     }
 
     fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), String> {

@@ -22,7 +22,7 @@ const ELECTION_TICKS: usize = 12;
 pub struct Entry(u64, u64, Option<Arc<Command>>);
 
 impl Entry {
-    fn of(entry: &eraftpb::Entry) -> Self {
+    fn new(entry: &eraftpb::Entry) -> Self {
         Self(entry.index, entry.term, command(entry).map(Arc::new))
     }
 
@@ -63,7 +63,7 @@ impl From<Message> for Fields {
             kind: format!("{:?}", it.msg_type),
             numbers,
             reject: it.reject,
-            entries: it.entries.iter().map(Entry::of).collect(),
+            entries: it.entries.iter().map(Entry::new).collect(),
         }
     }
 }
@@ -166,7 +166,7 @@ impl Library for Core {
             if ready.must_sync() {
                 let HardState { term, vote, commit, .. } = self.raw.raft.hard_state();
                 out.persist(Record::Changed(Change(
-                    ready.entries().iter().map(Entry::of).collect(),
+                    ready.entries().iter().map(Entry::new).collect(),
                     [term, vote, commit],
                 )));
                 // The storage in memory does not fail.

@@ -94,7 +94,7 @@ impl Node for RaftKv {
             // It makes no HTTP calls.
             Input::HttpReply { .. } => return,
             Input::Request { ticket, request: Request::Leader(LeaderRequest::ClusterLeader) } => {
-                let answer = LeaderAnswer::of(self.raft.leader(), self.raft.term());
+                let answer = LeaderAnswer::new(self.raft.leader(), self.raft.term());
                 return out.reply(ticket, answer.map(Answer::Leader));
             }
             Input::Request { ticket, request: Request::Txn(request) } => {

@@ -353,6 +353,6 @@ impl<S: StateMachine> Raft<S> {
 
     /// The role, term and leader of this member.
     pub fn brief_status(&self) -> Status {
-        Status { term: Some(self.term), leader: self.leader, ..Status::of(self.role_name()) }
+        Status { term: Some(self.term), leader: self.leader, ..Status::new(self.role_name()) }
     }
 }

@@ -20,7 +20,7 @@ pub(crate) struct Containers {
 
 impl Containers {
     /// The servers are the nodes of the file's own description. The error says what the file lacks.
-    pub(crate) fn of(file: &Path, has_sink: bool) -> Result<Self, String> {
+    pub(crate) fn new(file: &Path, has_sink: bool) -> Result<Self, String> {
         let wrong = |expected: &str| format!("{}: expected {expected}", file.display());
         let Site::Containers(mut project) =
             ordalia_external::load(file)?.target(&TestPlan::default())?.info().site

@@ -47,7 +47,7 @@ impl WithZookeeper {
     pub fn installed(own: Box<dyn Target>, settings: TargetSettings) -> Result<Self, String> {
         let file = settings.options.get("ensemble").filter(|ensemble| TestPlan::is_compose_file(ensemble));
         let has_sink = settings.options.get("sink").is_some_and(|sink| sink == "redis");
-        let containers = file.map(|file| Containers::of(Path::new(file), has_sink)).transpose()?;
+        let containers = file.map(|file| Containers::new(Path::new(file), has_sink)).transpose()?;
         let servers = if containers.is_some() { Zookeeper::default() } else { Zookeeper::installed()? };
         Ok(Self { own, servers, containers, settings, endpoints: Mutex::default() })
     }

@@ -48,7 +48,7 @@ impl Workload for Counter {
 
     fn request(&self, op: &Op, _: u64) -> Body {
         let key = request_key(op);
-        Body::of(&match op.f {
+        Body::new(&match op.f {
             "increment" => RecipeRequest::Add { key, delta: 1 },
             _ => RecipeRequest::Total { key },
         })

@@ -93,7 +93,7 @@ impl Workload for Nodes {
         let value = op.value.get(0).cloned().unwrap_or_default();
         let number = op.value.get(1).and_then(Value::as_u64);
         let is_simple = process % 2 == 1;
-        Body::of(&match op.f {
+        Body::new(&match op.f {
             "open" => Ask::OpenSession { timeout_ms: SESSION_TIMEOUT_MS },
             "close" => Ask::CloseSession { session: number.unwrap_or_default() },
             "create" => {

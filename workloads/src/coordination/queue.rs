@@ -74,7 +74,7 @@ impl Workload for Queue {
 
     fn request(&self, op: &Op, _: u64) -> Body {
         let key = request_key(op);
-        Body::of(&match op.f {
+        Body::new(&match op.f {
             "enqueue" => RecipeRequest::Enqueue { key, value: op.value.clone() },
             _ => RecipeRequest::Dequeue { key },
         })

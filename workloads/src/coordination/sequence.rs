@@ -87,7 +87,7 @@ impl Workload for Sequence {
     fn request(&self, op: &Op, process: u64) -> Body {
         use CoordinationRequest as Ask;
         let path = format!("/q-{}", key_text(op));
-        Body::of(&match op.f {
+        Body::new(&match op.f {
             "parent" => Ask::SimpleSet { path, value: Value::Null },
             "create" => {
                 let path = format!("{path}/");

@@ -157,7 +157,7 @@ impl Workload for Tree {
     }
 
     fn request(&self, op: &Op, _: u64) -> Body {
-        Body::of(&op.value)
+        Body::new(&op.value)
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {

@@ -94,7 +94,7 @@ impl Workload for Versions {
     fn request(&self, op: &Op, _: u64) -> Body {
         let path = format!("/r/{}", key_text(op));
         let argument = |at: usize| op.value.get(at).cloned().unwrap_or_default();
-        Body::of(&match op.f {
+        Body::new(&match op.f {
             "write" => CoordinationRequest::SimpleSet { path, value: op.value.clone() },
             "cas" if argument(0).as_u64().is_some_and(|version| version % 2 == 1) => {
                 let value = argument(1);

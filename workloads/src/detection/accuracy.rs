@@ -28,14 +28,14 @@ impl Checker for Accuracy {
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
-        let outages = Outages::of(seen.events);
+        let outages = Outages::new(seen.events);
         let queries = queries(&seen.operations);
         let mut monitored = monitored(&queries);
         // A node that answers is monitored, even if nobody ever trusts it.
         for query in &queries {
             monitored.entry(query.observer).or_insert(query.completed_ns);
         }
-        let mut findings = Findings::of(&["false-suspicion"]);
+        let mut findings = Findings::new(&["false-suspicion"]);
         let mut reported = BTreeSet::new();
         for query in queries.iter().filter(|query| query.trusted.len() < monitored.len()) {
             let from_ns = query.remembers_from(&outages);

@@ -33,10 +33,10 @@ impl Checker for Completeness {
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
-        let outages = Outages::of(seen.events);
+        let outages = Outages::new(seen.events);
         let queries = queries(&seen.operations);
         let monitored = monitored(&queries);
-        let mut findings = Findings::of(&["not-detected"]);
+        let mut findings = Findings::new(&["not-detected"]);
         let mut judged = BTreeSet::new();
         let mut reported = BTreeSet::new();
         for query in &queries {

@@ -64,7 +64,7 @@ impl Workload for Detection {
     }
 
     fn request(&self, _: &Op, _: u64) -> Body {
-        Body::of(&DetectionRequest::Members { key: Key::new(NODES) })
+        Body::new(&DetectionRequest::Members { key: Key::new(NODES) })
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {

@@ -36,7 +36,7 @@ struct Totals {
 }
 
 pub(super) fn metrics(run: &Measured<'_>) -> Vec<Metric> {
-    let outages = Outages::of(&run.history.events);
+    let outages = Outages::new(&run.history.events);
     let mut queries = queries(&run.history.operations);
     queries.retain(|query| query.invoked_ns < run.load_ns);
     let nodes = monitored(&queries);

@@ -28,7 +28,7 @@ pub(super) fn queries(operations: &[Operation]) -> Vec<Query<'_>> {
     operations
         .iter()
         .filter(|one| one.f == super::QUERY && one.outcome == Outcome::Ok)
-        .filter_map(Query::of)
+        .filter_map(Query::new)
         .collect()
 }
 
@@ -44,7 +44,7 @@ pub(super) fn monitored<'a>(queries: &[Query<'a>]) -> BTreeMap<&'a str, u64> {
 }
 
 impl<'a> Query<'a> {
-    fn of(one: &'a Operation) -> Option<Self> {
+    fn new(one: &'a Operation) -> Option<Self> {
         let mut trusted: Vec<&str> =
             one.output["nodes"].as_array()?.iter().filter_map(Value::as_str).collect();
         trusted.sort_unstable();

@@ -62,7 +62,7 @@ impl Checker for CommittedOffsets {
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
         let logs = logs(&seen.operations);
-        let mut findings = Findings::of(&[TOO_HIGH]);
+        let mut findings = Findings::new(&[TOO_HIGH]);
         let mut asked = 0;
         let mut shown = 0;
         let mut listed = BTreeMap::<String, Listed>::new();

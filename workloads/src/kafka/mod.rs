@@ -153,7 +153,7 @@ impl Workload for Kafka {
     }
 
     fn request(&self, op: &Op, _: u64) -> Body {
-        Body::of(&match op.f {
+        Body::new(&match op.f {
             "send" => json!({"type": op.f, "key": op.key, "msg": op.value}),
             LIST => json!({"type": op.f, "keys": op.value}),
             _ => json!({"type": op.f, "offsets": op.value}),

@@ -52,7 +52,7 @@ fn done_ns(operation: &Operation) -> u64 {
 
 impl<'a> Granted<'a> {
     /// `None` if no grant has succeeded.
-    fn of(of: &'a OfKey<'a>) -> Option<Self> {
+    fn new(of: &'a OfKey<'a>) -> Option<Self> {
         let ok =
             |f| of.operations.iter().copied().filter(move |one| one.f == f && one.outcome == Outcome::Ok);
         let grant = ok("grant").next()?;
@@ -157,12 +157,12 @@ impl Checker for TimeToLive {
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["early", "returned", "lingering"]);
+        let mut findings = Findings::new(&["early", "returned", "lingering"]);
         let faults = fault_windows(seen.events);
         let keys = by_key(&seen.operations);
         let mut kept = 0_u64;
         let mut over = 0_u64;
-        for lease in keys.iter().filter_map(Granted::of) {
+        for lease in keys.iter().filter_map(Granted::new) {
             lease.check_early(&faults, &mut findings);
             lease.check_late(&faults, &mut findings);
             kept += u64::from(lease.has_outlasted_its_grant());

@@ -112,7 +112,7 @@ impl Workload for Lease {
 
     fn request(&self, op: &Op, _: u64) -> Body {
         let lease = op.key.as_ref().and_then(Value::as_u64).unwrap_or_default();
-        Body::of(&match op.f {
+        Body::new(&match op.f {
             "grant" => LeaseRequest::GrantLease { lease, ttl_ms: TTL_MS },
             "keep-alive" => LeaseRequest::KeepAlive { lease },
             _ => LeaseRequest::ReadLease { lease },

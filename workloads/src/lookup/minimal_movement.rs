@@ -25,7 +25,7 @@ impl Checker for MinimalMovement {
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
-        let outages = Outages::of(seen.events);
+        let outages = Outages::new(seen.events);
         let is_away = |node: &str, during: &Operation| {
             outages.may_be_down(
                 node,
@@ -33,7 +33,7 @@ impl Checker for MinimalMovement {
                 during.completed_ns.unwrap_or(u64::MAX),
             )
         };
-        let mut findings = Findings::of(&["moved"]);
+        let mut findings = Findings::new(&["moved"]);
         let mut pairs = 0;
         for of in by_key(&seen.operations) {
             let owners = owners(&of);
@@ -76,7 +76,7 @@ fn moved(run: &Measured<'_>) -> f64 {
     /// The time after a crash by which the other nodes have noticed it. Until then, requests for the keys that move are not
     /// answered.
     const NOTICED_NS: u64 = 600_000_000;
-    let outages = Outages::of(&run.history.events);
+    let outages = Outages::new(&run.history.events);
     let is_one_down =
         |at_ns: u64| outages.down(at_ns) == 1 && outages.down(at_ns.saturating_sub(NOTICED_NS)) == 1;
     mean(by_key(&run.history.operations).iter().flat_map(|of| {

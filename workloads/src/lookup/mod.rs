@@ -62,7 +62,7 @@ impl Workload for Lookup {
 
     fn request(&self, op: &Op, _: u64) -> Body {
         let key = request_key(op);
-        Body::of(&match op.f {
+        Body::new(&match op.f {
             "insert" => LookupRequest::Insert { key, value: op.value.clone() },
             _ => LookupRequest::Lookup { key },
         })

@@ -22,7 +22,7 @@ impl Checker for NoLostKey {
             let to_ns = one.completed_ns.unwrap_or(u64::MAX);
             !faults.iter().any(|fault| fault.overlaps(from_ns, to_ns))
         };
-        let mut findings = Findings::of(&["lost", "made-up"]);
+        let mut findings = Findings::new(&["lost", "made-up"]);
         let mut judged = 0;
         for of in by_key(&seen.operations) {
             let insert = of.operations.iter().find(|one| one.f == "insert" && one.outcome != Outcome::Fail);

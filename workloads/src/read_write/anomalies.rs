@@ -104,7 +104,7 @@ impl Checker for Promised {
     }
 
     fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["anomaly"]);
+        let mut findings = Findings::new(&["anomaly"]);
         let reads = seen.operations.iter().filter(|one| is_read(one));
         if reads.clone().next().is_none_or(|read| !read.output.is_array()) {
             findings.unknown("nothing", || "expected reads that return a value and its guarantee".to_owned());

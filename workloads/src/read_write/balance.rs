@@ -12,7 +12,7 @@ use crate::shared::outages::Outages;
 const NOTICED_NS: u64 = 500_000_000;
 
 pub(super) fn metrics(run: &Measured<'_>) -> Vec<Metric> {
-    let outages = Outages::of(&run.history.events);
+    let outages = Outages::new(&run.history.events);
     let reads: Vec<(&Operation, &str)> =
         run.load("read").filter_map(|read| Some((read, read.output[2].as_str()?))).collect();
     let is_one_down = |read: &Operation| {

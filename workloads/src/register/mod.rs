@@ -59,7 +59,7 @@ impl Workload for Register {
     fn request(&self, op: &Op, _: u64) -> Body {
         let key = request_key(op);
         let argument = |at: usize| op.value.get(at).cloned().unwrap_or_default();
-        Body::of(&match op.f {
+        Body::new(&match op.f {
             "write" => KvRequest::Write { key, value: op.value.clone() },
             "cas" => KvRequest::Cas { key, from: argument(0), to: argument(1), create_if_not_exists: false },
             _ => KvRequest::Read { key },

@@ -88,7 +88,7 @@ fn serve(store: &mut BTreeMap<String, Value>, request: KvRequest) -> Reply {
 }
 
 fn answer(answer: &KvAnswer) -> Reply {
-    Reply::Answer(Body::of(answer))
+    Reply::Answer(Body::new(answer))
 }
 
 /// The invocations as text, in order.

@@ -51,7 +51,7 @@ impl Workload for Variant {
     fn request(&self, op: &Op, process: u64) -> Body {
         let mut request = json!(self.register().request(op, process));
         request["key"] = json!(op.key);
-        Body::of(&request)
+        Body::new(&request)
     }
 
     fn complete(&self, op: &Op, request: &Body, reply: Reply) -> Completion {

@@ -27,7 +27,7 @@ impl Checker for CausalOrder {
         let senders: HashMap<&Value, &str> =
             named("broadcast").filter_map(|one| Some((&one.input, one.node.as_deref()?))).collect();
         let lists: BTreeMap<&str, &Vec<Value>> = named("read").filter_map(list).collect();
-        let mut findings = Findings::of(&["out-of-order", "cause-missing"]);
+        let mut findings = Findings::new(&["out-of-order", "cause-missing"]);
         check_causes(seen, &mut findings);
         for (node, list) in &lists {
             let positions: HashMap<&Value, usize> = list.iter().zip(0..).collect();
@@ -54,7 +54,7 @@ let read = cited(read).with(read.map(wrong));
 
 /// Checks in each read the last message of each sender, whose causes include those of its earlier ones.
 fn check_causes(seen: &View<'_>, findings: &mut Findings) {
-    let outages = Outages::of(seen.events);
+    let outages = Outages::new(seen.events);
     let mut last_reads: BTreeMap<&str, (&Operation, &[Value])> = BTreeMap::new();
     let mut sent: BTreeMap<&str, Vec<(&Value, &[Value])>> = BTreeMap::new();
     for one in seen.operations.iter() {

@@ -27,7 +27,7 @@ impl Checker for FinalSum {
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["wrong-sum", "diverged"]);
+        let mut findings = Findings::new(&["wrong-sum", "diverged"]);
         let reads = final_reads(&seen.operations).filter(|read| read.outcome == Outcome::Ok);
         let last: BTreeMap<_, _> = reads.map(|read| (replica(read), read)).collect();
         let (Some(sums), Some((first, agreed))) = (possible_sums(seen), last.first_key_value()) else {

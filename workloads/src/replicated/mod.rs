@@ -167,7 +167,7 @@ impl Workload for Replicated {
 
     fn request(&self, op: &Op, _: u64) -> Body {
         let value = op.value.clone();
-        Body::of(&match op.f {
+        Body::new(&match op.f {
             "topology" => ReplicaRequest::Topology { topology: value },
             "broadcast" => ReplicaRequest::Broadcast { message: value },
             "add" if self.data == Data::GSet => ReplicaRequest::Add(Addition::Element { element: value }),

@@ -34,9 +34,9 @@ mod tests {
     #[test]
     fn the_headline_has_the_latest_round_and_the_longest_wait() {
         let sensor = |round: u64, state: &str, wait_ms: u64| {
-            Status::of("sensor").with("round", round).with("state", state).with("last_wait_ms", wait_ms)
+            Status::new("sensor").with("round", round).with("state", state).with("last_wait_ms", wait_ms)
         };
-        let statuses = [&Status::of("leader"), &sensor(11, "waiting", 250), &sensor(12, "measuring", 3)];
+        let statuses = [&Status::new("leader"), &sensor(11, "waiting", 250), &sensor(12, "measuring", 3)];
         assert_eq!(headline(&statuses).unwrap(), "round 12, 1 of 2 sensors wait, last wait 250 ms");
     }
 }

@@ -77,7 +77,7 @@ impl Workload for Sensors {
 
     fn request(&self, op: &Op, _: u64) -> Body {
         let path = format!("/config/{}", key_text(op));
-        Body::of(&match op.f {
+        Body::new(&match op.f {
             "configure" => {
                 let value = op.value.clone();
                 CoordinationRequest::Set { path, value, version: None, session: None, seq: None }

@@ -86,7 +86,7 @@ fn each_operation_has_its_request_and_each_reply_its_outcome() {
         let Completion { kind, value, error } = workload.complete(op, &request, reply);
         (kind, value, error.map(|error| error.kind))
     };
-    let answer = |answer: CoordinationAnswer| Reply::Answer(Body::of(&answer));
+    let answer = |answer: CoordinationAnswer| Reply::Answer(Body::new(&answer));
     let set_period = plan::short_period();
     let set = workload.request(&set_period, 0);
     let sent = serde_json::to_value(&set).unwrap();

@@ -13,7 +13,7 @@ pub(crate) struct Outages {
 }
 
 impl Outages {
-    pub fn of(events: &[Event]) -> Self {
+    pub fn new(events: &[Event]) -> Self {
         let all = fault_windows(events);
         let mut crashes: BTreeMap<String, Vec<FaultWindow>> = BTreeMap::new();
         for fault in all.iter().filter(|fault| fault.has(FaultEffect::EndsProcess)) {

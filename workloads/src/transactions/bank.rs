@@ -49,7 +49,7 @@ impl Workload for Bank {
         let add = |account: &str, amount: i64| MicroOp(Verb::Add, op.value[account].clone(), amount.into());
         let transfer =
             op.value["amount"].as_i64().map(|amount| vec![add("from", -amount), add("to", amount)]);
-        Body::of(&Txn { txn: transfer.unwrap_or_else(|| (0..self.accounts()).map(read).collect()) })
+        Body::new(&Txn { txn: transfer.unwrap_or_else(|| (0..self.accounts()).map(read).collect()) })
     }
 
     fn complete(&self, op: &Op, request: &Body, reply: Reply) -> Completion {

@@ -86,7 +86,7 @@ impl Workload for Transactions {
     }
 
     fn request(&self, op: &Op, _: u64) -> Body {
-        Body::of(&json!({"type": "txn", "txn": op.value}))
+        Body::new(&json!({"type": "txn", "txn": op.value}))
     }
 
     fn complete(&self, op: &Op, request: &Body, reply: Reply) -> Completion {

@@ -81,11 +81,11 @@ fn answer(request: &Body, number: u64) -> Reply {
         _ => {}
     }
     Reply::Answer(match (request.kind(), request.read(), request.read()) {
-        ("change", ..) => Body::of(&RevisionAnswer::ChangeOk { revision: number }),
-        ("watch_changes", ..) => Body::of(&RevisionAnswer::WatchChangesOk { responses: Vec::new() }),
-        (_, Ok(request), _) => Body::of(&of_recipe(&request)),
-        (.., Ok(request)) => Body::of(&of_tree(&request)),
-        (other, ..) => Body::of(&json!({
+        ("change", ..) => Body::new(&RevisionAnswer::ChangeOk { revision: number }),
+        ("watch_changes", ..) => Body::new(&RevisionAnswer::WatchChangesOk { responses: Vec::new() }),
+        (_, Ok(request), _) => Body::new(&of_recipe(&request)),
+        (.., Ok(request)) => Body::new(&of_tree(&request)),
+        (other, ..) => Body::new(&json!({
             "type": format!("{other}_ok"), "value": number, "messages": [number], "echo": request.get("echo"),
             "height": 1, "payments": [[0, 1]], "counts": [["a", 1]],
             "owner": "n1", "hops": 1, "leader": "n1", "epoch": number, "exists": !number.is_multiple_of(4),

@@ -36,7 +36,7 @@ impl LeaderAnswer {
     ///
     /// # Errors
     /// Fails if `leader` is `None`: the node knows no leader at present.
-    pub fn of(leader: Option<NodeId>, epoch: u64) -> Result<Self, Refusal> {
+    pub fn new(leader: Option<NodeId>, epoch: u64) -> Result<Self, Refusal> {
         let unknown = || Refusal::new(ErrorCode::TemporarilyUnavailable, "no leader is known");
         leader.map(|leader| Self::ClusterLeaderOk { leader, epoch }).ok_or_else(unknown)
     }

@@ -51,7 +51,7 @@ impl<M: Model> Linearizable<M> {
         let sizes = keys.iter().map(|key| key.task.calls.len()).collect::<Vec<_>>();
         in_rounds(&sizes, &|at, rounds| {
             let decided = self.algorithm.attempt(&self.model, &keys[at].task, tracker, rounds);
-            let status = Status::of(&decided.0);
+            let status = Status::new(&decided.0);
             *slots[at].lock().unwrap_or_else(PoisonError::into_inner) = Some(decided);
             status
         });

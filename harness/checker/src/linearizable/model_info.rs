@@ -34,7 +34,7 @@ pub struct Words<'a> {
 
 impl<'a> Words<'a> {
     /// Collects the names of the clients' operations in a history.
-    pub fn of(operations: impl Into<Operations<'a>>) -> Self {
+    pub fn new(operations: impl Into<Operations<'a>>) -> Self {
         let operations = operations.into();
         Self { names: operations.names(), operations }
     }

@@ -30,7 +30,7 @@ pub(super) enum Status {
 }
 
 impl Status {
-    pub(super) fn of<S>(finding: &Finding<S>) -> Self {
+    pub(super) fn new<S>(finding: &Finding<S>) -> Self {
         match finding {
             Finding::NotLinearizable(_) => Self::Invalid,
             Finding::Exhausted { limit: Limit::Memory(_), .. } => Self::OutOfMemory,

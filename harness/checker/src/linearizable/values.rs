@@ -14,7 +14,7 @@ impl ValueId {
     pub const NIL: ValueId = ValueId(0);
 
     /// The value with that number.
-    pub(crate) const fn of(number: u32) -> Self {
+    pub(crate) const fn new(number: u32) -> Self {
         ValueId(number)
     }
 

@@ -45,7 +45,7 @@ impl Checker for Bank {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["wrong-total", "negative", "wrong-accounts"]);
+        let mut findings = Findings::new(&["wrong-total", "negative", "wrong-accounts"]);
         let mut reads = 0;
         let mut transfers = 0;
         for of in by_key(&seen.operations) {

@@ -36,10 +36,10 @@ impl Checker for CausalReverse {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["reversed", "made-up"]);
+        let mut findings = Findings::new(&["reversed", "made-up"]);
         let mut reads = 0;
         for of in by_key(&seen.operations) {
-            let Some(writes) = Writes::of(&of, &mut findings) else { continue };
+            let Some(writes) = Writes::new(&of, &mut findings) else { continue };
             for read in of.operations.iter().filter(|one| one.f == "read" && one.outcome == Outcome::Ok) {
                 reads += usize::from(read.output.get(0).is_some());
                 writes.check(read, &mut findings);
@@ -55,7 +55,7 @@ impl Checker for CausalReverse {
 
 impl<'a> Writes<'a> {
     /// `None` if the operations of the key are not supported. `findings` then says why.
-    fn of(of: &OfKey<'a>, findings: &mut Findings) -> Option<Self> {
+    fn new(of: &OfKey<'a>, findings: &mut Findings) -> Option<Self> {
         let mut writes = Self::default();
         // The reads of Jepsen's workload `sequential` have a key and a list.
         let writes_lists = of.operations.iter().any(|one| one.f == "write" && one.input.is_array());

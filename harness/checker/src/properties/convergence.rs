@@ -36,7 +36,7 @@ impl Checker for Convergence {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["diverged"]);
+        let mut findings = Findings::new(&["diverged"]);
         let nodes: BTreeSet<&str> =
             seen.operations.iter().filter_map(|operation| operation.node.as_deref()).collect();
         if nodes.len() < 2 {

@@ -80,7 +80,7 @@ impl Checker for Counter {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["out-of-bounds"]);
+        let mut findings = Findings::new(&["out-of-bounds"]);
         let mut reads = 0;
         for of in by_key(&seen.operations) {
             reads += self.check_key(&of, &mut findings);

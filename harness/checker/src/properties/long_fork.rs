@@ -45,7 +45,7 @@ impl Checker for LongFork {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["fork"]);
+        let mut findings = Findings::new(&["fork"]);
         let mut groups = Groups::new();
         let mut written = Written::default();
         for operation in seen.operations.iter() {

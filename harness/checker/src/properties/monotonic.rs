@@ -49,7 +49,7 @@ impl Checker for Monotonic {
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
         let mut findings =
-            Findings::of(&["backwards-in-process", "backwards-in-real-time", "backwards-in-list"]);
+            Findings::new(&["backwards-in-process", "backwards-in-real-time", "backwards-in-list"]);
         let mut reads = 0;
         for of in by_key(&seen.operations) {
             let observations = observations(&of, &mut findings);

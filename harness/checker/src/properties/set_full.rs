@@ -154,7 +154,7 @@ impl SetFull {
     fn judge_keys(&self, add: &str, seen: &View<'_>, are_copies: bool) -> Judgement {
         let mut kinds = vec!["lost", "duplicated", "made-up"];
         kinds.extend(self.linearizable.then_some("stale"));
-        let findings = Findings::of(&kinds);
+        let findings = Findings::new(&kinds);
         let mut tally =
             Tally { are_copies, fates: HashMap::new(), reported: HashSet::new(), reads: 0, findings };
         for of in by_key(&seen.operations) {

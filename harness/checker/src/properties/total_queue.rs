@@ -105,7 +105,7 @@ impl Checker for TotalQueue {
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
         let mut kinds = vec!["lost", "unexpected"];
         kinds.extend((!self.at_least_once).then_some("duplicated"));
-        let mut findings = Findings::of(&kinds);
+        let mut findings = Findings::new(&kinds);
         let mut recovered = 0;
         let mut duplicated = 0;
         let mut taken = 0;

@@ -30,7 +30,7 @@ impl Checker for UniqueIds {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["duplicated"]);
+        let mut findings = Findings::new(&["duplicated"]);
         let mut first: HashMap<&Value, &Operation> = HashMap::new();
         let mut acknowledged = 0u64;
         for operation in seen.operations.iter() {

@@ -47,7 +47,7 @@ impl<'h> Analysis<'h> {
     /// Without sessions too, no order is demanded.
     ///
     /// The budget limits only the search for open orders of versions, and the clocks for `causal`.
-    pub fn of(history: &'h Transactions, level: Level, budget: &Budget) -> Self {
+    pub fn new(history: &'h Transactions, level: Level, budget: &Budget) -> Self {
         let mut analysis = Self::begin(history, level, budget);
         let level = analysis.level;
         if level.0.is_of_visibility()
@@ -92,7 +92,7 @@ impl<'h> Analysis<'h> {
             Order::RealTime if !history.has_invocations => Order::Any,
             order => order,
         };
-        let facts = Facts::of(history);
+        let facts = Facts::new(history);
         let level = meant(history, Level(base, order));
         Self {
             level,
@@ -182,7 +182,7 @@ impl<'h> Analysis<'h> {
 
     fn finding(&self, proof: Proof) -> Finding {
         let has_phantom = self.has_phantom(&proof);
-        let finding = Finding::of(proof, has_phantom);
+        let finding = Finding::new(proof, has_phantom);
         match finding.level {
             Level(Base::Serializable, Order::Any) if !has_phantom => {
                 Finding { level: self.meant(REPEATABLE_READ), ..finding }
@@ -278,7 +278,7 @@ impl<'h> Analysis<'h> {
     fn refuted(&self, level: Level, proof: Proof) -> Finding {
         match level.0 {
             Base::CursorStability => cursor::refuted(proof),
-            Base::RepeatableRead => Finding { level, ..Finding::of(proof, false) },
+            Base::RepeatableRead => Finding { level, ..Finding::new(proof, false) },
             _ => self.finding(proof),
         }
     }

@@ -323,7 +323,7 @@ impl Refutation {
             txns: analysis.involved(finding),
             choices: Vec::new(),
         };
-        Self { nodes: vec![Node::Leaf(Claim::of(finding))], leaves: vec![leaf] }
+        Self { nodes: vec![Node::Leaf(Claim::new(finding))], leaves: vec![leaf] }
     }
 
     /// Joins the refutations of all versions of a read.

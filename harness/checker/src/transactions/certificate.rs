@@ -39,7 +39,7 @@ pub(crate) enum Claim {
 }
 
 impl Claim {
-    pub fn of(finding: &Finding) -> Self {
+    pub fn new(finding: &Finding) -> Self {
         match &finding.evidence {
             Evidence::Cycle(proof) => Self::Cycle(proof.clone()),
             Evidence::Cases(_, nodes) => Self::Cases(nodes.clone()),
@@ -75,7 +75,7 @@ impl Analysis<'_> {
     pub fn certificate(&self) -> Option<Certificate> {
         let history = self.facts.history;
         let proof = match self.violation(self.level) {
-            Some(finding) => Claim::of(finding),
+            Some(finding) => Claim::new(finding),
             None if self.verdict(self.level) != Verdict::Valid || !self.doubts().is_empty() => return None,
             None if history.has_open_reads => {
                 let (_, versions) = self.held.iter().find(|(held, _)| held.implies(self.level))?;

@@ -96,7 +96,7 @@ pub(crate) enum Shape {
 }
 
 impl Shape {
-    fn of(cycle: &[Edge]) -> Self {
+    fn new(cycle: &[Edge]) -> Self {
         let is_rw = |edge: &&Edge| edge.kind == Kind::Rw;
         match cycle.iter().filter(is_rw).count() {
             0 if cycle.iter().any(|edge| edge.kind == Kind::Wr) => Shape::G1c,
@@ -134,13 +134,13 @@ impl Proof {
         let order = self.cycles().flatten().map(|edge| edge.kind.order()).max().unwrap_or(Order::Any);
         // Chains rest on the rule that no write comes between a read and a write of one transaction, which would be G-single.
         let least = if self.steps.is_empty() { Shape::G0 } else { Shape::Single };
-        (self.cycles().map(Shape::of).fold(least, Shape::max), order)
+        (self.cycles().map(Shape::new).fold(least, Shape::max), order)
     }
 }
 
 impl Finding {
     /// The finding of a cycle. `has_phantom` says whether one of its anti-dependencies is that of a predicate read.
-    pub fn of(proof: Proof, has_phantom: bool) -> Self {
+    pub fn new(proof: Proof, has_phantom: bool) -> Self {
         let (shape, order) = proof.class();
         let g2 = if has_phantom { "G2" } else { "G2-item" };
         let name = ["G0", "G1c", "G-single", "G-nonadjacent", g2][shape as usize].to_owned()

@@ -32,7 +32,7 @@ impl Checker for Isolation {
                 judgement.unknown("unsupported", message!("{}: {why}", wording::event(event)));
                 judgement
             },
-            |history| Analysis::of(&history, self.0, budget).judgement(),
+            |history| Analysis::new(&history, self.0, budget).judgement(),
         )
     }
 }

@@ -27,7 +27,7 @@ impl Analysis<'_> {
             let is_same = |found: &Finding| found.name == finding.name && self.level.implies(found.level);
             begun.elapsed() < self.budget.time
                 && Builder::assuming(history.assumptions.clone()).finish_with(&part(txns, keys)).is_ok_and(
-                    |part| Analysis::of(&part, self.level, &self.budget).facts.findings.iter().any(is_same),
+                    |part| Analysis::new(&part, self.level, &self.budget).facts.findings.iter().any(is_same),
                 )
         };
         let keys_of = |txns: &[Id]| {

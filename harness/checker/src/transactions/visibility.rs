@@ -34,7 +34,7 @@ impl<'a> Visibility<'a> {
         Ok(Self {
             facts,
             level,
-            clocks: (level.0 == Base::Causal).then(|| Clocks::of(facts, bytes)).transpose()?,
+            clocks: (level.0 == Base::Causal).then(|| Clocks::new(facts, bytes)).transpose()?,
         })
     }
 
@@ -143,10 +143,10 @@ impl<'a> Visibility<'a> {
         let mut last_reader = vec![NONE; history.txns.len()];
         let mut by_key = Vec::new();
         let written: Vec<u128> =
-            (0..history.count()).map(|txn| KeyBits::of(facts.writes.get(txn)).once).collect();
+            (0..history.count()).map(|txn| KeyBits::new(facts.writes.get(txn)).once).collect();
         for reader in (0..history.count()).filter(|reader| facts.reads.get(*reader).len() > 1) {
             // Most writers have written no other key that their reader has read, and the bits show that.
-            let read = KeyBits::of(facts.reads.get(reader));
+            let read = KeyBits::new(facts.reads.get(reader));
             let may_matter = |&(key, version): &Item| {
                 let others = read.once & !KeyBits::bit(key) | read.twice;
                 written.get(history.writer(version) as usize).is_some_and(|written| written & others != 0)
@@ -223,7 +223,7 @@ impl KeyBits {
         1 << (key % u128::BITS)
     }
 
-    fn of(items: &[Item]) -> Self {
+    fn new(items: &[Item]) -> Self {
         items.iter().map(|item| Self::bit(item.0)).fold(Self::default(), |Self { once, twice }, bit| Self {
             once: once | bit,
             twice: twice | once & bit,
@@ -245,7 +245,7 @@ struct Clocks {
 }
 
 impl Clocks {
-    fn of(facts: &Facts<'_>, bytes: u64) -> Result<Self, &'static str> {
+    fn new(facts: &Facts<'_>, bytes: u64) -> Result<Self, &'static str> {
         let history = facts.history;
         let mut tips = Vec::new();
         let mut sessions = Vec::new();

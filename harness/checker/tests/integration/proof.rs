@@ -319,7 +319,7 @@ fn confirm<M: Model + Clone + 'static>(rng: &mut ChaCha8Rng, model: &M, history:
 }
 
 fn certify<M: Model>(model: &M, history: &History, found: &Examination, core: Option<&Core>) -> Certificate {
-    let certificate = Certificate::of(model.name(), None, history, found, core).unwrap();
+    let certificate = Certificate::new(model.name(), None, history, found, core).unwrap();
     let mut text = Vec::new();
     certificate.write(&mut text).unwrap();
     assert_eq!(Certificate::read(text.as_slice()).unwrap(), certificate);
@@ -420,7 +420,7 @@ fn forged<M: Model>(
 ) {
     let mut invoked: Vec<u64> = history.operations.iter().map(|one| one.invoke_index).collect();
     let found = Examination { judgement: ordalia_checker::Judgement::new(Verdict::Valid), keys: Vec::new() };
-    let certificate = Certificate::of(model.name(), None, history, &found, None).unwrap();
+    let certificate = Certificate::new(model.name(), None, history, &found, None).unwrap();
     for key in keys(history) {
         let share = rng.random_range(0.3..1.0);
         let of_key =

@@ -64,7 +64,7 @@ fn refute(model: &str, other: fn(u64) -> Exchange, odd: &Exchange) {
     assert_eq!(found.judgement.valid, Verdict::Invalid, "{name}: {:?}", found.judgement.reasons());
     let failure = found.first_failure(&history).unwrap();
     let proof = checker.shrink(&history, failure, &BUDGET).unwrap().proof;
-    let certificate = Certificate::of(model, None, &history, &found, Some(&proof)).unwrap();
+    let certificate = Certificate::new(model, None, &history, &found, Some(&proof)).unwrap();
     assert_eq!(checker.verify(&history, &certificate), Ok(Proved::Invalid { operations: 1 }), "{name}");
 }
 

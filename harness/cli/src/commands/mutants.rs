@@ -35,7 +35,7 @@ pub fn mutants(catalog: &Catalog, args: &MutantsArgs) -> Outcome {
     for mutant in mutants {
         let done = rows.len() as u64 * args.rounds;
         rows.push(search.find(&mutant, &|round| {
-            view.count(Tally { now: mutant.name(), ..Tally::of(done + round, total, "round") })
+            view.count(Tally { now: mutant.name(), ..Tally::new(done + round, total, "round") })
         })?);
     }
     drop(view);

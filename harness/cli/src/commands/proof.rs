@@ -73,7 +73,7 @@ impl CheckedHistory<'_> {
             note!("ordalia: {} was not written: {reason}", path.display());
             Ok(())
         };
-        let certificate = match Certificate::of(self.model, self.initial, self.history, self.found, core) {
+        let certificate = match Certificate::new(self.model, self.initial, self.history, self.found, core) {
             Ok(certificate) => certificate,
             Err(reason) => return unwritten(&reason),
         };

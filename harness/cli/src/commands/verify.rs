@@ -113,7 +113,7 @@ fn as_checked(history: History, certificate: &Certificate, has_ties: bool) -> Hi
     match has_ties.then(|| ties::order(history.events.iter().map(ordalia_history::Head::from))).flatten() {
         Some(untied) if certificate.violation.is_some() => untied.applied_to(&history),
         Some(untied)
-            if untied.loosened.is_none() && certificate.history != Fingerprint::of(&history.operations) =>
+            if untied.loosened.is_none() && certificate.history != Fingerprint::new(&history.operations) =>
         {
             untied.applied_to(&history)
         }

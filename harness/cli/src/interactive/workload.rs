@@ -32,7 +32,7 @@ impl Workload for Interactive {
     fn request(&self, op: &Op, _: u64) -> Body {
         let key = Key(op.key.as_ref().and_then(Value::as_str).unwrap_or_default().into());
         let value = op.value.clone();
-        Body::of(&match op.f {
+        Body::new(&match op.f {
             "write" => KvRequest::Write { key, value },
             "cas" => KvRequest::Cas {
                 key,

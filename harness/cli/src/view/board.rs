@@ -43,7 +43,7 @@ pub(super) struct Board {
 }
 
 impl Tally {
-    pub fn of(done: u64, total: u64, unit: &'static str) -> Self {
+    pub fn new(done: u64, total: u64, unit: &'static str) -> Self {
         Self { done, total, unit, ..Self::default() }
     }
 

@@ -121,7 +121,7 @@ impl Observer for View {
         if verdict != Verdict::Valid {
             *findings.entry(format!("{name} ({verdict})")).or_default() += 1;
         }
-        self.count(Tally { findings, ..Tally::of(done, total, "run") });
+        self.count(Tally { findings, ..Tally::new(done, total, "run") });
     }
 
     fn orders(&self) -> Option<Orders> {

@@ -165,7 +165,7 @@ fn the_certificates_of_recorded_histories_are_correct() {
         let shrinking = begun.elapsed();
         let begun = Instant::now();
         let core = shrunk.as_ref().map(|shrunk| &shrunk.proof);
-        let certificate = Certificate::of(row.model, Some(&row.initial()), &history, &found, core);
+        let certificate = Certificate::new(row.model, Some(&row.initial()), &history, &found, core);
         let proved = certificate.map_err(|error| error.to_string()).and_then(|certificate| {
             checker.verify(&history, &certificate).map_err(|error| error.to_string())
         });

@@ -10,7 +10,7 @@ fn concurrent(txns: &[(&str, &str)]) -> Case {
             format!("{{:process {process}, :type :{kind}, :f :txn, :value [{steps}] {fields}}}\n")
         })
     };
-    Case::of(&events("invoke").chain(events("ok")).collect::<String>())
+    Case::new(&events("invoke").chain(events("ok")).collect::<String>())
 }
 
 /// Checks a violation with its page, its certificate and its minimal history.
@@ -43,7 +43,7 @@ fn each_version_that_explains_an_absent_row_is_tried() {
 #[test]
 fn a_predicate_covers_only_the_keys_of_its_object() {
     let history = |rows: &str| {
-        Case::of(&format!(
+        Case::new(&format!(
             "{{:process 0 :type :ok :f :init :key 1 :value {{7 0}}}} {{:process 0 :type :ok :f :init :key 2 :value {{8 0}}}}\n\
              {{:process 1 :type :ok :f :txn :key 2 :value [[:rp :true {rows}]]}}"
         ))
@@ -60,8 +60,8 @@ fn an_init_that_overlaps_a_read_is_an_ordinary_transaction() {
             format!("{{:process 1 :type :{kind} :f :txn :value [[:rp :true {{}}]]}}\n"),
         ]
     });
-    Case::of(&(invoke.concat() + &ok.concat())).expect("check h", 0, "valid");
-    Case::of(&[&invoke[0], &ok[0], &invoke[1], &ok[1]].map(String::as_str).concat())
+    Case::new(&(invoke.concat() + &ok.concat())).expect("check h", 0, "valid");
+    Case::new(&[&invoke[0], &ok[0], &invoke[1], &ok[1]].map(String::as_str).concat())
         .expect("check h", 1, "miss");
 }
 
@@ -130,6 +130,6 @@ fn writes_that_interleave_in_a_register_violate_read_uncommitted() {
 
 #[test]
 fn the_text_of_the_tests_of_awdit_is_read() {
-    Case::of("w 0 1\nw 1 1\n=====\nr 0 1\n-----\nr 1 1\n").expect("check h", 0, "3 transactions");
-    Case::of("w 0 0\n-----\nw 0 1\n-----\nr 0 0\n").expect("check h --level causal", 1, "invalid");
+    Case::new("w 0 1\nw 1 1\n=====\nr 0 1\n-----\nr 1 1\n").expect("check h", 0, "3 transactions");
+    Case::new("w 0 0\n-----\nw 0 1\n-----\nr 0 0\n").expect("check h --level causal", 1, "invalid");
 }

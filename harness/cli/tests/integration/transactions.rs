@@ -12,7 +12,7 @@ use crate::support::{ROOT, expect_in, results};
 pub struct Case(TempDir);
 
 impl Case {
-    pub fn of(text: &str) -> Self {
+    pub fn new(text: &str) -> Self {
         let directory = results();
         fs::write(directory.path().join("h"), text).unwrap();
         Self(directory)
@@ -25,7 +25,7 @@ impl Case {
             ["invoke", words[1]]
                 .map(|kind| format!("{{:process {} :type :{kind} :value [{}]}}\n", words[0], words[2]))
         });
-        Self::of(&events.collect::<String>())
+        Self::new(&events.collect::<String>())
     }
 
     /// Operations without times that run one after the other: `PROCESS NAME ARGUMENT RESULT; …`, with values as JSON.
@@ -38,7 +38,7 @@ impl Case {
                 format!("{{\"process\":{process},\"type\":\"{kind}\",\"f\":\"{f}\",\"value\":{value}}}\n")
             })
         });
-        Self::of(&events.collect::<String>())
+        Self::new(&events.collect::<String>())
     }
 
     /// The content of a file that a command has written.
@@ -67,7 +67,7 @@ fn each_anomaly_of_the_glossary_is_found_under_its_name_and_proved() {
     for entry in entries {
         let name = entry.lines().next().unwrap();
         let level = entry.split('`').nth(1).unwrap();
-        let case = Case::of(entry.split("```").nth(1).unwrap().trim_start_matches("clojure"));
+        let case = Case::new(entry.split("```").nth(1).unwrap().trim_start_matches("clojure"));
         case.expect(
             &format!("check h --level {level} --certificate c --minimal m --html p"),
             1,
@@ -147,9 +147,9 @@ fn the_weak_spots_of_elle() {
 #[test]
 fn real_time_is_that_of_the_clock_and_not_of_the_file() {
     let table = |call| format!("process,value,call,return\n0,[[:w 1 1]],10,20\n1,[[:r 1 nil]],{call},40\n");
-    Case::of(&table(15)).expect("check h", 0, "valid");
-    Case::of(&table(20)).expect("check h", 0, "valid");
-    Case::of(&table(25)).expect("check h", 1, "G-single-realtime");
+    Case::new(&table(15)).expect("check h", 0, "valid");
+    Case::new(&table(20)).expect("check h", 0, "valid");
+    Case::new(&table(25)).expect("check h", 1, "G-single-realtime");
 }
 
 #[second_tier]
@@ -194,21 +194,21 @@ fn the_example_of_each_form_has_a_read_of_7_that_nobody_wrote() {
 
 #[test]
 fn a_history_that_may_be_misread_gets_a_hint() {
-    let case = Case::of("process,f,value,call,return\n0,read,0,1,2\n0,write,1,3,4\n");
+    let case = Case::new("process,f,value,call,return\n0,read,0,1,2\n0,write,1,3,4\n");
     case.expect("check h", 1, "valid with --initial 0");
-    let case = Case::of(
+    let case = Case::new(
         r#"{"who":0,"f":"store","value":8,"call":1,"return":2} {"who":0,"f":"read","value":"8","call":3,"return":4}"#,
     );
     case.expect("check h", 254, "--rename");
     case.expect("check h --map process=who --rename store=write", 1, "--coerce");
     case.expect("check h --map process=who --rename store=write --coerce", 0, "valid");
-    Case::of(r#"{"name":"a package"}"#).expect("check h", 254, "expected a history");
+    Case::new(r#"{"name":"a package"}"#).expect("check h", 254, "expected a history");
 }
 
 #[second_tier]
 #[test]
 fn each_isolation_of_raft_kv_holds_and_the_next_stronger_one_does_not() {
-    let case = Case::of("");
+    let case = Case::new("");
     let levels =
         ["read-uncommitted", "read-committed", "snapshot-isolation", "serializable", "strict-serializable"];
     for (at, level) in levels.iter().enumerate() {
@@ -233,7 +233,7 @@ fn the_outcome_of_a_whole_operation_is_found_in_any_usual_field() {
         ("ops\n0,1,[[:r 1 0] [:w 1 1]]", "", 1),
         ("ops\n0,1,[[:r 1 0] [:w 1 1]]", "--initial 0", 0),
     ] {
-        Case::of(&format!("call,return,{table}\n")).expect(&format!("check h {flags}"), status, "");
+        Case::new(&format!("call,return,{table}\n")).expect(&format!("check h {flags}"), status, "");
     }
 }
 
@@ -250,7 +250,7 @@ fn steps_can_be_renamed() {
     );
     // Steps on integers have a parser of their own.
     let invoked = "{:process 0 :type :invoke :f :txn :value [[:w 1 2] [:r 1 [2]]]}\n";
-    Case::of(&(invoked.to_owned() + &invoked.replace("invoke", "ok"))).expect(
+    Case::new(&(invoked.to_owned() + &invoked.replace("invoke", "ok"))).expect(
         "check h --rename w=append",
         0,
         "list-append",

@@ -149,7 +149,8 @@ fn wrong_certificates_are_errors() {
 
 #[test]
 fn the_flags_of_the_check_are_asked_for() {
-    let case = Case::of("start,end,commit_ts,ops\n1,5,10,[[:w 1 1]]\n1,5,20,[[:w 1 2]]\n6,7,30,[[:r 1 1]]\n");
+    let case =
+        Case::new("start,end,commit_ts,ops\n1,5,10,[[:w 1 1]]\n1,5,20,[[:w 1 2]]\n6,7,30,[[:r 1 1]]\n");
     case.expect("check h --map commit=commit_ts --certificate c", 1, "invalid");
     case.expect("verify h c", 255, "flags for reading the file");
     case.expect("verify h c --map commit=commit_ts", 1, "verified");

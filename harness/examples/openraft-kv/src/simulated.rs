@@ -76,6 +76,6 @@ impl Service for OpenraftKv {
             return Err("expected a status".into());
         };
         let leader = leader.map(u16::try_from).transpose()?.map(NodeId::new);
-        Ok(Status { term: Some(term), leader, ..Status::of(&role) })
+        Ok(Status { term: Some(term), leader, ..Status::new(&role) })
     }
 }

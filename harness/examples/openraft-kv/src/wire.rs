@@ -12,10 +12,10 @@ pub struct Connection(BufReader<TcpStream>);
 
 impl Connection {
     pub async fn open(address: &str) -> Result<Self> {
-        Self::of(TcpStream::connect(address).await?)
+        Self::new(TcpStream::connect(address).await?)
     }
 
-    fn of(stream: TcpStream) -> Result<Self> {
+    fn new(stream: TcpStream) -> Result<Self> {
         stream.set_nodelay(true)?;
         Ok(Self(BufReader::new(stream)))
     }
@@ -55,7 +55,7 @@ where
         let stream = listener.accept().await?.0;
         let answer = answer.clone();
         tokio::spawn(async move {
-            let mut connection = Connection::of(stream).ok()?;
+            let mut connection = Connection::new(stream).ok()?;
             while let Ok(request) = connection.receive().await {
                 let answering = answer(request);
                 connection.send(&answering.await).await.ok()?;

@@ -29,7 +29,7 @@ impl Workload for Generate {
         Box::new(generators::once(GENERATE))
     }
     fn request(&self, _: &Op, _: u64) -> Body {
-        Body::of(&Request::Generate)
+        Body::new(&Request::Generate)
     }
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
         match reply.answer() {

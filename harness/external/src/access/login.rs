@@ -27,7 +27,7 @@ impl Deployment {
         let operations = self.file.operations();
         let kind = HARMLESS.into_iter().find(|kind| operations.iter().any(|known| known == kind));
         let Some(kind) = kind.filter(|_| self.file.client.has_credentials()) else { return Ok(()) };
-        let request = Body::of(&json!({"type": kind, "key": "k0", "echo": "hello"}));
+        let request = Body::new(&json!({"type": kind, "key": "k0", "echo": "hello"}));
         let begun = Instant::now();
         loop {
             let replies = self.ask_all(&request).await?;

@@ -119,7 +119,7 @@ impl Answer {
         if let Some(pointer) = &spec.version {
             answer["version"] = self.part(kind, pointer, values)?;
         }
-        Ok(Outcome::Done(Reply::Answer(Body::of(&answer))))
+        Ok(Outcome::Done(Reply::Answer(Body::new(&answer))))
     }
 
     fn malformed(&self, kind: &str, why: &str) -> io::Error {

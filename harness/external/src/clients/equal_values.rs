@@ -47,7 +47,7 @@ impl Spellings {
         }
         let Ok(mut fields) = answer.read::<serde_json::Map<String, Value>>() else { return answer };
         fields.extend(changes);
-        Body::of(&fields)
+        Body::new(&fields)
     }
 }
 
@@ -86,14 +86,14 @@ mod tests {
             json!({"type": "ok", "txn": [["r", 1.0, ["2", 3.0]]], "msgs": {"1": [[0.0, "5"]]}, "id": "1.10"});
         let expected =
             json!({"type": "ok", "txn": [["r", 1, [2, 3]]], "msgs": {"1": [[0, 5]]}, "id": "1.10"});
-        assert_eq!(json!(Spellings::default().restore_all(Body::of(&answer))), expected);
+        assert_eq!(json!(Spellings::default().restore_all(Body::new(&answer))), expected);
     }
 
     #[test]
     fn a_written_text_that_looks_like_a_number_comes_back_as_that_text() {
         let spellings = Spellings::default();
         for text in ["17", "3.1", "3.10"] {
-            spellings.note(&Body::of(&json!({"type": "write", "key": "k", "value": text})));
+            spellings.note(&Body::new(&json!({"type": "write", "key": "k", "value": text})));
         }
         for (found, expected) in [(json!(17.0), "17"), (json!("17"), "17"), (json!("3.10"), "3.10")] {
             assert_eq!(spellings.restore(&found), expected);

@@ -228,7 +228,7 @@ impl<'a> Call<'a> {
 
 impl From<Served> for Outcome {
     fn from(served: Served) -> Self {
-        Outcome::Done(served.map_or_else(Reply::Refused, |answer| Reply::Answer(Body::of(&answer))))
+        Outcome::Done(served.map_or_else(Reply::Refused, |answer| Reply::Answer(Body::new(&answer))))
     }
 }
 

@@ -51,7 +51,7 @@ fn with_chosen_keys(token: &str, answer: Body) -> Body {
             *key = key.strip_prefix(&prefix).unwrap_or(key).to_owned();
         }
     }
-    Body::of(&RevisionAnswer::WatchChangesOk { responses })
+    Body::new(&RevisionAnswer::WatchChangesOk { responses })
 }
 
 impl Client for OwnKeys {
@@ -68,7 +68,7 @@ impl Client for OwnKeys {
             if let Some(Value::String(path)) = fields.get_mut("path").filter(|_| request.kind() == "SET") {
                 path.insert_str(path.rfind('/').map_or(0, |slash| slash + 1), &prefix(&self.token));
             }
-            let answer = match self.client.call(&Body::of(&fields), within).await {
+            let answer = match self.client.call(&Body::new(&fields), within).await {
                 Reply::Answer(answer) if answer.get("txn").is_some() => answer,
                 Reply::Answer(answer) if answer.get("responses").is_some() => {
                     return Reply::Answer(with_chosen_keys(&self.token, answer));
@@ -81,7 +81,7 @@ impl Client for OwnKeys {
                     key.clone_from(chosen);
                 }
             }
-            Reply::Answer(Body::of(&fields))
+            Reply::Answer(Body::new(&fields))
         })
     }
 
@@ -102,7 +102,7 @@ mod tests {
     impl Client for Echo {
         fn call<'a>(&'a mut self, request: &'a Body, _: Duration) -> Async<'a, Reply> {
             Box::pin(async move {
-                Reply::Answer(Body::of(&json!({"type": "ok", "txn": request.get("txn"), "seen": request})))
+                Reply::Answer(Body::new(&json!({"type": "ok", "txn": request.get("txn"), "seen": request})))
             })
         }
     }
@@ -111,7 +111,7 @@ mod tests {
     async fn the_system_sees_keys_of_the_run_and_the_workload_its_own() {
         let mut client = OwnKeys { client: Box::new(Echo), token: "ffffffffffffffff".to_owned() };
         let txn = json!([["r", 1, null], ["w", "k", 1]]);
-        let request = Body::of(&json!({"type": "txn", "txn": txn}));
+        let request = Body::new(&json!({"type": "txn", "txn": txn}));
         let Reply::Answer(answer) = client.call(&request, Duration::ZERO).await else { panic!() };
         let seen =
             json!([["r", (1_u64 << 53) - (1 << 24) + 1, null], ["w", "ordalia-ffffffffffffffff-k", 1]]);
@@ -121,7 +121,7 @@ mod tests {
     #[tokio::test]
     async fn the_name_of_a_node_that_is_set_gets_the_prefix() {
         let mut client = OwnKeys { client: Box::new(Echo), token: "ff".to_owned() };
-        let request = Body::of(&json!({"type": "SET", "path": "/w/k1"}));
+        let request = Body::new(&json!({"type": "SET", "path": "/w/k1"}));
         let Reply::Answer(answer) = client.call(&request, Duration::ZERO).await else { panic!() };
         assert_eq!(answer.get("seen").unwrap()["path"], "/w/ordalia-ff-k1");
     }
@@ -130,7 +130,7 @@ mod tests {
     fn the_events_of_a_watch_have_the_keys_of_the_workload() {
         let answer = |key: &str| {
             let events = json!([{"revision": 2, "key": key, "type": "delete"}]);
-            Body::of(&json!({"type": "watch_changes_ok", "responses": [{"events": events}]}))
+            Body::new(&json!({"type": "watch_changes_ok", "responses": [{"events": events}]}))
         };
         assert_eq!(with_chosen_keys("ff", answer("ordalia-ff-in/a")), answer("in/a"));
     }

@@ -21,7 +21,7 @@ impl Caller {
     pub(super) async fn cas_by_version(&mut self, request: &Body, within: Duration) -> Reply {
         let field = |body: &Body, name| body.get(name).cloned().unwrap_or_default();
         let [key, from, to] = ["key", "from", "to"].map(|name| field(request, name));
-        let found = match self.send(&Body::of(&json!({"type": "read", "key": key})), within).await {
+        let found = match self.send(&Body::new(&json!({"type": "read", "key": key})), within).await {
             Reply::Answer(found) => found,
             // Only a read was sent, so the cas has certainly not happened.
             Reply::Lost(error) => return Reply::NotSent(error),
@@ -32,7 +32,7 @@ impl Caller {
         if value != canonical(from.clone()) {
             return refused(ErrorCode::PreconditionFailed, format!("expected {from}, found {value}"));
         }
-        let cas = Body::of(&json!({"type": "cas", "key": key, "from": from, "to": to, "version": version}));
+        let cas = Body::new(&json!({"type": "cas", "key": key, "from": from, "to": to, "version": version}));
         match self.send(&cas, within).await {
             // Another client may have written the same value again. A failed precondition would claim that the value differs.
             reply if reply.refusal() == Some(ErrorCode::PreconditionFailed) => refused(

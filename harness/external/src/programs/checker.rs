@@ -38,7 +38,7 @@ impl OwnChecker {
     fn ask(&self, history: &[Operation], budget: &Budget) -> Result<Judgement, String> {
         let (mut channel, rule) = start(&self.program)?;
         let request =
-            Request::Check { operations: history.iter().enumerate().map(CheckedOperation::of).collect() };
+            Request::Check { operations: history.iter().enumerate().map(CheckedOperation::new).collect() };
         let (observed, reported) =
             channel.ask(&request, ("check_ok", budget.time), |answer| match answer {
                 Answer::CheckOk { observed, findings } => Some((observed, findings)),

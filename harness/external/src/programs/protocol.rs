@@ -313,7 +313,7 @@ fn completed_ns(operation: &Operation) -> Option<u64> {
 }
 
 impl ModelOperation {
-    pub fn of(operation: &Operation, needs: &BTreeSet<Field>) -> Self {
+    pub fn new(operation: &Operation, needs: &BTreeSet<Field>) -> Self {
         let needed = || Needed {
             key: needs.contains(&Field::Key).then(|| operation.key.clone().unwrap_or_default()),
             process: needs.contains(&Field::Process).then_some(operation.process),
@@ -331,7 +331,7 @@ impl ModelOperation {
 }
 
 impl<'a> CheckedOperation<'a> {
-    pub fn of((index, operation): (usize, &'a Operation)) -> Self {
+    pub fn new((index, operation): (usize, &'a Operation)) -> Self {
         Self {
             index,
             process: operation.process,

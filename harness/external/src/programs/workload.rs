@@ -206,7 +206,7 @@ impl Workload for OwnWorkload {
     }
 
     fn request(&self, op: &Op, process: u64) -> Body {
-        Body::of(&Request::Invoke { f: op.f, key: op.key.as_ref(), value: &op.value, process })
+        Body::new(&Request::Invoke { f: op.f, key: op.key.as_ref(), value: &op.value, process })
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {

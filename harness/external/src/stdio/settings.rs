@@ -20,7 +20,7 @@ pub(crate) struct Settings {
 
 impl Settings {
     /// From the options of a file. Those that it does not have are as in Maelstrom.
-    pub fn of(options: &Values) -> Result<Self, String> {
+    pub fn new(options: &Values) -> Result<Self, String> {
         let text = |name: &str| options.get(name).map_or("none", String::as_str);
         let number = |name: &str, most: f64| match text(name) {
             "none" => Ok(0.0),
@@ -85,7 +85,7 @@ mod tests {
             ("tree3", "n0"),
             ("total", "n0 n1 n3 n4 n5 n6"),
         ] {
-            let settings = Settings::of(&[("topology".to_owned(), name.to_owned())].into()).unwrap();
+            let settings = Settings::new(&[("topology".to_owned(), name.to_owned())].into()).unwrap();
             assert_eq!(settings.topology(7)["n2"], of_n2.split(' ').collect::<Value>(), "{name}");
         }
     }

@@ -147,7 +147,7 @@ impl Switch {
         slot.input = Some(input);
         slot.starts = slot.starts + 1;
         slot.has_topology = false;
-        let init = Body::of(&json!({"type": "init", "node_id": slot.name, "node_ids": names}));
+        let init = Body::new(&json!({"type": "init", "node_id": slot.name, "node_ids": names}));
         self.trace.add(|| Happened::Up { node });
         self.request(OWN_CLIENT, node, &init);
     }
@@ -173,7 +173,7 @@ impl Switch {
             self.calls
                 .complete(id, Reply::NotSent(OpError::with_text("connection-refused", "the node is down")));
         } else if request.kind() == TOPOLOGY && std::mem::replace(&mut slot.has_topology, true) {
-            self.calls.complete(id, Reply::Answer(Body::of(&json!({"type": "topology_ok"}))));
+            self.calls.complete(id, Reply::Answer(Body::new(&json!({"type": "topology_ok"}))));
         } else {
             self.traffic.with_clients += 1;
             self.give(node, message.to_string());
@@ -196,7 +196,7 @@ impl Switch {
     /// Sends the request of a client.
     pub fn ask(&mut self, thread: usize, node: NodeId, request: &Body) -> (u64, oneshot::Receiver<Reply>) {
         let topology =
-            || Body::of(&json!({"type": TOPOLOGY, TOPOLOGY: self.settings.topology(self.slots.len())}));
+            || Body::new(&json!({"type": TOPOLOGY, TOPOLOGY: self.settings.topology(self.slots.len())}));
         let request =
             if request.kind() == TOPOLOGY { self.topology.get_or_insert_with(topology) } else { request }
                 .clone();
@@ -224,7 +224,7 @@ impl Switch {
         self.calls.note_end(&reply);
         match (&reply, &self.topology) {
             (Reply::Answer(answer), Some(told)) if answer.kind() == "topology_ok" => {
-                Reply::Answer(Body::of(&json!({"type": answer.kind(), TOPOLOGY: told.get(TOPOLOGY)})))
+                Reply::Answer(Body::new(&json!({"type": answer.kind(), TOPOLOGY: told.get(TOPOLOGY)})))
             }
             _ => reply,
         }

@@ -136,7 +136,7 @@ impl External {
         };
         Ok(Self {
             info,
-            stdio: file.client.stdio.then(|| stdio::Settings::of(&common)).transpose()?,
+            stdio: file.client.stdio.then(|| stdio::Settings::new(&common)).transpose()?,
             file: Arc::new(file),
             common,
             deployment: OnceLock::new(),

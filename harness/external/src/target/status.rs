@@ -17,7 +17,7 @@ impl External {
     pub(super) async fn status_of(&self, member: &Member, within: Duration) -> Result<Status, String> {
         let Member { role, place, .. } = member;
         let leader = self.file.leader.as_ref().filter(|_| role.takes_clients());
-        let mut status = Status::of(if role.name.is_empty() { "up" } else { &role.name });
+        let mut status = Status::new(if role.name.is_empty() { "up" } else { &role.name });
         match self.hub.get() {
             _ if self.file.client.protocol == Protocol::Etcd => status = etcd::status(member, within).await?,
             _ if leader.is_some() => {}

@@ -162,7 +162,7 @@ mod tests {
             Box::new(ops((invoked..invoked + self.0).map(op)))
         }
         fn request(&self, _: &Op, _: u64) -> Body {
-            Body::of(&std::collections::BTreeMap::from([("type", "read")]))
+            Body::new(&std::collections::BTreeMap::from([("type", "read")]))
         }
         fn complete(&self, _: &Op, _: &Body, _: Reply) -> Completion {
             Completion::ok(Value::Null)

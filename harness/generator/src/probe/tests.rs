@@ -21,7 +21,7 @@ impl Workload for Slow {
         Box::new(generators::ops([]))
     }
     fn request(&self, _: &Op, _: u64) -> Body {
-        Body::of(&BTreeMap::from([("type", "read")]))
+        Body::new(&BTreeMap::from([("type", "read")]))
     }
     fn complete(&self, _: &Op, _: &Body, _: Reply) -> Completion {
         Completion::ok(Value::Null)

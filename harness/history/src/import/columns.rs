@@ -119,7 +119,7 @@ impl<'a> Columns<'a> {
             role: self.import.role(name).filter(|_| !is_dismissed),
             is_mapped: mapped.is_some(),
             is_in_first_record: self.is_first_record,
-            suggests: Suggests::of(name),
+            suggests: Suggests::new(name),
             used_as: None,
             is_member: false,
             is_dismissed,
@@ -306,7 +306,7 @@ impl Column {
             ignored.hashes.insert(FixedState::default().hash_one(value));
         }
         if let Some((_, key)) =
-            value.as_object().into_iter().flatten().find(|(name, _)| Suggests::of(name) == Suggests::Key)
+            value.as_object().into_iter().flatten().find(|(name, _)| Suggests::new(name) == Suggests::Key)
         {
             let (first, varies) = ignored.inner_key.get_or_insert_with(|| (key.clone(), false));
             *varies |= first != key;

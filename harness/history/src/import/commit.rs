@@ -29,7 +29,7 @@ fn timestamp(found: &Value) -> Option<Value> {
         let is_integer = |part: &Value| part.is_i64() || part.is_u64();
         return (pair.len() == 2 && pair.iter().all(is_integer)).then(|| found.clone());
     }
-    let Time(billionths) = Time::of(found)?;
+    let Time(billionths) = Time::new(found)?;
     let whole = Value::Number(serde_json::Number::from_i128(billionths.div_euclid(BILLION))?);
     Some(match billionths.rem_euclid(BILLION) as u64 {
         0 => whole,

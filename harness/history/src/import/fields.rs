@@ -169,7 +169,7 @@ pub(super) struct Fields<'a, 'i> {
 }
 
 impl<'a, 'i> Fields<'a, 'i> {
-    pub fn of(
+    pub fn new(
         record: Map<String, Value>,
         columns: &'a mut Columns<'i>,
         effects: &'a Effects<'i>,

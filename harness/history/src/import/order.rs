@@ -74,7 +74,7 @@ impl Collector {
             return self.events;
         }
         let times = std::mem::take(self.times());
-        let scale = Scale::of(&times);
+        let scale = Scale::new(&times);
         let mut heads = Vec::from_iter(self.events.heads());
         recorded.numbering.time_zero = (scale.zero != 0).then(|| scale.first.to_string());
         if recorded.has_whole_operations {
@@ -109,7 +109,7 @@ struct Scale {
 }
 
 impl Scale {
-    fn of(times: &[Time]) -> Self {
+    fn new(times: &[Time]) -> Self {
         let times = || times.iter().filter(|time| **time != NO_TIME);
         let first = times().min().copied().unwrap_or_default();
         // Fractions are taken for seconds. The unit matters only for the times that are shown.

@@ -28,7 +28,7 @@ pub(super) struct Outcome {
 
 impl Outcome {
     /// `is_whole` says whether the record has a call, and `has_returned` whether it then has a return too.
-    pub fn of(
+    pub fn new(
         fields: &mut Fields<'_, '_>,
         effects: &Effects<'_>,
         (is_whole, has_returned): (bool, bool),

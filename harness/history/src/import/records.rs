@@ -59,13 +59,13 @@ fn wrong(line: u64, expected: &str, found: Option<&Value>, field: &str) -> Parse
 }
 
 impl Times {
-    fn of(fields: &mut Fields<'_, '_>, line: u64) -> Result<Self, ParseError> {
+    fn new(fields: &mut Fields<'_, '_>, line: u64) -> Result<Self, ParseError> {
         let is_whole = (fields.peek(Field::Time).is_none()
             || fields.has(Field::Return) && !fields.is_of_jepsen)
             && fields.peek(Field::Type).and_then(kind) != Some(EventType::Invoke);
         let mut take = |field| {
             let wrong = |found: &Value| wrong(line, "a time: a number or a date", Some(found), "time");
-            fields.take(field).map(|time| Time::of(&time).ok_or_else(|| wrong(&time))).transpose()
+            fields.take(field).map(|time| Time::new(&time).ok_or_else(|| wrong(&time))).transpose()
         };
         Ok(match is_whole.then(|| take(Field::Call)).transpose()?.flatten() {
             Some(call) => Self::Whole { call, end: take(Field::Return)? },
@@ -166,17 +166,17 @@ impl<'a> Records<'a> {
         if go::is_operation(&record) {
             record = go::flatten(record, self.effects, &mut self.columns, &mut self.empty_values, line)?;
         }
-        let mut fields = Fields::of(record, &mut self.columns, self.effects, line)?;
+        let mut fields = Fields::new(record, &mut self.columns, self.effects, line)?;
         if fields.columns.is_first_record {
             demand_known_field(&fields)?;
         }
-        let times = Times::of(&mut fields, line)?;
+        let times = Times::new(&mut fields, line)?;
         let is_whole = matches!(times, Times::Whole { .. });
         if is_whole && has_name_as_type(&fields) {
             fields.shift(Field::Type, Field::F);
         }
         let has_returned = matches!(times, Times::Whole { end: Some(_), .. });
-        let mut outcome = Outcome::of(&mut fields, self.effects, (is_whole, has_returned), line)?;
+        let mut outcome = Outcome::new(&mut fields, self.effects, (is_whole, has_returned), line)?;
         if outcome.is_false && outcome.error.as_ref().is_none_or(is_no_error) && (has_returned || !is_whole) {
             let is_cas = fields.is(&["cas"]) || fields.peek(Field::F).is_some_and(|f| *f == PUT_IF_VERSION);
             let is_renamed = self.effects.renames_outcome(&Value::Bool(false));

@@ -29,7 +29,7 @@ impl std::fmt::Display for Time {
 }
 
 impl Time {
-    pub fn of(value: &Value) -> Option<Self> {
+    pub fn new(value: &Value) -> Option<Self> {
         let date = |text: &str| text.parse::<jiff::Timestamp>().or_else(|_| format!("{text}Z").parse()).ok();
         match value {
             Value::String(text) => {

@@ -176,7 +176,7 @@ pub(super) fn is_data(name: &str, is_member: bool) -> bool {
     // The names of members are in lower case, so `RequestId` is one word.
     let is_of_request = last.ends_with("id") && last != "valid" || OF_REQUESTS.contains(&last);
     ["count", "len", "length", "size"].contains(&last)
-        || Suggests::of(name) == Suggests::Nothing && !is_of_request
+        || Suggests::new(name) == Suggests::Nothing && !is_of_request
 }
 
 /// A name without its case and punctuation, so that `ClientId`, `client_id` and `:client-id` are the same.
@@ -216,14 +216,14 @@ pub(super) fn is_no_error(value: &Value) -> bool {
 pub(super) fn is_failure(value: &Value) -> bool {
     if let Value::Object(members) = value {
         let is_flag = |value: &Value| value.is_boolean() || value.is_string();
-        return members.iter().filter(|(_, value)| !value.is_null()).any(|(name, value)| match Suggests::of(
-            name,
-        ) {
-            named @ (Suggests::Abort | Suggests::Error) => named.is_ok(value) == Some(false),
-            Suggests::Success if is_flag(value) => Suggests::Success.is_ok(value) == Some(false),
-            Suggests::Code => is_failure(value),
-            _ => value.is_object() && is_failure(value),
-        });
+        return members.iter().filter(|(_, value)| !value.is_null()).any(
+            |(name, value)| match Suggests::new(name) {
+                named @ (Suggests::Abort | Suggests::Error) => named.is_ok(value) == Some(false),
+                Suggests::Success if is_flag(value) => Suggests::Success.is_ok(value) == Some(false),
+                Suggests::Code => is_failure(value),
+                _ => value.is_object() && is_failure(value),
+            },
+        );
     }
     let Some(text) = value.as_str().map(folded) else { return false };
     text.starts_with("err") || FAILURES.iter().any(|failure| text.contains(failure))
@@ -246,7 +246,7 @@ pub(super) enum Suggests {
 }
 
 impl Suggests {
-    pub fn of(name: &str) -> Self {
+    pub fn new(name: &str) -> Self {
         let words = words(name);
         if words.last().is_some_and(|last| OF_MEASUREMENTS.contains(&last.as_str())) {
             return Self::Remark;

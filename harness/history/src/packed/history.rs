@@ -93,10 +93,10 @@ impl PackedHistory {
                     invoked.key_and_value().0.is_none() && event.key_and_value().0.is_some();
             }
         }
-        Ok(Self::of(events, operations, differences))
+        Ok(Self::from_events(events, operations, differences))
     }
 
-    fn of(events: PackedEvents, operations: Vec<[u32; 2]>, differences: Differences) -> Self {
+    fn from_events(events: PackedEvents, operations: Vec<[u32; 2]>, differences: Differences) -> Self {
         let unpacked = operations.chunks(GROUP).map(|_| OnceLock::new()).collect();
         Self { events, operations, differences, unpacked }
     }
@@ -125,7 +125,7 @@ impl PackedHistory {
         let moved = |at: u32| if at == NONE { NONE } else { new[at as usize] };
         let mut operations: Vec<_> = self.operations.iter().map(|both| both.map(moved)).collect();
         operations.sort_unstable();
-        Self::of(
+        Self::from_events(
             self.events.select(&mut order.iter().copied(), &mut |_| {}),
             operations,
             self.differences.clone(),

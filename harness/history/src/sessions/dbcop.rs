@@ -43,7 +43,7 @@ fn binary(mut input: impl Read, txns: Txns<'_>) -> Result<(), ParseError> {
     for session in 0..number(input, count)? {
         for _ in 0..number(input, count)? {
             count += 1;
-            let mut parts = Parts::of(session);
+            let mut parts = Parts::new(session);
             for _ in 0..number(input, count)? {
                 let [write] = bytes(input, count)?;
                 let key = number(input, count)?;
@@ -61,7 +61,7 @@ fn binary(mut input: impl Read, txns: Txns<'_>) -> Result<(), ParseError> {
 struct Parts([SessionTxn; 2]);
 
 impl Parts {
-    fn of(session: u64) -> Self {
+    fn new(session: u64) -> Self {
         Self([(); 2].map(|()| SessionTxn { session, ..SessionTxn::default() }))
     }
 
@@ -86,7 +86,7 @@ fn json(input: impl Read, txns: Txns<'_>) -> Result<(), ParseError> {
     };
     for (session, transactions) in (0..).zip(list(all.get("data").unwrap_or(&all))?) {
         for txn in list(transactions)? {
-            let mut parts = Parts::of(session);
+            let mut parts = Parts::new(session);
             for event in list(&txn["events"])? {
                 let (is_write, key, value) = match event.get("Write").or(event.get("Read")) {
                     Some(inner) => (event.get("Write").is_some(), &inner["variable"], &inner["version"]),

@@ -10,14 +10,14 @@ use crate::{Operation, Value};
 const SHOWN: usize = 10;
 
 fn with_facts(part: Part, add: impl FnOnce(&mut Facts)) -> Message {
-    let mut message = Message::of(part);
+    let mut message = Message::new(part);
     add(&mut message.facts);
     message
 }
 
 /// A value: `nil`, or JSON, cut if it is long.
 pub fn show(value: &Value) -> Message {
-    Message::of(Part::Value(bounded(value)))
+    Message::new(Part::Value(bounded(value)))
 }
 
 /// A value that was observed and is wrong.
@@ -79,12 +79,12 @@ pub fn wrong(operation: &Operation) -> Message {
 
 /// An event by its index in the history: `event 7`.
 pub fn event(index: u64) -> Message {
-    Message::of(Part::Event(index))
+    Message::new(Part::Event(index))
 }
 
 /// When something happened, by the index of an event and with a leading space: ` (event 7)`.
 pub fn at_event(index: u64) -> Message {
-    Message::of(Part::AtEvent(index))
+    Message::new(Part::AtEvent(index))
 }
 
 /// The start of a sentence about a key: `key k7: `, or nothing in a test of a single object.
@@ -105,7 +105,7 @@ pub fn at(ns: u64) -> Message {
 
 /// A duration, given in nanoseconds: `12.3 ms`.
 pub fn span(ns: u64) -> Message {
-    Message::of(Part::Duration(ns))
+    Message::new(Part::Duration(ns))
 }
 
 /// The operations on one key, in order of invocation.

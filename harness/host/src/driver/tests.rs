@@ -127,15 +127,15 @@ impl Fixture {
 }
 
 fn read(key: &str) -> Body {
-    Body::of(&Request::Read { key: Key::new(key) })
+    Body::new(&Request::Read { key: Key::new(key) })
 }
 
 fn write(key: &str, value: u64) -> Body {
-    Body::of(&Request::Write { key: Key::new(key), value: value.into() })
+    Body::new(&Request::Write { key: Key::new(key), value: value.into() })
 }
 
 fn delete(key: &str) -> Body {
-    Body::of(&Request::Delete { key: Key::new(key) })
+    Body::new(&Request::Delete { key: Key::new(key) })
 }
 
 #[test]
@@ -195,7 +195,7 @@ fn records_written_behind_become_durable_with_the_next_persist() {
 fn effects_after_a_snapshot_wait_until_it_is_durable() {
     let directory = tempfile::tempdir().unwrap();
     let mut fixture = Fixture::over(directory.path());
-    fixture.request([write("x", 1), Body::of(&Request::Compact), write("y", 2)]);
+    fixture.request([write("x", 1), Body::new(&Request::Compact), write("y", 2)]);
     let happened = fixture.batch();
     assert_eq!(
         happened[..5],

@@ -26,7 +26,7 @@ pub(super) struct Generations {
 
 impl Generations {
     /// Parses the names of the files in a directory. Other names are ignored.
-    pub(super) fn of(names: &[String]) -> Self {
+    pub(super) fn new(names: &[String]) -> Self {
         let numbers = |prefix: &str, form: fn(u64) -> String| {
             let number =
                 |name: &String| name.strip_prefix(prefix)?.parse().ok().filter(|n| form(*n) == *name);

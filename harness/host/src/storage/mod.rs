@@ -58,7 +58,7 @@ impl<D: Disk> Storage<D> {
     ) -> Result<(Self, Recovered<R>), StorageError> {
         let mut disk = disk;
         let names = disk.list().map_err(|source| failed(&disk, "list the directory of", "log-0", source))?;
-        let found = Generations::of(&names);
+        let found = Generations::new(&names);
         let generation = found.committed();
         let log = log_name(generation);
         let staged = Vec::new();

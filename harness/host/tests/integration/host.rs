@@ -47,19 +47,19 @@ async fn client(address: SocketAddr) -> WireClient {
 }
 
 fn read(key: &str) -> Body {
-    Body::of(&Request::Read { key: Key::new(key) })
+    Body::new(&Request::Read { key: Key::new(key) })
 }
 
 fn write(key: &str, value: u64) -> Body {
-    Body::of(&Request::Write { key: Key::new(key), value: value.into() })
+    Body::new(&Request::Write { key: Key::new(key), value: value.into() })
 }
 
 fn delete(key: &str) -> Body {
-    Body::of(&Request::Delete { key: Key::new(key) })
+    Body::new(&Request::Delete { key: Key::new(key) })
 }
 
 fn reply(reply: &Reply) -> Body {
-    Body::of(reply)
+    Body::new(reply)
 }
 
 /// A client that sends and receives lines, like a person with `nc`.
@@ -118,7 +118,7 @@ async fn a_restart_keeps_what_was_persisted_and_loses_what_was_written_behind() 
         }
         client.call(&write("x", round), TIMEOUT).await.unwrap();
         if round == 1 {
-            client.call(&Body::of(&Request::Compact), TIMEOUT).await.unwrap();
+            client.call(&Body::new(&Request::Compact), TIMEOUT).await.unwrap();
         }
         client.call(&delete("x"), TIMEOUT).await.unwrap();
         host.stop().unwrap();
@@ -130,7 +130,7 @@ async fn a_client_is_unusable_after_a_timeout() {
     let directory = tempdir().unwrap();
     let host = single(directory.path());
     let mut client = client(host.address()).await;
-    let ignored = Body::of(&Request::Ignore);
+    let ignored = Body::new(&Request::Ignore);
     let error = client.call(&ignored, Duration::from_millis(1)).await.unwrap_err();
     assert_eq!((error.kind(), error.is_definite()), ("timeout", false));
     let error = client.call(&write("x", 1), TIMEOUT).await.unwrap_err();

@@ -55,7 +55,7 @@ mod tests {
             }
             Vec::from_iter(triggers)
         };
-        let swept = awaiting(Profile::of([FaultKind::Hold, FaultKind::Replay, FaultKind::Kill]));
+        let swept = awaiting(Profile::new([FaultKind::Hold, FaultKind::Replay, FaultKind::Kill]));
         assert_eq!(swept, ["append", "election", "new-leader", "restart", "snapshot"]);
         assert!(awaiting(Profile::parse("hold,replay").unwrap()).is_empty());
     }

@@ -20,7 +20,7 @@ const LATE_STREAM: u64 = 100;
 /// such as a crash during a partition. Faults that are not possible in a small cluster are left out, such as a
 /// majority of two nodes or a partition of one. The schedule may then be empty.
 pub fn generate(seed: u64, nodes: u16, duration_ms: u64, profile: &Profile) -> Schedule {
-    generate_for(seed, &Subject::of(nodes), duration_ms, profile)
+    generate_for(seed, &Subject::new(nodes), duration_ms, profile)
 }
 
 /// The same for a cluster with known groups, triggers and election timeout.

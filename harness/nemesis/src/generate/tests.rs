@@ -206,7 +206,7 @@ fn short_tests_have_faults_too() {
 
 /// The schedules of a sweep with these kinds, for some seeds.
 fn swept(kinds: &[FaultKind]) -> Vec<Schedule> {
-    let profile = Profile::of(kinds.iter().copied());
+    let profile = Profile::new(kinds.iter().copied());
     let schedules = (0..40).map(|seed| generate_for(seed, &Subject::electing(5), 60_000, &profile));
     schedules.inspect(|schedule| assert_eq!(schedule.check(), Ok(()))).collect()
 }
@@ -243,7 +243,7 @@ fn only_sweeps_and_names_have_the_variants_that_other_schedules_lack() {
 
 #[test]
 fn some_pauses_are_as_long_as_an_election_timeout() {
-    let profile = Profile::of([FaultKind::Pause]);
+    let profile = Profile::new([FaultKind::Pause]);
     let subject =
         Subject { election_timeout: Some(std::time::Duration::from_millis(1000)), ..Subject::electing(5) };
     let schedules = (0..20).map(|seed| generate_for(seed, &subject, 60_000, &profile));

@@ -26,7 +26,7 @@ const TYPE: &str = "type";
 /// enum Request {
 ///     Read { key: String },
 /// }
-/// let body = Body::of(&Request::Read { key: "x".to_owned() });
+/// let body = Body::new(&Request::Read { key: "x".to_owned() });
 /// assert_eq!(body.kind(), "read");
 /// assert_eq!(body.read::<Request>().unwrap(), Request::Read { key: "x".to_owned() });
 /// ```
@@ -46,7 +46,7 @@ impl Body {
     ///
     /// # Panics
     /// Panics if the JSON form of `T` is not an object with a `type`, which is a mistake in the declaration of `T`.
-    pub fn of<T: Serialize + ?Sized>(typed: &T) -> Self {
+    pub fn new<T: Serialize + ?Sized>(typed: &T) -> Self {
         let body = typed.serialize(fields::Gather).and_then(Self::from_fields);
         body.expect("a request or a reply is declared as an object with a `type`")
     }
@@ -144,7 +144,7 @@ mod tests {
             (Request::Sync, r#"{"type":"sync"}"#),
             (cas, r#"{"type":"cas","key":"x","from":[1,{"b":null}],"to":2}"#),
         ] {
-            let body = Body::of(&typed);
+            let body = Body::new(&typed);
             assert_eq!(body.to_string(), text);
             assert_eq!(parsed(text), Ok(body.clone()));
             assert_eq!(body.read::<Request>().unwrap(), typed);

@@ -106,7 +106,7 @@ trait AnyReply: Debug {
 
 impl<T: Debug + Serialize> AnyReply for T {
     fn body(&self) -> Body {
-        Body::of(self)
+        Body::new(self)
     }
 }
 

@@ -22,7 +22,7 @@ struct NodeProgram<N>(PhantomData<fn() -> N>);
 
 impl<N: Node> Program for NodeProgram<N> {
     fn topology(&self) -> Topology {
-        Topology::of::<N>()
+        Topology::new::<N>()
     }
 
     fn points(&self) -> &'static [&'static str] {

@@ -22,7 +22,7 @@ pub struct Simulated {
 
 /// A test of nodes of type `N` in the simulator, by default with the seeds `0..100`. See the [crate](crate) for an example.
 pub fn sim<N: Node + 'static>() -> Test<Simulated> {
-    Test::simulating(TargetEntry::of::<N>())
+    Test::simulating(TargetEntry::new::<N>())
 }
 
 impl Test<Simulated> {

@@ -78,7 +78,7 @@ impl Campaign<'_> {
         let stop = || *interrupted.borrow();
         let work = Work { plan: self.plan, executor: &executor, watcher, stop: &stop };
         let worked = work.run(&self.order, journal, &past, self.limits)?;
-        let summary = Summary::of(self.plan, &record, &worked);
+        let summary = Summary::new(self.plan, &record, &worked);
         directory.write_summary(&summary)?;
         ordalia_report::draw_campaign(&summary, &directory.page())?;
         Ok((directory, summary))

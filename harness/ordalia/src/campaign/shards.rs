@@ -117,7 +117,7 @@ impl Campaign<'_> {
         let outcome = Outcome {
             totals: Totals {
                 ended: first.map_or(Ended::Interrupted, |worked| worked.ended.clone()),
-                not_reached: first.map(|worked| NotReached::of(self.plan, worked)).unwrap_or_default(),
+                not_reached: first.map(|worked| NotReached::new(self.plan, worked)).unwrap_or_default(),
                 machine,
             },
             tests: &rows,

@@ -134,14 +134,14 @@ impl Catalog {
         self.with_entry(TargetEntry {
             host: Some(host),
             own_transport: Some(transport),
-            ..TargetEntry::of::<N>()
+            ..TargetEntry::new::<N>()
         })
     }
 
     /// Adds a target whose external service can have an installed store.
     #[must_use]
     pub fn target_with_store<N: Node + 'static>(self, store: StoreEntry) -> Self {
-        self.with_entry(TargetEntry { store: Some(store), ..TargetEntry::of::<N>() })
+        self.with_entry(TargetEntry { store: Some(store), ..TargetEntry::new::<N>() })
     }
 
     /// Enables target files, which are read with `files`.

@@ -24,7 +24,7 @@ pub struct Conditions {
 
 impl Conditions {
     /// Finds the workload, the number of nodes and the faults that all sides support.
-    pub fn of(
+    pub fn new(
         catalog: &Catalog,
         mut plan: TestPlan,
         sides: &[Side],

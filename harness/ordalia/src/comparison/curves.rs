@@ -98,7 +98,7 @@ impl Sides<'_> {
         let texts: Vec<String> = sides.iter().map(text).collect();
         let with_value = Sides { sides: &texts, plan: TestPlan { nodes, ..self.plan.clone() }, ..*self };
         let (sides, _) = side::sides(&with_value, texts.len())?;
-        let conditions = Conditions::of(self.catalog, with_value.plan, &sides, notes)?;
+        let conditions = Conditions::new(self.catalog, with_value.plan, &sides, notes)?;
         conditions.schedule(self.plan.seeds.get(0).unwrap_or_default())?;
         Ok(Step { value, sides, conditions })
     }

@@ -72,7 +72,7 @@ impl Sides<'_> {
         interrupted: &watch::Receiver<bool>,
     ) -> Result<Published, Failure> {
         let (sides, notes) = side::sides(self, 2)?;
-        let conditions = Conditions::of(self.catalog, self.plan.clone(), &sides, notes)?;
+        let conditions = Conditions::new(self.catalog, self.plan.clone(), &sides, notes)?;
         for note in conditions.notes.iter() {
             observer.note(note);
         }

@@ -73,7 +73,7 @@ mod tests {
     #[test]
     fn a_cluster_has_the_same_shape_whoever_leads() {
         let shape = |nodes: [(&str, u64); 2]| {
-            let statuses = nodes.map(|(role, term)| Some(Status { term: Some(term), ..Status::of(role) }));
+            let statuses = nodes.map(|(role, term)| Some(Status { term: Some(term), ..Status::new(role) }));
             shape(&NodeId::all(2).into_iter().zip(statuses).collect())
         };
         assert_eq!(shape([("leader", 2), ("follower", 2)]), shape([("follower", 7), ("leader", 7)]));

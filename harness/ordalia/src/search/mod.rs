@@ -264,7 +264,7 @@ impl<'a> Search<'a> {
     }
 
     fn conclude(&self, is_interrupted: bool) -> Result<Searched, Failure> {
-        let searched = Searched::of(&self.journal.tests, &self.expected(), is_interrupted);
+        let searched = Searched::new(&self.journal.tests, &self.expected(), is_interrupted);
         let kept = searched.finding.iter().chain(&searched.unknown).find_map(|tested| tested.run.as_ref());
         if let Some(name) = kept.and_then(|run| run.strip_prefix(self.results).ok()) {
             link_latest(self.results, name)?;

@@ -44,7 +44,7 @@ pub(super) struct Expected {
 }
 
 impl Searched {
-    pub(super) fn of(tests: &[Tested], expected: &Expected, is_interrupted: bool) -> Self {
+    pub(super) fn new(tests: &[Tested], expected: &Expected, is_interrupted: bool) -> Self {
         let mut profiles = BTreeMap::new();
         let mut effective = BTreeMap::<_, u64>::new();
         let mut triggers = BTreeMap::new();
@@ -135,7 +135,7 @@ mod tests {
     fn searched(tests: &[Tested], is_interrupted: bool) -> Searched {
         let expected =
             Expected { profiles: ["mixed"].into(), triggers: vec!["elected".into(), "other".into()] };
-        Searched::of(tests, &expected, is_interrupted)
+        Searched::new(tests, &expected, is_interrupted)
     }
 
     #[test]

@@ -56,7 +56,7 @@ pub struct Differences {
 
 impl Differences {
     /// Compares two stored runs. With `with_metrics`, it loads both histories to compute their metrics.
-    pub fn of(results: &Path, first: &Path, second: &Path, with_metrics: bool) -> Result<Self, Failure> {
+    pub fn new(results: &Path, first: &Path, second: &Path, with_metrics: bool) -> Result<Self, Failure> {
         let first = side(results, first, with_metrics)?;
         let second = side(results, second, with_metrics)?;
         Ok(Self {

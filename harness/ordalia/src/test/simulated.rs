@@ -365,8 +365,11 @@ impl SimTests {
 fn check_faults(swarm: &Swarm) -> Result<(), Failure> {
     if swarm.schedule.is_none() {
         let nodes = swarm.plan.nodes.or(swarm.sizes.iter().copied().max()).unwrap_or(1);
-        let drawn =
-            if nodes > TestPlan::MAX_PROCESSES { Profile::of([FaultKind::Kill]) } else { Profile::default() };
+        let drawn = if nodes > TestPlan::MAX_PROCESSES {
+            Profile::new([FaultKind::Kill])
+        } else {
+            Profile::default()
+        };
         check_length(&swarm.plan, nodes.into(), &swarm.profile.clone().unwrap_or(drawn))?;
     }
     let Some(profile) = swarm.profile.as_ref().filter(|profile| !profile.is_none()) else { return Ok(()) };

@@ -47,7 +47,11 @@ fn of_seed(
     let end_ns = own.iter().map(|(_, loaded)| loaded.end_ns).max().unwrap_or(1);
     let side_run = |(side, loaded): &(usize, Loaded)| {
         let name = comparison.sides.get(*side).map(|side| side.name.clone()).unwrap_or_default();
-        SideRun::new(name, ink(*side), &Statistics::of(&loaded.history, end_ns, loaded.names().concurrency))
+        SideRun::new(
+            name,
+            ink(*side),
+            &Statistics::from_history(&loaded.history, end_ns, loaded.names().concurrency),
+        )
     };
     let faults = own.iter().map(|(_, loaded)| loaded.windows.as_slice()).find(|faults| !faults.is_empty());
     pictures(&own.iter().map(side_run).collect::<Vec<_>>(), faults.unwrap_or_default(), end_ns)

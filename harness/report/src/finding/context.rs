@@ -41,7 +41,7 @@ impl Explanation<'_> {
         let mut nodes = self.nodes();
         moments.dedup();
         nodes.extend(moments.iter().filter_map(|at| Some(self.leader_at(*at)?.0)));
-        let files = Logs::of(self.loaded);
+        let files = Logs::new(self.loaded);
         let role = |status: &Status| {
             format!("{}{}", status.role, status.term.map_or(String::new(), |term| format!(", term {term}")))
         };

@@ -55,7 +55,7 @@ fn core<'a>(loaded: &'a Loaded, finding: &Finding) -> Vec<&'a Operation> {
     let minimal = key.flat_map(|key| key.minimal.iter().rev()).filter_map(|at| loaded.depicted().get(*at));
     // Without a minimal history, the last operation that could be linearized has made the state.
     let violation =
-        violation::Violation::of(loaded).filter(|_| is_unexplained && loaded.visualization.is_none());
+        violation::Violation::new(loaded).filter(|_| is_unexplained && loaded.visualization.is_none());
     let last = violation.and_then(|found| found.order.into_iter().rfind(|one| one.outcome == Outcome::Ok));
     let mut seen = BTreeSet::new();
     let all = cited.filter_map(|index| loaded.operation(*index)).chain(minimal).chain(last);
@@ -66,7 +66,7 @@ fn core<'a>(loaded: &'a Loaded, finding: &Finding) -> Vec<&'a Operation> {
 
 impl<'a> Explanation<'a> {
     /// `None` unless the run is invalid. What clients saw is preferred to what was found inside the nodes.
-    pub fn of(loaded: &'a Loaded) -> Option<Self> {
+    pub fn new(loaded: &'a Loaded) -> Option<Self> {
         let inside = |name: &str| {
             let found = loaded.info.as_ref()?.findings.iter().find(|finding| finding.property == name)?;
             Some(found.time_ns().unwrap_or(u64::MAX))

@@ -25,7 +25,7 @@ impl Story {
     /// The path of the story's JSON file in the directory of a run. Its readers need not load the history.
     pub const FILE: &str = "report/finding.json";
 
-    pub(crate) fn of(finding: &Explanation<'_>, reporter: &Reporter<'_>) -> Self {
+    pub(crate) fn new(finding: &Explanation<'_>, reporter: &Reporter<'_>) -> Self {
         Self {
             checker: finding.checker.to_owned(),
             promised: finding.promise(reporter),

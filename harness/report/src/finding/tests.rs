@@ -83,7 +83,7 @@ fn violations(key: &str, [a, b]: [&str; 2]) -> Vec<Loaded> {
 
 /// All that is shown of a finding: its data, its story, and the operations and times of its picture.
 fn shown(loaded: &Loaded) -> String {
-    let found = Explanation::of(loaded).unwrap();
+    let found = Explanation::new(loaded).unwrap();
     let operations: Vec<u64> = found.core.iter().map(|one| one.invoke_index).collect();
     let picture = (
         operations,
@@ -92,7 +92,7 @@ fn shown(loaded: &Loaded) -> String {
         found.start_ns,
         found.end_ns,
     );
-    json!([found.finding, Story::of(&found, &Reporter::default()), picture]).to_string()
+    json!([found.finding, Story::new(&found, &Reporter::default()), picture]).to_string()
 }
 
 /// Texts that look like parts of a finding. They are short enough that no checker cuts them.
@@ -117,7 +117,7 @@ proptest! {
 #[test]
 fn a_stale_read_has_three_operations_and_only_the_fault_between_them() {
     let loaded = &violations("k", ["old", "new"])[1];
-    let found = Explanation::of(loaded).unwrap();
+    let found = Explanation::new(loaded).unwrap();
     assert_eq!(Vec::from_iter(found.core.iter().map(|one| one.invoke_index)), [2, 6, 8]);
     assert_eq!((found.finding.facts.wrong, &found.finding.faults[..]), (Some(8), &[1][..]));
     assert_eq!(
@@ -130,7 +130,7 @@ fn a_stale_read_has_three_operations_and_only_the_fault_between_them() {
 #[test]
 fn a_kill_before_a_lost_write_is_not_named() {
     let loaded = &violations("k", ["lost", "kept"])[2];
-    let cause = Explanation::of(loaded).unwrap().cause();
+    let cause = Explanation::new(loaded).unwrap().cause();
     assert_eq!(
         cause,
         "None while this happened. The run had 1 fault before; the last was healed 100 ms earlier."
@@ -180,7 +180,7 @@ fn the_violation_in_a_long_history_is_shown_without_loading_it() {
         };
         let long = long.with_history(StoredHistory::open_with_limit(&file, 0).unwrap());
 
-        assert_eq!(Explanation::of(&long).unwrap().core, Explanation::of(&short).unwrap().core);
+        assert_eq!(Explanation::new(&long).unwrap().core, Explanation::new(&short).unwrap().core);
         let [key] = &long.visualization.as_ref().unwrap().keys[..] else {
             panic!("{:?}", long.visualization)
         };

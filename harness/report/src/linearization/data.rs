@@ -97,7 +97,7 @@ struct Columns {
 
 impl Data {
     /// The data of a page.
-    pub(super) fn of(page: &LinearizationPage<'_>) -> Self {
+    pub(super) fn new(page: &LinearizationPage<'_>) -> Self {
         let mut texts = Texts::default();
         let drawn = drawn(page.visualization, page.operations);
         let mut counts: HashMap<&Option<Value>, usize> = HashMap::new();
@@ -106,8 +106,8 @@ impl Data {
         }
         let count = |key: &KeyVisualization| counts.get(&key.key).copied().unwrap_or(0);
         let keys = page.visualization.keys.iter();
-        let keys: Vec<Key> = keys.map(|key| Key::of(page, key, count(key), &drawn, &mut texts)).collect();
-        let columns = Columns::of(page, &drawn, &mut texts);
+        let keys: Vec<Key> = keys.map(|key| Key::new(page, key, count(key), &drawn, &mut texts)).collect();
+        let columns = Columns::new(page, &drawn, &mut texts);
         Data {
             model: page.visualization.model.clone(),
             object: page.visualization.object.clone(),
@@ -123,7 +123,7 @@ impl Data {
             before: drawn.start,
             first: first_to_show(page.visualization, page.operations).unwrap_or(0),
             keys,
-            faults: page.faults.iter().map(Fault::of).collect(),
+            faults: page.faults.iter().map(Fault::new).collect(),
             texts: texts.cut(),
             columns,
         }
@@ -131,7 +131,7 @@ impl Data {
 }
 
 impl Key {
-    fn of<'a>(
+    fn new<'a>(
         page: &LinearizationPage<'_>,
         key: &'a KeyVisualization,
         operations: usize,
@@ -168,7 +168,7 @@ fn short(texts: &[String]) -> Vec<String> {
 }
 
 impl Fault {
-    pub(crate) fn of(window: &FaultWindow) -> Self {
+    pub(crate) fn new(window: &FaultWindow) -> Self {
         Fault {
             colour: crate::palette::fault(window).name,
             label: format::abridge(&window.label, 80),
@@ -179,7 +179,7 @@ impl Fault {
 }
 
 impl Columns {
-    fn of<'a>(page: &LinearizationPage<'a>, drawn: &Range<usize>, texts: &mut Texts<'a>) -> Self {
+    fn new<'a>(page: &LinearizationPage<'a>, drawn: &Range<usize>, texts: &mut Texts<'a>) -> Self {
         let operations = &page.operations[drawn.clone()];
         let key_of: HashMap<&Option<Value>, usize> =
             page.visualization.keys.iter().enumerate().map(|(at, key)| (&key.key, at)).collect();

@@ -45,7 +45,7 @@ fn render(page: &LinearizationPage<'_>) -> Markup {
         }
     };
     let scripts = html! {
-        script #data type="application/octet-stream" { (PreEscaped(packed(&Data::of(page)))) }
+        script #data type="application/octet-stream" { (PreEscaped(packed(&Data::new(page)))) }
         script { (PreEscaped(SCRIPT)) }
     };
     document(

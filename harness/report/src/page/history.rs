@@ -39,7 +39,7 @@ impl HistoryReport<'_> {
             Loaded { verdict: Some(self.verdict), lacks_times: self.lacks_times, ..Loaded::default() }
                 .with_history(self.history.into());
         let plots = plots::all(&loaded)?;
-        let finding = Explanation::of(&loaded);
+        let finding = Explanation::new(&loaded);
         let main = html! {
             header { p.kicker { "Ordalia · report of a recorded history" } h1 { (self.title) } }
             nav {
@@ -51,7 +51,7 @@ impl HistoryReport<'_> {
                 a href="#operations" { "Operations" }
                 a href="#input" { "Input" }
             }
-            (verdict::banner(&loaded, finding.as_ref().map(|finding| Story::of(finding, reporter))))
+            (verdict::banner(&loaded, finding.as_ref().map(|finding| Story::new(finding, reporter))))
             (sections(&loaded, finding.as_ref(), &plots))
             section #input {
                 h2 { "Input" }

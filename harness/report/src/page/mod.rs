@@ -43,13 +43,13 @@ pub(crate) fn render(
 ) -> Markup {
     let find = |file: &str| plots.iter().find(|plot| plot.file == file);
     let title = title(loaded);
-    let finding = Explanation::of(loaded);
+    let finding = Explanation::new(loaded);
     let is_of_isolation = finding.as_ref().is_some_and(|finding| finding.checker == Isolation::NAME);
     let isolation = loaded.verdict.as_ref().and_then(|verdict| verdict.checkers.get(Isolation::NAME));
     let main = html! {
         (header(loaded, &title))
         (contents(loaded, finding.is_some(), sections))
-        (verdict::banner(loaded, finding.as_ref().map(|finding| crate::Story::of(finding, reporter))))
+        (verdict::banner(loaded, finding.as_ref().map(|finding| crate::Story::new(finding, reporter))))
         @if let Some(plot) = find(VIOLATION_PLOT).filter(|_| !is_of_isolation) { (plot.figure()) }
         @if let Some(judgement) = isolation { (crate::isolation::section(judgement, loaded.names())) }
         // What a workload draws itself says more about it than the latency of its clients.
@@ -112,7 +112,7 @@ fn header(loaded: &Loaded, title: &str) -> Markup {
 
 /// Links to the sections of this page.
 fn contents(loaded: &Loaded, has_finding: bool, sections: &[Shown]) -> Markup {
-    let violated = crate::violation::Violation::of(loaded).is_some();
+    let violated = crate::violation::Violation::new(loaded).is_some();
     html! {
         nav {
             a href="#verdict" { "Verdict" }

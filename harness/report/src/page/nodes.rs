@@ -65,7 +65,7 @@ pub(super) fn section(loaded: &Loaded) -> Markup {
             @for death in loaded.info.iter().flat_map(|info| &info.deaths) { (unexpected_exit(death)) }
             @if let Some(info) = loaded.info.as_ref().filter(|info| !info.restarts.is_empty()) { (restarts(&info.restarts)) }
             @if nodes.is_empty() { p.absent { "No nodes were recorded." } } @else { (scrolling(&table)) }
-            @let logs = Logs::of(loaded);
+            @let logs = Logs::new(loaded);
             @for node in &nodes { (log_tail(*node, &logs)) }
         }
     }

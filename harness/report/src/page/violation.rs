@@ -13,7 +13,7 @@ const LISTED: usize = 12;
 
 /// The section, if the history is not linearizable.
 pub(super) fn section(loaded: &Loaded) -> Markup {
-    let Some(violation) = Violation::of(loaded) else { return html! {} };
+    let Some(violation) = Violation::new(loaded) else { return html! {} };
     html! {
         section #violation {
             h2 { "Violation" }

@@ -19,7 +19,7 @@ use crate::quantiles::Basis;
 
 /// All plots for which the run has data, in the order of the page.
 pub(crate) fn all(loaded: &Loaded) -> Result<Vec<Plot>, ReportError> {
-    let finding = Explanation::of(loaded);
+    let finding = Explanation::new(loaded);
     if loaded.lacks_times {
         return Ok(finding.iter().map(timeline::draw).collect());
     }

@@ -219,8 +219,11 @@ mod tests {
         };
         let history = History { events: Vec::new(), operations: (0..200_000).map(operation).collect() };
         let end_ns = 20_100_000_000;
-        let loaded =
-            Loaded { statistics: Statistics::of(&history, end_ns, Some(20)), end_ns, ..Loaded::default() };
+        let loaded = Loaded {
+            statistics: Statistics::from_history(&history, end_ns, Some(20)),
+            end_ns,
+            ..Loaded::default()
+        };
         let plot = draw(&loaded, None).unwrap().unwrap();
         assert!(plot.stand_alone().len() < 1_000_000, "{}", plot.stand_alone().len());
         assert!(plot.caption.starts_with("200,000 completed"));

@@ -42,7 +42,7 @@ pub(super) struct Clocks {
 impl Clocks {
     /// Computes the clocks of events. In `steps` every send must come before its receive. A receive without a send
     /// (the trace was cut) has no cause but the event before it; of two sends with one number the first counts.
-    pub(super) fn of(lanes: usize, steps: &[Step]) -> Self {
+    pub(super) fn new(lanes: usize, steps: &[Step]) -> Self {
         let mut clocks =
             Clocks { lanes, lamport: Vec::with_capacity(steps.len()), vectors: vec![0; lanes * steps.len()] };
         let mut latest: Vec<Option<usize>> = vec![None; lanes];
@@ -137,7 +137,7 @@ mod tests {
     proptest! {
         #[test]
         fn vector_clocks_equal_the_happened_before_relation(steps in traces()) {
-            let clocks = Clocks::of(4, &steps);
+            let clocks = Clocks::new(4, &steps);
             let reach = reaches(&steps);
             for a in 0..steps.len() {
                 for b in 0..steps.len() {
@@ -149,7 +149,7 @@ mod tests {
 
         #[test]
         fn a_lamport_clock_is_one_more_than_the_greatest_of_its_causes(steps in traces()) {
-            let clocks = Clocks::of(4, &steps);
+            let clocks = Clocks::new(4, &steps);
             let reach = reaches(&steps);
             for b in 0..steps.len() {
                 let causes = (0..b).filter(|a| reach(*a, b));
@@ -160,7 +160,7 @@ mod tests {
 
         #[test]
         fn a_vector_clock_counts_the_causal_past(steps in traces()) {
-            let clocks = Clocks::of(4, &steps);
+            let clocks = Clocks::new(4, &steps);
             let reach = reaches(&steps);
             for b in 0..steps.len() {
                 for lane in 0..4 {
@@ -184,7 +184,7 @@ mod tests {
             step(2, None, None),
             step(2, None, two),
         ];
-        let clocks = Clocks::of(3, &steps);
+        let clocks = Clocks::new(3, &steps);
         assert_eq!(clocks.vector(3), [1, 3, 0]);
         assert_eq!(clocks.vector(5), [1, 3, 2]);
         assert_eq!([3, 5].map(|event| clocks.lamport(event)), [3, 4]);

@@ -113,7 +113,7 @@ struct Calls {
 
 impl Data {
     /// The data of the events in `shown`, and of all messages, calls and faults that overlap their time.
-    pub(super) fn of(
+    pub(super) fn new(
         diagram: &Diagram,
         clocks: &Clocks,
         loaded: &Loaded,
@@ -145,11 +145,11 @@ impl Data {
             stuck: of_operation(focus.stuck),
             setter: of_operation(focus.setter),
             faults: faults(loaded, start, end),
-            spans: Spans::of(spans, &mut texts),
-            events: Events::of(diagram, clocks, shown.clone(), &mut texts),
-            arrows: Arrows::of(&arrows, &names.keys().copied().collect::<Vec<_>>(), &shown, &mut texts),
-            calls: Calls::of(&calls, &shown, &mut texts),
-            kinds: names.into_iter().map(|(name, count)| Kind::of(name, count)).collect(),
+            spans: Spans::new(spans, &mut texts),
+            events: Events::new(diagram, clocks, shown.clone(), &mut texts),
+            arrows: Arrows::new(&arrows, &names.keys().copied().collect::<Vec<_>>(), &shown, &mut texts),
+            calls: Calls::new(&calls, &shown, &mut texts),
+            kinds: names.into_iter().map(|(name, count)| Kind::new(name, count)).collect(),
             texts: texts.cut(),
         }
     }
@@ -178,12 +178,12 @@ fn is_call(call: &Call, loaded: &Loaded, operation: usize) -> bool {
 fn faults(loaded: &Loaded, start: i64, end: i64) -> Vec<Fault> {
     let time = |ns: u64| i64::try_from(ns).unwrap_or(i64::MAX);
     let is_shown = |fault: &Fault| time(fault.start) <= end && fault.end.is_none_or(|at| time(at) >= start);
-    loaded.windows.iter().map(Fault::of).filter(is_shown).collect()
+    loaded.windows.iter().map(Fault::new).filter(is_shown).collect()
 }
 
 impl Kind {
     /// Heartbeats are hidden at first: they are many and say little.
-    fn of(name: &str, count: usize) -> Self {
+    fn new(name: &str, count: usize) -> Self {
         let small = name.to_lowercase();
         let quiet = ["heartbeat", "ping", "pong", "keepalive"].iter().any(|word| small.contains(word));
         Kind { name: format::abridge(name, 40), count, quiet }
@@ -191,7 +191,7 @@ impl Kind {
 }
 
 impl Spans {
-    fn of<'a>(spans: impl Iterator<Item = &'a Span>, texts: &mut Texts<'_>) -> Self {
+    fn new<'a>(spans: impl Iterator<Item = &'a Span>, texts: &mut Texts<'_>) -> Self {
         let mut columns = Spans::default();
         for span in spans {
             columns.lane.push(span.lane);
@@ -210,7 +210,7 @@ impl Spans {
 }
 
 impl Events {
-    fn of<'a>(diagram: &'a Diagram, clocks: &Clocks, shown: Range<usize>, texts: &mut Texts<'a>) -> Self {
+    fn new<'a>(diagram: &'a Diagram, clocks: &Clocks, shown: Range<usize>, texts: &mut Texts<'a>) -> Self {
         let lanes = diagram.lanes.count();
         let mut columns =
             Events { vector: vec![Vec::with_capacity(shown.len()); lanes], ..Events::default() };
@@ -246,7 +246,7 @@ fn position(event: Option<usize>, shown: &Range<usize>) -> i64 {
 }
 
 impl Arrows {
-    fn of<'a>(arrows: &[&'a Arrow], kinds: &[&str], shown: &Range<usize>, texts: &mut Texts<'a>) -> Self {
+    fn new<'a>(arrows: &[&'a Arrow], kinds: &[&str], shown: &Range<usize>, texts: &mut Texts<'a>) -> Self {
         let mut columns = Arrows::default();
         let mut time = 0;
         for arrow in arrows {
@@ -272,7 +272,7 @@ impl Arrows {
 }
 
 impl Calls {
-    fn of<'a>(calls: &[&'a Call], shown: &Range<usize>, texts: &mut Texts<'a>) -> Self {
+    fn new<'a>(calls: &[&'a Call], shown: &Range<usize>, texts: &mut Texts<'a>) -> Self {
         let mut columns = Calls::default();
         let mut time = 0;
         for call in calls {

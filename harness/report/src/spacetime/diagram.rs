@@ -16,7 +16,7 @@ pub(super) struct Lanes {
 
 impl Lanes {
     /// The nodes and threads of a trace, and the `nodes` given.
-    fn of(trace: &[TraceEvent], nodes: &[NodeId]) -> Self {
+    fn new(trace: &[TraceEvent], nodes: &[NodeId]) -> Self {
         let mut found: BTreeSet<NodeId> = nodes.iter().copied().collect();
         let mut threads = BTreeSet::new();
         for event in trace {
@@ -176,9 +176,9 @@ pub(super) struct Diagram {
 impl Diagram {
     /// Builds the diagram of a trace. The trace's times count from the start of the simulation; `load_start_ns` is
     /// when the load began.
-    pub(super) fn of(trace: &[TraceEvent], nodes: &[NodeId], load_start_ns: u64) -> Self {
+    pub(super) fn new(trace: &[TraceEvent], nodes: &[NodeId], load_start_ns: u64) -> Self {
         let mut builder = Builder {
-            diagram: Diagram { lanes: Lanes::of(trace, nodes), ..Diagram::default() },
+            diagram: Diagram { lanes: Lanes::new(trace, nodes), ..Diagram::default() },
             messages: BTreeMap::new(),
             calls: HashMap::new(),
         };
@@ -373,7 +373,7 @@ mod tests {
 
     fn diagram(events: Value) -> Diagram {
         let trace: Vec<TraceEvent> = serde_json::from_value(events).unwrap();
-        Diagram::of(&trace, &[], 100)
+        Diagram::new(&trace, &[], 100)
     }
 
     fn sent(at: u64, message: u64) -> Value {

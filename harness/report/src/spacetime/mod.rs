@@ -56,7 +56,7 @@ pub(crate) fn draw(
     if loaded.trace.is_empty() {
         return Ok(false);
     }
-    let diagram = Diagram::of(&loaded.trace, &loaded.nodes(), loaded.load_start());
+    let diagram = Diagram::new(&loaded.trace, &loaded.nodes(), loaded.load_start());
     let events = diagram.events.len();
     let processes = diagram.lanes.count();
     if events.saturating_mul(processes) > MAX_CLOCKS_OF_RUN {
@@ -72,13 +72,13 @@ pub(crate) fn draw(
 
 /// The page, and the file for ShiViz.
 fn render(loaded: &Loaded, reporter: &crate::Reporter<'_>, diagram: &Diagram) -> (String, String) {
-    let clocks = Clocks::of(diagram.lanes.count(), &diagram.steps);
+    let clocks = Clocks::new(diagram.lanes.count(), &diagram.steps);
     let focus = focus(loaded);
     let times: Vec<i64> = diagram.events.iter().map(|event| event.at).collect();
     let mut most = MAX_EVENTS.min(MAX_CLOCKS / diagram.lanes.count().max(1)).max(1);
     let (shown, data) = loop {
         let shown = cut(&times, focus.start, focus.end, most);
-        let data = packed(&Data::of(diagram, &clocks, loaded, &focus, shown.clone()));
+        let data = packed(&Data::new(diagram, &clocks, loaded, &focus, shown.clone()));
         if data.len() <= MAX_BYTES || most < 100 {
             break (shown, data);
         }

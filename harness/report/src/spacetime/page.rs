@@ -78,8 +78,8 @@ fn header(loaded: &Loaded, reporter: &crate::Reporter<'_>, diagram: &Diagram, ti
                     @if !info.target.bugs.is_empty() { " · planted bugs: " strong { (info.target.bugs.join(", ")) } }
                 }
             }
-            @if let Some(finding) = Explanation::of(loaded) {
-                div.because { (Story::of(&finding, reporter)) }
+            @if let Some(finding) = Explanation::new(loaded) {
+                div.because { (Story::new(&finding, reporter)) }
             } @else if let Some((name, reason)) = reason { p.because { (name) ": " (format::abridge(&reason.to_string(), 600)) } }
         }
     }

@@ -24,7 +24,7 @@ const LONGEST: usize = 160;
 pub(super) fn log(diagram: &Diagram, shown: Range<usize>) -> String {
     let names = diagram.lanes.names();
     let steps = &diagram.steps[shown.clone()];
-    let clocks = Clocks::of(names.len(), steps);
+    let clocks = Clocks::new(names.len(), steps);
     let messages = messages(diagram);
     let mut log = format!("{EXPRESSION}\n\n");
     for (at, (event, step)) in diagram.events[shown].iter().zip(steps).enumerate() {

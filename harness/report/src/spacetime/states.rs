@@ -97,7 +97,7 @@ mod tests {
             {"at": 90, "what": "timer", "node": "n2", "timer": "Election"},
         ]))
         .unwrap();
-        let spans = node_states(&Diagram::of(&trace, &[], 0));
+        let spans = node_states(&Diagram::new(&trace, &[], 0));
         let shown: Vec<_> =
             spans.iter().map(|s| (s.lane, s.start, s.end, s.condition, s.role.as_str(), s.term)).collect();
         let down = Condition::Down;

@@ -62,7 +62,7 @@ fn linearizability(loaded: &Loaded) -> Option<Focus> {
 }
 
 fn finding(loaded: &Loaded) -> Option<Focus> {
-    let finding = crate::finding::Explanation::of(loaded).filter(|finding| finding.is_timed)?;
+    let finding = crate::finding::Explanation::new(loaded).filter(|finding| finding.is_timed)?;
     let focus = before(time(finding.end_ns), format!("the violation of {}", finding.checker));
     Some(if finding.start_ns < finding.end_ns {
         Focus { start: time(finding.start_ns), ..focus }

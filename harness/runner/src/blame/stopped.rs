@@ -158,7 +158,7 @@ mod tests {
     const TWO: NodeId = NodeId::new(2);
 
     fn answer(stopped: &Stopped, node: NodeId, sent: Instant) {
-        stopped.note_answer(node, &Body::of(&serde_json::json!({"type": "read"})), sent);
+        stopped.note_answer(node, &Body::new(&serde_json::json!({"type": "read"})), sent);
     }
 
     #[test]

@@ -82,7 +82,7 @@ impl Workload for Idle {
         Box::new(generators::ops([]))
     }
     fn request(&self, _: &Op, _: u64) -> Body {
-        Body::of(&serde_json::json!({"type": "read"}))
+        Body::new(&serde_json::json!({"type": "read"}))
     }
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
         Completion::unanswered(op, reply)

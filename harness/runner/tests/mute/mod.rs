@@ -78,7 +78,7 @@ pub fn a_cluster_that_answers_no_client_is_found() {
         backing: None,
         executable: std::env::current_exe().unwrap(),
         info: Mute::INFO,
-        topology: Topology::of::<Mute>(),
+        topology: Topology::new::<Mute>(),
         settings: TargetSettings { name: "mute".to_owned(), ..TargetSettings::default() },
     });
     let mut settings = TestSettings { schedule: Schedule::empty(3), ..settings(results.path()) };

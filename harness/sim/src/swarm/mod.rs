@@ -139,7 +139,7 @@ impl Swarm {
         scope.claimed.retain(|kind| !(nodes > TestPlan::MAX_PROCESSES && kind.is_of_links()));
         let kinds = draws.kinds.iter().copied().filter(|kind| scope.claimed.contains(kind));
         let presets = draws.presets.iter().copied().filter(|preset| scope.claims(*preset)).collect();
-        let swept = Profile { presets, at_triggers: draws.at_triggers, ..Profile::of(kinds) };
+        let swept = Profile { presets, at_triggers: draws.at_triggers, ..Profile::new(kinds) };
         let interval_ms = plan.fault_interval.map_or(draws.interval_ms, span::in_ms);
         let profile = Profile { interval_ms, ..self.profile.clone().unwrap_or(swept) };
         let subject = Subject {

@@ -167,7 +167,7 @@ mod tests {
             test.schedule.faults.iter().any(|fault| fault.fault.kind() == FaultKind::Clock)
         };
         assert_eq!((trusting.iter().filter(jump).count(), others.iter().any(|test| jump(&test))), (0, true));
-        let profile = Some(Profile::of([FaultKind::Clock]));
+        let profile = Some(Profile::new([FaultKind::Clock]));
         assert!(drawn(&Swarm { profile, ..clocks }, "clocks").iter().all(Option::is_none));
     }
 }

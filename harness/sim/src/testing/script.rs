@@ -198,7 +198,7 @@ fn request<N: Node>(kind: &str, fields: &[&str]) -> N::Request {
     for (name, value) in fields.iter().map(|field| field.split_once('=').unwrap()) {
         body[name] = serde_json::from_str(value).unwrap_or_else(|_| value.into());
     }
-    N::INFO.read(&Body::of(&body)).unwrap()
+    N::INFO.read(&Body::new(&body)).unwrap()
 }
 
 /// A node's name in a script.

@@ -136,7 +136,7 @@ impl Workload for Writes {
         Box::new(generators::ops([]))
     }
     fn request(&self, _: &Op, _: u64) -> Body {
-        Body::of(&serde_json::json!({"type": "write"}))
+        Body::new(&serde_json::json!({"type": "write"}))
     }
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
         match reply {

@@ -57,7 +57,7 @@ fn a_node_that_declares_nothing_serves_the_requests_that_it_can_parse() {
 
 #[test]
 fn a_node_that_declares_nothing_refuses_other_requests() {
-    let refusal = Smallest::INFO.read::<Request>(&Body::of(&json!({"type": "read"}))).unwrap_err();
+    let refusal = Smallest::INFO.read::<Request>(&Body::new(&json!({"type": "read"}))).unwrap_err();
     assert_eq!(refusal.code, ErrorCode::MalformedRequest);
     assert!(refusal.text.contains("expected `write`"), "{refusal}");
 }

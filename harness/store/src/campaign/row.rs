@@ -150,7 +150,7 @@ pub struct NotReached(BTreeMap<String, Vec<String>>);
 
 impl NotReached {
     /// The points that none of the jobs that are done has reached.
-    pub fn of(plan: &Plan, worked: &Worked) -> Self {
+    pub fn new(plan: &Plan, worked: &Worked) -> Self {
         let mut all = Self::default();
         for (job, result) in &worked.done {
             if let Some((cell, points)) = plan.cell(*job).zip(result.not_reached.as_ref()) {

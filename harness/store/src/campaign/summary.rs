@@ -164,9 +164,9 @@ pub struct Run {
 
 impl Summary {
     /// Summarizes the results of a plan.
-    pub fn of(plan: &Plan, record: &PlanRecord, worked: &Worked) -> Self {
+    pub fn new(plan: &Plan, record: &PlanRecord, worked: &Worked) -> Self {
         let rows = Row::all(plan, worked, 0);
-        let not_reached = NotReached::of(plan, worked);
+        let not_reached = NotReached::new(plan, worked);
         Self::of_results(
             plan,
             record,
@@ -178,7 +178,7 @@ impl Summary {
     pub fn of_results(plan: &Plan, record: &PlanRecord, results: Results) -> Self {
         let Results { mut rows, not_reached, ended, gaps } = results;
         let start = |cell: usize| rows.partition_point(|row| row.job.cell < cell);
-        let of_cell = |(at, cell)| CellSummary::of(cell, &rows[start(at)..start(at + 1)]);
+        let of_cell = |(at, cell)| CellSummary::new(cell, &rows[start(at)..start(at + 1)]);
         let cells: Vec<CellSummary> = plan.cells.iter().enumerate().map(of_cell).collect();
         let jobs = plan.job_count();
         let sum = |count: fn(&CellSummary) -> u64| cells.iter().map(count).sum();
@@ -234,7 +234,7 @@ impl Totals {
 }
 
 impl CellSummary {
-    fn of(cell: &Cell, rows: &[Row]) -> Self {
+    fn new(cell: &Cell, rows: &[Row]) -> Self {
         let count = |verdict| rows.iter().filter(|row| row.verdict == verdict).count() as u64;
         Self {
             cell: cell.clone(),

@@ -154,7 +154,7 @@ impl Curves {
         let at = |value: &u64| {
             let runs = self.runs.iter().filter(|run| run.side == side && run.value == *value);
             let metrics = runs.flat_map(|run| &run.metrics).filter(|metric| metric.name == name);
-            Middle::of(metrics.map(|metric| metric.value))
+            Middle::new(metrics.map(|metric| metric.value))
         };
         self.values.iter().map(at).collect()
     }

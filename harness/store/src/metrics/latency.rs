@@ -30,7 +30,7 @@ pub struct Latency {
 
 impl Quantiles {
     /// `None` without latencies.
-    pub(crate) fn of(latencies: &Latencies) -> Option<Self> {
+    pub(crate) fn new(latencies: &Latencies) -> Option<Self> {
         let [p50_us, p99_us, p999_us, max_us] =
             latencies.quantiles([0.5, 0.99, 0.999, 1.0])?.map(|ns| ns as f64 / 1e3);
         Some(Self { p50_us, p99_us, p999_us, max_us })
@@ -39,7 +39,7 @@ impl Quantiles {
 
 /// The exact quantiles of latencies in nanoseconds. `None` for an empty list.
 pub fn quantiles(latencies: Vec<u64>) -> Option<Quantiles> {
-    Quantiles::of(&latencies.into())
+    Quantiles::new(&latencies.into())
 }
 
 #[cfg(test)]

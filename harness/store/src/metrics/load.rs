@@ -76,8 +76,8 @@ impl Load {
     /// The latency of the ok operations. `None` if there are none.
     pub fn latency(&self) -> Option<Latency> {
         Some(Latency {
-            invocation: Quantiles::of(&self.from_invocation)?,
-            intended: Quantiles::of(&self.from_intended),
+            invocation: Quantiles::new(&self.from_invocation)?,
+            intended: Quantiles::new(&self.from_intended),
         })
     }
 }

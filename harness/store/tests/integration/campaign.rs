@@ -153,7 +153,7 @@ fn an_interrupted_job_is_run_again() {
     let fake = Fake { interrupt_at: Some(Job { cell: 2, seed: 4 }), ..Fake::default() };
     let worked = run_campaign(&fake, &plan, &journal, limits(1, StopEarly::Never));
     assert_eq!((&worked.ended, worked.done.len()), (&Ended::Interrupted, 9));
-    let summary = Summary::of(&plan, &record(&plan, "x"), &worked);
+    let summary = Summary::new(&plan, &record(&plan, "x"), &worked);
     assert!(summary.interrupted && !summary.finished);
     assert_eq!(summary.verdict, Verdict::Unknown);
     let fake = Fake::default();
@@ -170,7 +170,7 @@ fn a_panic_is_a_finding_and_the_campaign_continues() {
     let journal = directory.path().join("j");
     let fake = Fake { panics_at: Some(7), ..Fake::default() };
     let worked = run_campaign(&fake, &plan, &journal, limits(2, StopEarly::Never));
-    let summary = Summary::of(&plan, &record(&plan, "x"), &worked);
+    let summary = Summary::new(&plan, &record(&plan, "x"), &worked);
     assert_eq!((summary.verdict, summary.totals.unknown, summary.totals.valid), (Verdict::Unknown, 2, 22));
     let finding = &summary.cells[1].findings[0];
     assert_eq!((finding.checker.as_str(), &finding.seeds[..]), ("harness", &[7][..]));
@@ -185,7 +185,7 @@ fn a_campaign_stops_early_and_has_the_worst_verdict() {
     let fake = Fake { invalid: Some((1, 3)), ..Fake::default() };
     let worked = run_campaign(&fake, &plan, &journal, limits(1, StopEarly::Invalid));
     assert_eq!(worked.done.len(), 7);
-    let summary = Summary::of(&plan, &record(&plan, "x"), &worked);
+    let summary = Summary::new(&plan, &record(&plan, "x"), &worked);
     assert_eq!((summary.verdict, summary.finished), (Verdict::Invalid, true));
     assert!(summary.stopped.as_ref().is_some_and(|why| why.contains("a seed 3 is invalid")), "{summary:?}");
     let read: Summary = serde_json::from_str(&serde_json::to_string(&summary).unwrap()).unwrap();
@@ -207,7 +207,7 @@ fn a_cell_ends_at_its_first_invalid_run_and_the_others_go_on() {
         let worked = run_campaign(&fake, &plan, &journal, limits(1, StopEarly::Cell));
         assert_eq!((worked.done.len(), fake.executed.lock().unwrap().len()), (18, 18));
         assert!(matches!(worked.ended, Ended::Stopped(_)), "{:?}", worked.ended);
-        let summary = Summary::of(&plan, &record(&plan, "x"), &worked);
+        let summary = Summary::new(&plan, &record(&plan, "x"), &worked);
         let found = Detection { checkers: vec!["linearizable".to_owned()], runs: 4, wall_ms: 4 };
         assert_eq!((&summary.cells[0].detection, &summary.cells[1].detection), (&None, &Some(found)));
     }
@@ -232,7 +232,7 @@ fn the_newest_unfinished_campaign_of_the_same_plan_and_build_is_found() {
     assert_eq!(find(), Stored::Unfinished(second.clone()));
     let worked = Worked { done: BTreeMap::new(), ended: Ended::All };
     for directory in [first, second] {
-        directory.write_summary(&Summary::of(&plan, &mine, &worked)).unwrap();
+        directory.write_summary(&Summary::new(&plan, &mine, &worked)).unwrap();
     }
     assert!(matches!(find(), Stored::OtherBuild(..)));
 }

@@ -34,12 +34,12 @@ impl Patch {
             return Err(SupervisorError::Processor { needed: "an x86-64 processor" });
         }
         let image = own_image().map_err(|error| SupervisorError::Clock(error.to_string()))?;
-        Self::of(&image).ok_or_else(|| SupervisorError::Clock("its layout is not known".to_owned()))
+        Self::from_image(&image).ok_or_else(|| SupervisorError::Clock("its layout is not known".to_owned()))
     }
 
     /// A function may be only five bytes long. So it becomes a jump to new code, which replaces the headers of the sections.
     /// Only debuggers read those.
-    fn of(image: &[u8]) -> Option<Self> {
+    fn from_image(image: &[u8]) -> Option<Self> {
         let mut code = Vec::new();
         let start = number(image, 0x28, 8)?;
         let mut jumps = Vec::new();

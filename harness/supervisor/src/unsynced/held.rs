@@ -33,7 +33,7 @@ impl Held {
 
     fn open(path: &Path, flags: i32) -> io::Result<Self> {
         let handle = File::options().read(true).custom_flags(libc::O_PATH | flags).open(path)?;
-        Ok(Self { inode: Inode::of(&handle.metadata()?), handle: Arc::new(handle) })
+        Ok(Self { inode: Inode::new(&handle.metadata()?), handle: Arc::new(handle) })
     }
 
     /// The path of the inode, or its last one if it was removed.

@@ -62,7 +62,7 @@ pub(crate) struct Opened {
 
 impl Opened {
     pub(crate) fn inode(&self) -> Inode {
-        Inode::of(&self.metadata)
+        Inode::new(&self.metadata)
     }
 }
 
@@ -109,7 +109,7 @@ impl Unsynced {
             writes_when_ready: 0,
             is_ready: false,
             unseen: None,
-            names: with_names.then(|| Names::of(data)),
+            names: with_names.then(|| Names::new(data)),
         }
     }
 
@@ -120,7 +120,7 @@ impl Unsynced {
             return Ok(None);
         }
         // A known file may have been opened through a hard link from elsewhere.
-        let is_known = self.files.get(&Inode::of(&metadata)).is_some_and(|file| file.is_data);
+        let is_known = self.files.get(&Inode::new(&metadata)).is_some_and(|file| file.is_data);
         let is_data = is_known || self.data.holds(&fs::read_link(&link)?);
         let is_followed = is_data || self.device == Some(metadata.dev());
         Ok(is_followed.then_some(Opened { link, metadata, is_data }))
@@ -264,7 +264,7 @@ impl Unsynced {
         }
         self.unfollowed.sync_all();
         if let Some(names) = &mut self.names {
-            *names = Names::of(&self.data);
+            *names = Names::new(&self.data);
         }
     }
 

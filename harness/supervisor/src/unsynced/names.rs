@@ -89,7 +89,7 @@ fn hold_all(
 
 impl Names {
     /// The names of a directory in which all are durable.
-    pub(super) fn of(data: &DataDirectory) -> Self {
+    pub(super) fn new(data: &DataDirectory) -> Self {
         let mut names =
             Self { since: SystemTime::now(), listings: HashMap::new(), moved: Vec::new(), doubt: None };
         let mut directories = Vec::from_iter(Held::new(data.path()));
@@ -140,7 +140,7 @@ impl Names {
             self.sync(data.path(), top);
         }
         for entry in entries.iter().filter(|entry| entry.metadata.is_dir()) {
-            let inode = Inode::of(&entry.metadata);
+            let inode = Inode::new(&entry.metadata);
             let path = data.path().join(&entry.path);
             let is_old = entry.metadata.created().is_ok_and(|created| created < self.since);
             if is_old && !self.listings.contains_key(&inode) || attributes::syncs_names(&path) {
@@ -166,7 +166,7 @@ impl Names {
 
     /// Undoes the changes of names that are not durable, and returns their number. `entries` are the present ones.
     pub(super) fn undo(&mut self, data: &DataDirectory, entries: &[Entry]) -> io::Result<usize> {
-        let top = Inode::of(&data.path().metadata()?);
+        let top = Inode::new(&data.path().metadata()?);
         self.sync_implicitly(data, top, entries);
         if let Some(why) = &self.doubt {
             return Err(io::Error::other(format!(
@@ -296,7 +296,7 @@ impl<'a> Plan<'a> {
             let plan = Self::new(names, top, entries, kept.clone());
             let is_exception =
                 |entry: &&Entry| !plan.is_in_place(entry) && matches!(plan.fate(entry), Fate::Stays);
-            let exceptions = entries.iter().filter(is_exception).map(|entry| Inode::of(&entry.metadata));
+            let exceptions = entries.iter().filter(is_exception).map(|entry| Inode::new(&entry.metadata));
             let parents = kept.iter().filter_map(|inode| Some(plan.first.get(inode)?.0));
             let more = Vec::from_iter(exceptions.chain(parents).filter(|inode| !kept.contains(inode)));
             if more.is_empty() {
@@ -312,14 +312,14 @@ impl<'a> Plan<'a> {
             homes: tree.iter().map(|(place, held)| (held.inode, *place)).collect(),
             tree,
             present: entries.iter().map(|entry| (place(entry), entry)).collect(),
-            first: entries.iter().rev().map(|entry| (Inode::of(&entry.metadata), place(entry))).collect(),
+            first: entries.iter().rev().map(|entry| (Inode::new(&entry.metadata), place(entry))).collect(),
             kept,
             top,
         }
     }
 
     fn is_in_place(&self, entry: &Entry) -> bool {
-        self.tree.get(&place(entry)).is_some_and(|held| held.inode == Inode::of(&entry.metadata))
+        self.tree.get(&place(entry)).is_some_and(|held| held.inode == Inode::new(&entry.metadata))
     }
 
     /// Whether an inode lives on under a new name. Then a copy at its old one would double it.
@@ -332,7 +332,7 @@ impl<'a> Plan<'a> {
 
     /// Whatever cannot be undone in a simple way stays, which a disk may do too.
     fn fate(&self, entry: &Entry) -> Fate<'a> {
-        let inode = Inode::of(&entry.metadata);
+        let inode = Inode::new(&entry.metadata);
         if self.tree.get(&place(entry)).is_some_and(|held| held.inode == inode || !held.can_be_copied()) {
             return Fate::Stays;
         }
@@ -342,7 +342,7 @@ impl<'a> Plan<'a> {
         let has_directory = home.0 == self.top || self.first.contains_key(&home.0);
         match self.present.get(&home) {
             // This is only another name.
-            Some(there) if Inode::of(&there.metadata) == inode => Fate::Vanishes,
+            Some(there) if Inode::new(&there.metadata) == inode => Fate::Vanishes,
             Some(there) if !self.leaves(there) => Fate::Stays,
             _ if has_directory && self.first.get(&inode) == Some(&place(entry)) => Fate::Returns(home),
             _ => Fate::Stays,
@@ -352,7 +352,7 @@ impl<'a> Plan<'a> {
     /// Whether an entry at the durable place of another one is a new file, and so certainly makes room.
     fn leaves(&self, entry: &Entry) -> bool {
         !entry.metadata.is_dir()
-            && !self.homes.contains_key(&Inode::of(&entry.metadata))
+            && !self.homes.contains_key(&Inode::new(&entry.metadata))
             && matches!(self.fate(entry), Fate::Vanishes)
     }
 }

@@ -134,7 +134,7 @@ impl Unsynced {
 fn paths_of(entries: &[Entry]) -> Paths {
     let mut paths = Paths::new();
     for entry in entries {
-        paths.entry(Inode::of(&entry.metadata)).or_default().push(entry.path.display().to_string());
+        paths.entry(Inode::new(&entry.metadata)).or_default().push(entry.path.display().to_string());
     }
     paths
 }

@@ -85,7 +85,7 @@ fn check(level: Level, file: &Path) -> Result<(), Box<dyn Error>> {
     let history = builder.finish();
     let read = begun.elapsed();
     let level = if recorded.format.has_only_sessions() { level.with_sessions() } else { level };
-    let verdict = Analysis::of(&history, level, &Budget::default()).judgement().valid;
+    let verdict = Analysis::new(&history, level, &Budget::default()).judgement().valid;
     println!("{verdict}: read in {read:.2?}, checked in {:.2?}", begun.elapsed() - read);
     Ok(())
 }
@@ -112,7 +112,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     }
     let history = builder.finish();
     let begun = Instant::now();
-    let verdict = Analysis::of(&history, Level::STRICT, &Budget::default()).judgement().valid;
+    let verdict = Analysis::new(&history, Level::STRICT, &Budget::default()).judgement().valid;
     let took = begun.elapsed();
     let status = std::fs::read_to_string("/proc/self/status")?;
     let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap_or_default().trim();

@@ -103,7 +103,7 @@ async fn perform<S: Service>(call: &Call, client: &mut Option<S::Client>) -> Rep
         },
     };
     match timeout_at(deadline, S::invoke(client, request)).await.map_err(timed_out) {
-        Ok(Ok(answer)) => Reply::Answer(Body::of(&answer)),
+        Ok(Ok(answer)) => Reply::Answer(Body::new(&answer)),
         Ok(Err(why)) => match why.downcast::<Refusal>() {
             Ok(refusal) => Reply::Refused(*refusal),
             Err(why) => Reply::Lost(OpError::with_text(FAILED, explain(&*why))),

@@ -43,7 +43,7 @@ impl DataNode {
             );
             return out.refuse(ticket, ErrorCode::MalformedRequest, why);
         }
-        let content = (0..).zip(text.as_bytes().chunks(self.block_size).map(Data::of)).collect();
+        let content = (0..).zip(text.as_bytes().chunks(self.block_size).map(Data::new)).collect();
         self.attempt(
             Operation {
                 ticket,

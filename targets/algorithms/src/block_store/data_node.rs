@@ -25,7 +25,7 @@ pub(crate) struct DataNode {
 }
 
 impl Data {
-    pub(crate) fn of(bytes: &[u8]) -> Self {
+    pub(crate) fn new(bytes: &[u8]) -> Self {
         Self(bytes.into(), crc32fast::hash(bytes))
     }
 

@@ -203,8 +203,8 @@ impl Node for BlockStore {
 
     fn status(&self) -> Status {
         match &self.0 {
-            Role::Name(node) => Status::of("name node").with("files", node.files.len()),
-            Role::Data(node) => Status::of("data node").with("blocks", node.blocks.len()),
+            Role::Name(node) => Status::new("name node").with("files", node.files.len()),
+            Role::Data(node) => Status::new("data node").with("blocks", node.blocks.len()),
         }
     }
 

@@ -192,7 +192,7 @@ impl Node for ByzantineRegister {
     }
 
     fn status(&self) -> Status {
-        Status::of("node").with("keys", self.registers.len())
+        Status::new("node").with("keys", self.registers.len())
     }
 
     /// Only the server of a node shows Byzantine behaviour; the requests of its client are unchanged.

@@ -25,7 +25,7 @@ pub(crate) struct Attacker {
 }
 
 impl Attacker {
-    pub fn of(options: &BTreeMap<String, String>) -> Result<Option<Self>, StartError> {
+    pub fn new(options: &BTreeMap<String, String>) -> Result<Option<Self>, StartError> {
         let percent = ATTACKER.read_number(options, 0..=90)? as f64;
         let deficit = DEFICIT.read_number(options, 1..=100)?;
         Ok((percent > 0.0).then(|| Self {

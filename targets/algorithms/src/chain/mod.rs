@@ -169,7 +169,7 @@ impl Node for Chain {
             work: if is_first && DIFFICULTY.text(options) == "mixed" { 3 } else { 1 },
             confirmations: CONFIRMATIONS.read_number(options, 0..=12)?,
             finality: (CONSENSUS.text(options) == "stake").then(|| Finality::new(config.nodes.len(), bugs)),
-            attacker: Attacker::of(options)?.filter(|_| is_first),
+            attacker: Attacker::new(options)?.filter(|_| is_first),
         };
         for record in disk.records {
             match record {
@@ -224,7 +224,7 @@ impl Node for Chain {
     }
 
     fn status(&self) -> Status {
-        Status::of("node").with("height", self.ledger.tip().0).with("confirmed", self.confirmed())
+        Status::new("node").with("height", self.ledger.tip().0).with("confirmed", self.confirmed())
     }
 
     fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
@@ -251,7 +251,7 @@ impl Node for Chain {
     fn theory(_: f64, options: &BTreeMap<String, String>) -> Vec<Theory> {
         let growth =
             Theory { metric: "growth", formula: "1 / interval", value: 1.0 / INTERVAL.as_secs_f64() };
-        Attacker::of(options).ok().flatten().iter().map(Attacker::theory).chain([growth]).collect()
+        Attacker::new(options).ok().flatten().iter().map(Attacker::theory).chain([growth]).collect()
     }
 
     fn invariants() -> Vec<Invariant<Self>> {

@@ -33,7 +33,7 @@ pub(crate) struct Circle(Vec<NodeId>);
 
 impl Circle {
     /// Arranges the nodes on the circle. `nodes` must not be empty.
-    pub fn of(nodes: &[NodeId]) -> Self {
+    pub fn new(nodes: &[NodeId]) -> Self {
         let mut nodes = nodes.to_vec();
         nodes.sort_unstable_by_key(|node| position(*node));
         Self(nodes)
@@ -56,8 +56,8 @@ mod tests {
 
     #[test]
     fn a_node_that_joins_takes_keys_only_from_its_successor() {
-        let before = Circle::of(&NodeId::all(9));
-        let after = Circle::of(&NodeId::all(10));
+        let before = Circle::new(&NodeId::all(9));
+        let after = Circle::new(&NodeId::all(10));
         let new = NodeId::new(10);
         let predecessor = before.from(position(new)).next_back().unwrap();
         for at in (0..1_000)

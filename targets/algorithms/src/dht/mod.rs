@@ -129,7 +129,7 @@ impl Node for Dht {
     ) -> Result<Self, StartError> {
         Self::check_size(config.nodes.len() as u16, &config.options).map_err(StartError::Config)?;
         let id = config.id;
-        let circle = Circle::of(&config.nodes);
+        let circle = Circle::new(&config.nodes);
         let replicas = replicas(&config.options)?.into();
         out.set_timer(Timer::Tick, Duration::ZERO);
         Ok(Self {
@@ -168,7 +168,7 @@ impl Node for Dht {
     }
 
     fn status(&self) -> Status {
-        Status::of("node")
+        Status::new("node")
             .with("keys", self.store.len())
             .with("successor", self.neighbours.successor().to_string())
     }

@@ -190,7 +190,7 @@ impl Node for Bully {
             Input::Message { from, message } => self.on_message(from, message, env, out),
             Input::Timer(Alarm) => self.on_alarm(out),
             Input::Request { ticket, request: LeaderRequest::ClusterLeader } => {
-                out.reply(ticket, LeaderAnswer::of(self.coordinator(), self.epoch()));
+                out.reply(ticket, LeaderAnswer::new(self.coordinator(), self.epoch()));
             }
             // It makes no HTTP calls.
             Input::HttpReply { .. } => {}

@@ -183,7 +183,7 @@ impl Node for Ring {
                 // Nodes forget their rounds, so the epoch includes the leader.
                 let index = self.leader.map_or(0, NodeId::index) as u64;
                 let epoch = self.round.saturating_mul(self.others.len() as u64 + 1).saturating_add(index);
-                out.reply(ticket, LeaderAnswer::of(self.leader, epoch));
+                out.reply(ticket, LeaderAnswer::new(self.leader, epoch));
             }
             Input::HttpReply { .. } => {}
         }
@@ -191,7 +191,7 @@ impl Node for Ring {
 
     fn status(&self) -> Status {
         let role = self.leader.map_or("candidate", |_| if self.leads() { "leader" } else { "follower" });
-        let status = Status { term: Some(self.round), leader: self.leader, ..Status::of(role) };
+        let status = Status { term: Some(self.round), leader: self.leader, ..Status::new(role) };
         status.with("successor", self.others.get(self.skipped).unwrap_or(&self.id).to_string())
     }
 

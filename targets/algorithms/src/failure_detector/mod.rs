@@ -193,7 +193,7 @@ impl Node for FailureDetector {
     }
 
     fn status(&self) -> Status {
-        Status::of("node").with("suspects", self.peers.len() + 1 - self.trusted().len())
+        Status::new("node").with("suspects", self.peers.len() + 1 - self.trusted().len())
     }
 
     fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {

@@ -140,7 +140,7 @@ impl Node for Gateway {
     fn status(&self) -> Status {
         match &self.0 {
             Role::Replica(replica) => replica.raft.status(),
-            Role::Router(_) => Status::of("gateway"),
+            Role::Router(_) => Status::new("gateway"),
         }
     }
 

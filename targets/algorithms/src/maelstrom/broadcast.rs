@@ -174,7 +174,7 @@ impl Node for Broadcast {
 
     fn status(&self) -> Status {
         let waiting: usize = self.unacknowledged.values().map(BTreeSet::len).sum();
-        Status::of("node").with("messages", self.messages.len()).with("unacknowledged", waiting)
+        Status::new("node").with("messages", self.messages.len()).with("unacknowledged", waiting)
     }
 }
 

@@ -137,7 +137,7 @@ impl Node for MapReduce {
     }
 
     fn status(&self) -> Status {
-        Status::of(if matches!(self.0, Role::Master(_)) { "master" } else { "worker" })
+        Status::new(if matches!(self.0, Role::Master(_)) { "master" } else { "worker" })
     }
 
     fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {

@@ -243,7 +243,7 @@ impl Node for Paxos {
         let status = Status {
             term: Some(self.highest.0),
             leader: self.has_leader.then_some(self.highest.1),
-            ..Status::of(role)
+            ..Status::new(role)
         };
         status.with("applied_index", self.machine.applied)
     }

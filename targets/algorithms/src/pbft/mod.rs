@@ -173,7 +173,7 @@ impl Node for Pbft {
         let mut node = Self {
             id: config.id,
             peers: config.peers().collect(),
-            keys: Keys::of(config),
+            keys: Keys::new(config),
             views: Views::new(Duration::from_millis(VIEW_TIMEOUT.read_number(&config.options, 1..=2_000)?)),
             log: BTreeMap::new(),
             pending: BTreeMap::new(),
@@ -217,7 +217,7 @@ impl Node for Pbft {
             true if primary == self.id => "leader",
             true => "follower",
         };
-        let status = Status { term: Some(view), leader: Some(primary), ..Status::of(role) };
+        let status = Status { term: Some(view), leader: Some(primary), ..Status::new(role) };
         status.with("applied_index", self.machine.applied).with("stable", self.low_mark())
     }
 

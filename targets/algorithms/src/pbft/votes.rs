@@ -98,7 +98,7 @@ pub(crate) struct Keys {
 }
 
 impl Keys {
-    pub fn of(config: &NodeConfig) -> Self {
+    pub fn new(config: &NodeConfig) -> Self {
         let key = |peer: &NodeId| {
             Hmac::new_from_slice(format!("{} {}", config.id.min(*peer), config.id.max(*peer)).as_bytes()).ok()
         };

@@ -187,7 +187,7 @@ impl Node for PrimaryBackup {
     fn status(&self) -> Status {
         match &self.0 {
             Role::Replica(replica) => replica.status(),
-            Role::Service(_) => Status::of("view service"),
+            Role::Service(_) => Status::new("view service"),
         }
     }
 

@@ -89,7 +89,7 @@ impl Replica {
     pub fn status(&self) -> Status {
         let role = if self.primary.is_some() { "leader" } else { "follower" };
         let status =
-            Status { term: Some(self.view.number), leader: Some(self.view.primary), ..Status::of(role) };
+            Status { term: Some(self.view.number), leader: Some(self.view.primary), ..Status::new(role) };
         status.with("applied_index", self.machine.applied)
     }
 

@@ -228,7 +228,7 @@ impl Ensemble {
                 return self.defer(requester, Awaited::Change(path), until, out);
             }
             Ok(Plan::Leader) => {
-                let known = LeaderAnswer::of(self.raft.leader(), self.raft.term());
+                let known = LeaderAnswer::new(self.raft.leader(), self.raft.term());
                 return answer(requester, known.map(Answer::Leader), out);
             }
             Err(refusal) => return answer(requester, Err(refusal), out),

@@ -151,7 +151,7 @@ impl Trial {
         let outcomes = &mut self.outcomes;
         match result {
             Ok(Answer::Recipe(answer)) => {
-                *outcomes.oks.entry(Body::of(&request).kind().to_owned()).or_default() += 1;
+                *outcomes.oks.entry(Body::new(&request).kind().to_owned()).or_default() += 1;
                 match (answer, request) {
                     (RecipeAnswer::Acquired { token }, _) => {
                         client.token = Some(token);

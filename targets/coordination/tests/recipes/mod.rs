@@ -18,7 +18,7 @@ use world::{Actor, Faults, World};
 fn with_seeds<A: Actor>(actors: impl Fn() -> Vec<A>, mut property: impl FnMut(&mut World<A>)) {
     let seeds = std::env::var("SEEDS").ok().and_then(|seeds| seeds.parse().ok()).unwrap_or(24);
     for seed in 0..seeds {
-        let mut faults = if seed == 0 { Faults::NONE } else { Faults::of(seed) };
+        let mut faults = if seed == 0 { Faults::NONE } else { Faults::new(seed) };
         if seed % 4 == 0 {
             faults.jumps = 0;
         }

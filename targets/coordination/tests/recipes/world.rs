@@ -55,7 +55,7 @@ impl Faults {
     };
 
     /// All faults, with random probabilities from the seed.
-    pub fn of(seed: u64) -> Self {
+    pub fn new(seed: u64) -> Self {
         let mut rng = ChaCha8Rng::seed_from_u64(!seed);
         let mut upto = |most: u32| rng.random_range(0..=most);
         Self {

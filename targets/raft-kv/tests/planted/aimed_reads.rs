@@ -9,7 +9,7 @@ use ordalia_sim::{SimSettings, Watch, simulate};
 fn invalid(bugs: &[&str], aimed_reads: bool) -> usize {
     let profile = Profile { interval_ms: 3_000, ..Profile::parse("partition:leader").unwrap() };
     let is_invalid = |seed: &u64| {
-        let usual = SimSettings::under(generate_for(*seed, &Subject::of(3), 10_000, &profile));
+        let usual = SimSettings::under(generate_for(*seed, &Subject::new(3), 10_000, &profile));
         let mut settings = SimSettings {
             seed: *seed,
             aimed_reads,

@@ -28,7 +28,7 @@ fn run(seed: u64, faults: &str, bugs: &[&str], checked: Checked) -> (SimRun, Tes
     let options = options.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
     let FaultModel { triggers, election_timeout, .. } = RaftKv::fault_model(&options);
     let subject =
-        Subject { triggers: triggers.iter().map(Into::into).collect(), election_timeout, ..Subject::of(5) };
+        Subject { triggers: triggers.iter().map(Into::into).collect(), election_timeout, ..Subject::new(5) };
     let schedule = generate_for(seed, &subject, 3_000, &profile);
     let invariants = checked != Checked::HistoryOnly;
     let mut settings = SimSettings { seed, invariants, ..SimSettings::under(schedule) };

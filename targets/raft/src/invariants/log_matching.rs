@@ -22,7 +22,7 @@ pub(super) const INFO: InvariantInfo = InvariantInfo {
 pub(super) struct Identity(pub Option<(SessionId, u64)>);
 
 impl Identity {
-    fn of<C>(entry: &Entry<C>) -> Self {
+    fn new<C>(entry: &Entry<C>) -> Self {
         Self(entry.proposal.as_ref().map(|proposal| (proposal.session, proposal.seq)))
     }
 }
@@ -89,7 +89,7 @@ pub(super) fn check<S: StateMachine>(step: &Step<'_, S>, entries: &mut Entries) 
     let start = step.now.unchanged_since(&step.before, log);
     let mut after_term = log.term(start).unwrap_or_default();
     for (entry, index) in log.after(start).zip(start + 1..) {
-        let new = Known { term: entry.term, after_term, command: Identity::of(entry), node: step.id };
+        let new = Known { term: entry.term, after_term, command: Identity::new(entry), node: step.id };
         compare(index, &new, &entries.known(index, new))?;
         after_term = entry.term;
     }

@@ -98,7 +98,7 @@ impl History {
             self.reads.resize(position + 1, Reads::default());
         }
         let committed_before = self.reads[position].note_committed(self.committed.last());
-        let now = Seen::of(raft);
+        let now = Seen::new(raft);
         let before = std::mem::replace(&mut self.nodes[position], now);
         if now == before {
             return Ok(());

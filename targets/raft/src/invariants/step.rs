@@ -33,7 +33,7 @@ pub(super) struct Seen {
 }
 
 impl Seen {
-    pub fn of<S: StateMachine>(raft: &Raft<S>) -> Self {
+    pub fn new<S: StateMachine>(raft: &Raft<S>) -> Self {
         let matched = match &raft.role {
             Role::Leader(leader) => leader.peers.values().map(|peer| peer.match_index).sum::<u64>(),
             _ => 0,

@@ -68,7 +68,7 @@ pub(super) struct Chunk {
 
 impl Cause {
     /// The cause of the step for this work, and its sender.
-    pub fn of<S: StateMachine>(work: &Work<S>, raft: &Raft<S>) -> (NodeId, Self) {
+    pub fn new<S: StateMachine>(work: &Work<S>, raft: &Raft<S>) -> (NodeId, Self) {
         match work {
             Work::Event(Event::Message(from, message)) => (*from, Self::of_message(*from, message, raft)),
             Work::Event(Event::Timer(timer)) => (raft.id, Self::Timer(*timer)),
@@ -81,7 +81,7 @@ impl Cause {
         match message {
             Message::RequestVote(request) => Self::RequestVote(request.clone()),
             Message::VoteResponse(response) => Self::VoteResponse(response.clone()),
-            Message::AppendEntries(append) => Self::Append(Append::of(append, &raft.log)),
+            Message::AppendEntries(append) => Self::Append(Append::new(append, &raft.log)),
             Message::AppendResponse(response) => {
                 Self::AppendResponse { response: response.clone(), is_awaited: awaits(raft, from, response) }
             }
@@ -156,7 +156,7 @@ impl Cause {
 }
 
 impl Append {
-    fn of<C>(append: &AppendEntries<C>, log: &Log<C>) -> Self {
+    fn new<C>(append: &AppendEntries<C>, log: &Log<C>) -> Self {
         let AppendEntries { term, prev_index, prev_term, commit, ref entries } = *append;
         let end_term = entries.last().map_or(prev_term, |entry| entry.term);
         let mut held = entries.iter().zip(prev_index.saturating_add(1)..=log.last_index());

@@ -24,7 +24,7 @@ pub(super) struct Disk {
 }
 
 impl Disk {
-    pub fn of(state: &State) -> Self {
+    pub fn new(state: &State) -> Self {
         Self { hard: (state.term, state.vote), end: (state.last, state.last_term), snapshot: state.snapshot }
     }
 
@@ -42,7 +42,7 @@ impl Disk {
                 _ => {}
             }
         }
-        let memory = Self::of(&step.after);
+        let memory = Self::new(&step.after);
         ensure!(INFO, self.hard == memory.hard, "did not store term {} and its vote", memory.hard.0);
         ensure!(INFO, self.end == memory.end, "did not store its log, which ends at {}", memory.end.0);
         ensure!(INFO, self.snapshot == memory.snapshot, "did not store its snapshot at {}", memory.snapshot);

@@ -68,9 +68,9 @@ pub(crate) struct Monitor {
 impl Monitor {
     /// The monitor of a node that has just started.
     pub fn new<S: StateMachine>(raft: &Raft<S>, now: Time) -> Self {
-        let state = State::of(raft);
+        let state = State::new(raft);
         let election = election::Election::new(now);
-        let disk = durability::Disk::of(&state);
+        let disk = durability::Disk::new(&state);
         Self { state, election, disk, incoming: snapshots::Incoming::default(), leadership: None }
     }
 
@@ -84,10 +84,10 @@ impl Monitor {
         work: Work<S>,
         cx: &mut Cx<'_, S>,
     ) -> Result<(), Violation> {
-        let (from, cause) = Cause::of(&work, raft);
+        let (from, cause) = Cause::new(&work, raft);
         let earlier = cx.out.as_slice().len();
         raft.handle(work, cx);
-        let after = State::of(raft);
+        let after = State::new(raft);
         let effects = &cx.out.as_slice()[earlier..];
         let before = std::mem::replace(&mut self.state, after);
         if matches!(effects, [Effect::Trace { event: "reject-message", .. }]) {

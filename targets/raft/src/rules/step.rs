@@ -42,7 +42,7 @@ pub(super) struct State {
 }
 
 impl State {
-    pub fn of<S: StateMachine>(raft: &Raft<S>) -> Self {
+    pub fn new<S: StateMachine>(raft: &Raft<S>) -> Self {
         let latest = raft.log.configuration();
         Self {
             term: raft.term,

@@ -90,7 +90,7 @@ impl Workload for Play {
 
     fn request(&self, op: &Op, _: u64) -> Body {
         let path = format!("/config/{}", op.key.as_ref().unwrap().as_str().unwrap());
-        Body::of(&CoordinationRequest::SimpleSet { path, value: op.value.clone() })
+        Body::new(&CoordinationRequest::SimpleSet { path, value: op.value.clone() })
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {

@@ -48,7 +48,7 @@ impl Requester {
         match &self.route {
             Route::Peer(link, id) => link.send(&Message::Answer { id: *id, result: answered }),
             Route::Client(client) => {
-                let answered = answered.map(|answer| Body::of(&answer));
+                let answered = answered.map(|answer| Body::new(&answer));
                 client.write(self.member, ReplyBody::new(client.msg_id, answered));
             }
         }

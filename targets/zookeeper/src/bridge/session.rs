@@ -183,13 +183,13 @@ impl Session {
     async fn try_serve(&mut self, request: &BridgeRequest) -> Result<BridgeResult, ZkError> {
         use CoordinationAnswer as Answer;
         use CoordinationRequest as Ask;
-        if let Some(read) = ReadRequest::of(&request.body) {
+        if let Some(read) = ReadRequest::new(&request.body) {
             return match read {
                 Ok(read) => self.read(&read, request.requester.member).await,
                 Err(refusal) => Ok(Err(refusal)),
             };
         }
-        if let Some(writing) = WriteRequest::of(&request.body) {
+        if let Some(writing) = WriteRequest::new(&request.body) {
             return match writing {
                 Ok(writing) => self.write(&writing, request.requester.member).await,
                 Err(refusal) => Ok(Err(refusal)),

@@ -62,7 +62,7 @@ impl SharedSession {
 
     async fn try_serve(&mut self, request: &CoordinationRequest) -> Result<BridgeResult, ZkError> {
         let sync_reads = self.sync_reads;
-        if let Some(read) = ReadRequest::of(request) {
+        if let Some(read) = ReadRequest::new(request) {
             return match read {
                 Ok(read) if read.watch.is_some() => {
                     Ok(refuse(ErrorCode::MalformedRequest, "session: expected a session for the watch"))
@@ -76,7 +76,7 @@ impl SharedSession {
                 Err(refusal) => Ok(Err(refusal)),
             };
         }
-        match WriteRequest::of(request) {
+        match WriteRequest::new(request) {
             Some(Ok(writing)) => write_unnumbered(&writing, self.connected().await?).await,
             Some(Err(refusal)) => Ok(Err(refusal)),
             None if *request == CoordinationRequest::Sync {} => {

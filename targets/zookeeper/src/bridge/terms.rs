@@ -93,7 +93,7 @@ pub(super) struct ReadRequest {
 
 impl ReadRequest {
     /// Converts a request, if it is a read.
-    pub fn of(request: &CoordinationRequest) -> Option<Result<Self, Refusal>> {
+    pub fn new(request: &CoordinationRequest) -> Option<Result<Self, Refusal>> {
         use CoordinationRequest as Ask;
         let (path, view, watch) = match request {
             Ask::Get { path, watch, .. } => (path, View::Data, *watch),
@@ -158,7 +158,7 @@ pub(super) struct WriteRequest {
 
 impl WriteRequest {
     /// Converts a request, if it is a write.
-    pub fn of(request: &CoordinationRequest) -> Option<Result<Self, Refusal>> {
+    pub fn new(request: &CoordinationRequest) -> Option<Result<Self, Refusal>> {
         use CoordinationRequest as Ask;
         let (ops, seq, session, is_multi) = match request.clone() {
             Ask::Create { path, value, mode, session, seq } => {

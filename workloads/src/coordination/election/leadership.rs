@@ -57,11 +57,11 @@ impl Checker for Leadership {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["stale", "vacated", "too-early", "another"]);
+        let mut findings = Findings::new(&["stale", "vacated", "too-early", "another"]);
         let mut readings = 0usize;
         let mut proved = 0usize;
         for of in by_key(&seen.operations) {
-            let record = Record::of(&of);
+            let record = Record::new(&of);
             proved += record.terms.iter().filter(|term| term.resigned.is_some()).count();
             for reading in ok(&of, "leader") {
                 readings += 1;
@@ -82,7 +82,7 @@ fn ok<'a>(of: &OfKey<'a>, f: &'static str) -> impl Iterator<Item = &'a Operation
 }
 
 impl<'a> Record<'a> {
-    fn of(of: &OfKey<'a>) -> Self {
+    fn new(of: &OfKey<'a>) -> Self {
         let mut terms: Vec<Term<'a>> = ok(of, "campaign")
             .filter_map(|elected| Some(Term { epoch: epoch(elected)?, elected, resigned: None }))
             .collect();

@@ -104,7 +104,7 @@ impl Workload for Election {
     fn request(&self, op: &Op, process: u64) -> Body {
         let key = request_key(op);
         let owner = owner(process);
-        Body::of(&match op.f {
+        Body::new(&match op.f {
             "campaign" => RecipeRequest::Campaign { key, owner },
             "resign" => RecipeRequest::Resign { key, owner },
             _ => RecipeRequest::Leader { key },

@@ -69,7 +69,7 @@ impl Checker for Events {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["renumbered", "out-of-order", "skipped", "lost", "unwatched"]);
+        let mut findings = Findings::new(&["renumbered", "out-of-order", "skipped", "lost", "unwatched"]);
         let writes = writes(&seen.operations);
         let mut sessions: BTreeMap<u64, Session<'_>> = BTreeMap::new();
         let mut judged = 0;

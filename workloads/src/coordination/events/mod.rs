@@ -160,7 +160,7 @@ impl Workload for Events {
         use CoordinationRequest as Ask;
         let path = key_text(op);
         let number = |at: usize| op.value.get(at).and_then(Value::as_u64).unwrap_or_default();
-        Body::of(&match op.f {
+        Body::new(&match op.f {
             "open" => Ask::OpenSession { timeout_ms: SESSION_TIMEOUT_MS },
             "close" => Ask::CloseSession { session: number(0) },
             "watch" => Ask::Exists { path, watch: Some(WatchMode::Persistent), session: Some(number(0)) },

@@ -58,7 +58,7 @@ struct Sessions<'a> {
 
 impl<'a> Sessions<'a> {
     /// An agent answers `enter` only while the session is open. With clock faults, `silent_ms` is not reliable.
-    fn of(operations: &'a [Operation], enter: &str, faults: &[FaultWindow]) -> Self {
+    fn new(operations: &'a [Operation], enter: &str, faults: &[FaultWindow]) -> Self {
         let mut sessions = Self::default();
         let clocks = faults.iter().any(|fault| fault.has(FaultEffect::MovesClock));
         // Position, time at which the session was open, and whether this is the session's last event.
@@ -145,9 +145,9 @@ impl Checker for Presence {
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["missing", "lingering", "made-up"]);
+        let mut findings = Findings::new(&["missing", "lingering", "made-up"]);
         let faults = fault_windows(seen.events);
-        let sessions = Sessions::of(&seen.operations, self.enter, &faults);
+        let sessions = Sessions::new(&seen.operations, self.enter, &faults);
         let mut lists = 0;
         let mut judged = 0;
         for of in by_key(&seen.operations) {

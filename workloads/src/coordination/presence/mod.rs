@@ -125,7 +125,7 @@ impl Workload for Presence {
     fn request(&self, op: &Op, process: u64) -> Body {
         let key = request_key(op);
         let owner = format!("{}.{}", owner(process), op.value);
-        Body::of(&match op.f {
+        Body::new(&match op.f {
             "hold" => RecipeRequest::Hold { key, owner },
             "holders" => RecipeRequest::Holders { key },
             "join" => RecipeRequest::Join { key, owner },

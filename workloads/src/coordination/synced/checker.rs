@@ -33,7 +33,7 @@ impl Checker for Synced {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["stale"]);
+        let mut findings = Findings::new(&["stale"]);
         let faults = fault_windows(seen.events);
         let before = before(&seen.operations);
         let mut judged = 0_u64;

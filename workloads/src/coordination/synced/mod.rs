@@ -92,9 +92,9 @@ impl Workload for Synced {
     fn request(&self, op: &Op, _: u64) -> Body {
         let path = || format!("/s/{}", key_text(op));
         if op.f == "transfer" {
-            return Body::of(&KvRequest::Transfer { to: None });
+            return Body::new(&KvRequest::Transfer { to: None });
         }
-        Body::of(&match op.f {
+        Body::new(&match op.f {
             "write" => CoordinationRequest::SimpleSet { path: path(), value: op.value.clone() },
             "sync" => CoordinationRequest::Sync {},
             _ => CoordinationRequest::Get { path: path(), watch: None, session: None },

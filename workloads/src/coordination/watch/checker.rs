@@ -59,7 +59,7 @@ impl Checker for Watch {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["out-of-order", "rewritten", "lost"]);
+        let mut findings = Findings::new(&["out-of-order", "rewritten", "lost"]);
         let faults = fault_windows(seen.events);
         let mut sessions = Sessions::new();
         for one in seen.operations.iter().filter(|one| one.f == "session") {

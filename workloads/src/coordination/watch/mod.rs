@@ -70,7 +70,7 @@ impl Checker for AnySessionsKept {
         if seen.operations.iter().any(|one| one.f == "session") {
             return self.0.judge(seen, budget);
         }
-        let mut findings = Findings::of(&[]);
+        let mut findings = Findings::new(&[]);
         findings.detail("sessions", 0_usize);
         findings.conclude()
     }
@@ -120,11 +120,11 @@ impl Workload for Watch {
 
     fn request(&self, op: &Op, process: u64) -> Body {
         match op.f {
-            "write" => Body::of(&CoordinationRequest::SimpleSet {
+            "write" => Body::new(&CoordinationRequest::SimpleSet {
                 path: format!("/w/{}", key_text(op)),
                 value: op.value.clone(),
             }),
-            _ => Body::of(&RecipeRequest::WatchLog { key: request_key(op), owner: owner(process) }),
+            _ => Body::new(&RecipeRequest::WatchLog { key: request_key(op), owner: owner(process) }),
         }
     }
 

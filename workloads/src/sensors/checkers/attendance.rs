@@ -21,7 +21,7 @@ pub(super) struct Attendance<'a> {
 }
 
 impl<'a> Attendance<'a> {
-    pub(super) fn of(node_events: &'a NodeEvents<'a>) -> Self {
+    pub(super) fn new(node_events: &'a NodeEvents<'a>) -> Self {
         let mut all = Self { node_events, rounds: BTreeMap::new(), writes: BTreeMap::new() };
         for step in node_events.steps.iter().filter(|step| step.operation.f != "wait") {
             all.writes.entry(step.sensor).or_default().push(*step);

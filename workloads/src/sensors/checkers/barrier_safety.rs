@@ -41,8 +41,8 @@ impl Checker for BarrierSafety {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["early-pass", "early-start", "unpassed", "left-out"]);
-        let node_events = NodeEvents::of(&seen.operations);
+        let mut findings = Findings::new(&["early-pass", "early-start", "unpassed", "left-out"]);
+        let node_events = NodeEvents::new(&seen.operations);
         check_passes(&node_events, &mut findings);
         check_starts(&node_events, &mut findings);
         check_own_passes(&node_events, &mut findings);
@@ -172,7 +172,7 @@ fn check_own_passes(node_events: &NodeEvents<'_>, findings: &mut Findings) {
 }
 
 fn check_values(node_events: &NodeEvents<'_>, findings: &mut Findings) {
-    let attendance = Attendance::of(node_events);
+    let attendance = Attendance::new(node_events);
     for (round, releases) in &node_events.releases {
         for release in releases {
             let mut omitted = attendance.sensors(*round);

@@ -126,8 +126,8 @@ impl Checker for Configuration {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["late", "malformed", "other-value", "went-back"]);
-        let node_events = NodeEvents::of(&seen.operations);
+        let mut findings = Findings::new(&["late", "malformed", "other-value", "went-back"]);
+        let node_events = NodeEvents::new(&seen.operations);
         let known = Configurations::of(&seen.operations);
         check_in_force(&node_events, &known, &mut findings);
         let faults = fault_windows(seen.events);

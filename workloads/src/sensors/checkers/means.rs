@@ -48,7 +48,7 @@ impl Checker for Means {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::of(&[
+        let mut findings = Findings::new(&[
             "wrong-mean",
             "wrong-value",
             "recorded-twice",
@@ -56,7 +56,7 @@ impl Checker for Means {
             "unposted",
             "post-skipped",
         ]);
-        let node_events = NodeEvents::of(&seen.operations);
+        let node_events = NodeEvents::new(&seen.operations);
         let mut measured = Measured::new();
         for step in node_events.steps.iter().filter(|step| step.operation.f == "measure") {
             if step.operation.outcome != Outcome::Fail {

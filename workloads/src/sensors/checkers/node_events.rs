@@ -59,7 +59,7 @@ pub(super) struct NodeEvents<'a> {
 }
 
 impl<'a> NodeEvents<'a> {
-    pub(super) fn of(operations: &'a [Operation]) -> Self {
+    pub(super) fn new(operations: &'a [Operation]) -> Self {
         let mut node_events = Self::default();
         for operation in operations {
             let round = number(operation, "round");

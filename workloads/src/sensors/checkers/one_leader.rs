@@ -36,8 +36,8 @@ impl Checker for OneLeader {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["shared-epoch", "stale-release", "stale-post"]);
-        let node_events = NodeEvents::of(&seen.operations);
+        let mut findings = Findings::new(&["shared-epoch", "stale-release", "stale-post"]);
+        let node_events = NodeEvents::new(&seen.operations);
         let mut leaders: BTreeMap<u64, &Operation> = BTreeMap::new();
         for operation in seen.operations.iter() {
             let leads = matches!(operation.f.as_str(), "lead" | "post" | "release" | "posted");
@@ -60,7 +60,7 @@ impl Checker for OneLeader {
                 });
             }
         }
-        let releases = ReleaseLog::of(&seen.operations);
+        let releases = ReleaseLog::new(&seen.operations);
         releases.check_releases(&seen.operations, &mut findings);
         let clocks = fault_windows(seen.events).iter().any(|fault| fault.has(FaultEffect::MovesClock));
         if !clocks {
@@ -94,7 +94,7 @@ struct ReleaseLog<'a> {
 }
 
 impl<'a> ReleaseLog<'a> {
-    fn of(operations: &'a [Operation]) -> Self {
+    fn new(operations: &'a [Operation]) -> Self {
         let ok = operations.iter().filter(|one| one.f == "release" && one.outcome == Outcome::Ok);
         let mut ends: Vec<(u64, u64, &Operation)> =
             ok.filter_map(|one| Some((one.completed_ns?, number(one, "epoch")?, one))).collect();

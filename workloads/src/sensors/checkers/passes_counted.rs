@@ -69,8 +69,8 @@ impl Checker for PassesCounted {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["miscounted", "same-total", "counted-twice", "uncounted"]);
-        let node_events = NodeEvents::of(&seen.operations);
+        let mut findings = Findings::new(&["miscounted", "same-total", "counted-twice", "uncounted"]);
+        let node_events = NodeEvents::new(&seen.operations);
         let passes = passes(&node_events, &mut findings);
         let increments: Vec<&Operation> = seen
             .operations

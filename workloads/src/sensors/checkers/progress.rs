@@ -63,7 +63,7 @@ impl Checker for Progress {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["stuck"]);
+        let mut findings = Findings::new(&["stuck"]);
         let reached = reached(&seen.operations);
         let faults = fault_windows(seen.events);
         let unhealed = faults.iter().find(|fault| fault.end_ns.is_none());
@@ -78,7 +78,7 @@ impl Checker for Progress {
             findings
                 .unknown("unhealed", || format!("the fault {} {} was never healed", fault.kind, fault.label));
         } else {
-            let node_events = NodeEvents::of(&seen.operations);
+            let node_events = NodeEvents::new(&seen.operations);
             self.check_gaps(&node_events, &reached, (healed, end_ns(&seen.operations)), &mut findings);
             check_attendance(&node_events, &reached, healed, &mut findings);
         }

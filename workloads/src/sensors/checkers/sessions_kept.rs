@@ -51,14 +51,14 @@ impl Checker for SessionsKept {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["lost", "early"]);
+        let mut findings = Findings::new(&["lost", "early"]);
         let faults = fault_windows(seen.events);
         let timeout = nanos(self.timeout);
         let sessions =
             || seen.operations.iter().filter(|one| one.f == "session" && one.outcome == Outcome::Ok);
         let state = |one: &Operation, name: &str| text(one, "state") == Some(name);
         let clocks = faults.iter().any(|fault| fault.has(FaultEffect::MovesClock));
-        let node_events = NodeEvents::of(&seen.operations);
+        let node_events = NodeEvents::new(&seen.operations);
         let expired: Vec<&Operation> = sessions().filter(|one| state(one, "expired")).collect();
         for one in &expired {
             let from = one.invoked_ns.saturating_sub(timeout.saturating_mul(2));

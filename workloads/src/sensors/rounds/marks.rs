@@ -25,7 +25,7 @@ pub(crate) struct Mark {
 impl Marks {
     /// The marks of all invalid judgements. A judgement names rounds in its details: `locations` is a list of `{round,
     /// sensor?}`, `rounds` is a list of numbers, `round` is a number, possibly with `sensor`.
-    pub(crate) fn of(verdict: &TestVerdict) -> Self {
+    pub(crate) fn new(verdict: &TestVerdict) -> Self {
         let mut marks = Self::default();
         for (name, judgement) in &verdict.checkers {
             if judgement.valid != Verdict::Invalid {
@@ -81,7 +81,7 @@ mod tests {
             ]
             .into(),
         );
-        let marks = Marks::of(&verdict);
+        let marks = Marks::new(&verdict);
         assert_eq!(marks.rounds.keys().copied().collect::<Vec<_>>(), [3, 5, 6]);
         assert!(marks.names(3, "n2") && !marks.names(3, "n1") && !marks.names(5, "n2"));
     }

@@ -235,7 +235,7 @@ impl Reader {
         rounds.leaderships.sort_by_key(|leadership| (leadership.start_ns, leadership.epoch));
         rounds.records.sort_by_key(|record| record.at_ns);
         rounds.changes.sort_by_key(|change| change.at_ns);
-        rounds.marks = verdict.map(Marks::of).unwrap_or_default();
+        rounds.marks = verdict.map(Marks::new).unwrap_or_default();
         rounds.measure_spans();
         rounds
     }

@@ -34,7 +34,7 @@ pub(crate) struct Lane<'a> {
 
 impl<'a> Scene<'a> {
     /// Selects the data within a view.
-    pub(crate) fn of(rounds: &'a Rounds, view: &View) -> Self {
+    pub(crate) fn new(rounds: &'a Rounds, view: &View) -> Self {
         let mut cut = Cut { left_out: 0 };
         let share = MAX_SHAPES / view.lanes.len().max(1) + 1;
         let lanes = view.lanes.iter().filter_map(|at| lane(rounds, view, *at, share, &mut cut)).collect();

@@ -26,7 +26,7 @@ impl DecisionProcedure<Set> for SetRules {
         let numbers = numbers(task);
         let bytes = numbers.saturating_mul(size_of::<Element>());
         reservation.charge(bytes.saturating_add(task.calls.len().saturating_mul(BYTES_PER_CALL)))?;
-        let decision = match Arrangement::of(task, numbers) {
+        let decision = match Arrangement::new(task, numbers) {
             Ok(arrangement) => arrangement.judge(),
             Err(decision) => decision,
         };
@@ -84,7 +84,7 @@ impl<'a> Arrangement<'a> {
     ///
     /// # Errors
     /// Fails if no legal arrangement exists.
-    fn of(task: &'a Task<Set>, numbers: usize) -> Result<Self, Decision> {
+    fn new(task: &'a Task<Set>, numbers: usize) -> Result<Self, Decision> {
         let reads = reads(task);
         let none = Element { initial: false, add: None, found: false, level: usize::MAX, missed: (0, None) };
         let mut arrangement = Self {

@@ -153,7 +153,7 @@ fn a_pass_that_goes_back_still_decides_correctly() {
         let is_read = |call: &Call<RegisterOp>| matches!(call.op, RegisterOp::Read(_));
         let late = task.calls.iter().rposition(is_read).filter(|_| round % 2 == 1);
         if let Some(late) = late {
-            task.calls[late].op = RegisterOp::Read(ValueId::of(9));
+            task.calls[late].op = RegisterOp::Read(ValueId::new(9));
         }
         let mut numbers = Numbers::new(&model, &task, &tracker);
         let effort = Effort::new(&tracker, Allowance::UNLIMITED);
@@ -185,7 +185,7 @@ fn only_completions_that_cannot_be_passed_are_refuted() {
             _ => None,
         };
         let mut numbers = Numbers::new(&model, &task, &tracker);
-        let states: Vec<u32> = (0..5).map(|value| numbers.number(ValueId::of(value)).unwrap()).collect();
+        let states: Vec<u32> = (0..5).map(|value| numbers.number(ValueId::new(value)).unwrap()).collect();
         let objects = Objects::new(&mut numbers, &tracker);
         let calls = &task.calls;
         // Events after the failure do not matter.
@@ -211,7 +211,7 @@ fn only_completions_that_cannot_be_passed_are_refuted() {
 #[test]
 fn dropped_configurations_do_not_make_a_history_illegal() {
     let nil = ValueId::NIL;
-    let one = ValueId::of(1);
+    let one = ValueId::new(1);
     let call = |op, invoke, complete| Call { op, invoke, complete: Some(complete) };
     // The write is tried first, and then the cas is illegal.
     let write = call(RegisterOp::Write(one), 0, 9);

@@ -50,7 +50,7 @@ pub(super) fn shrink<M: Model>(
     budget: &Budget,
 ) -> Option<Shrunk> {
     let stuck = found.stuck?;
-    let whole = Pieces::of(model, operations, &found.key).ok()?;
+    let whole = Pieces::from_model(model, operations, &found.key).ok()?;
     let tracker = BudgetTracker::new(&Budget { time: budget.time.min(TIME_LIMIT), ..*budget });
     if let Some(proof) = unexplained(model, &whole, found, &tracker) {
         return Some(Shrunk { proof, illustration: None });

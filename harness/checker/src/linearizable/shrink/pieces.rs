@@ -33,7 +33,11 @@ pub(super) struct Piece<Op> {
 
 impl<M: Model> Pieces<M> {
     /// The operations of a key. Observations without a completion are left out.
-    pub(super) fn of(model: &M, operations: &[Operation], key: &Option<Value>) -> Result<Self, Unsupported> {
+    pub(super) fn from_model(
+        model: &M,
+        operations: &[Operation],
+        key: &Option<Value>,
+    ) -> Result<Self, Unsupported> {
         let mut values = Values::default();
         let init = model.init(&mut values);
         let mut pieces = Vec::new();

@@ -57,7 +57,7 @@ fn verify_erased(
     history: &History,
     certificate: &Certificate,
 ) -> Result<Proved, Refusal> {
-    let found = Fingerprint::of(&history.operations);
+    let found = Fingerprint::new(&history.operations);
     if found != certificate.history {
         let describe =
             |print: &Fingerprint| format!("{} operations, checksum {}", print.operations, print.crc32);

@@ -65,7 +65,7 @@ pub struct Kv {
 
 /// Stands for every string that no call observes, neither now nor after further appends. Without it, n concurrent appends
 /// lead to n! states.
-const UNOBSERVED: ValueId = ValueId::of(u32::MAX);
+const UNOBSERVED: ValueId = ValueId::new(u32::MAX);
 
 /// The most bytes of a string that are shown.
 const SHOWN_BYTES: usize = 60;

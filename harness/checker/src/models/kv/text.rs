@@ -27,7 +27,7 @@ impl Text {
 
     /// A string of one piece.
     pub fn new(own: &str) -> Self {
-        Self(Arc::new(Piece { before: None, own: own.into(), length: own.len(), digest: Digest::of(own) }))
+        Self(Arc::new(Piece { before: None, own: own.into(), length: own.len(), digest: Digest::new(own) }))
     }
 
     /// The whole string in one piece.
@@ -48,7 +48,7 @@ impl Text {
     fn and(self, piece: &Piece) -> Self {
         let own = match &piece.before {
             None => piece.digest,
-            Some(_) => Digest::of(&piece.own),
+            Some(_) => Digest::new(&piece.own),
         };
         let length = self.0.length.saturating_add(piece.own.len());
         let digest = self.0.digest.then(own);
@@ -82,8 +82,8 @@ impl Text {
 
     /// Compares the bytes, piece by piece from the end.
     fn same_bytes(&self, other: &Self) -> bool {
-        let mut left = Ending::of(self);
-        let mut right = Ending::of(other);
+        let mut left = Ending::new(self);
+        let mut right = Ending::new(other);
         loop {
             if left.rest.len() == right.rest.len() && left.meets(&right) {
                 return true;
@@ -107,7 +107,7 @@ struct Ending<'a> {
 }
 
 impl<'a> Ending<'a> {
-    fn of(text: &'a Text) -> Self {
+    fn new(text: &'a Text) -> Self {
         Self { piece: &text.0, rest: text.0.own.as_bytes() }
     }
 
@@ -182,7 +182,7 @@ struct Digest {
 }
 
 impl Digest {
-    fn of(text: &str) -> Self {
+    fn new(text: &str) -> Self {
         text.bytes().fold(Self { value: 0, power: 1 }, |digest, byte| {
             digest.then(Self { value: u64::from(byte) + 1, power: BASE })
         })

@@ -250,7 +250,7 @@ mod tests {
             let mut map: BTreeMap<u32, u32> = BTreeMap::new();
             let mut multiset = Multiset::default();
             for (adds, number) in steps {
-                let value = ValueId::of(number);
+                let value = ValueId::new(number);
                 let held = map.get(&number).copied().unwrap_or(0);
                 prop_assert_eq!(multiset.count(value), held);
                 if adds {
@@ -265,7 +265,7 @@ mod tests {
                 map.retain(|_, count| *count > 0);
                 let all: Vec<ValueId> = map
                     .iter()
-                    .flat_map(|(number, count)| vec![ValueId::of(*number); *count as usize])
+                    .flat_map(|(number, count)| vec![ValueId::new(*number); *count as usize])
                     .collect();
                 prop_assert_eq!(multiset.len(), all.len() as u64);
                 prop_assert_eq!(multiset.iter().collect::<Vec<_>>(), all.clone());
@@ -280,7 +280,7 @@ mod tests {
 
     #[test]
     fn different_contents_are_not_equal() {
-        let [a, b] = [1, 2].map(ValueId::of);
+        let [a, b] = [1, 2].map(ValueId::new);
         let one: Multiset = [a].into_iter().collect();
         assert_ne!(one, [a, a].into_iter().collect());
         assert_ne!(one, [b].into_iter().collect());

@@ -227,7 +227,7 @@ mod tests {
             let mut deque: VecDeque<ValueId> = VecDeque::new();
             let mut sequence = Sequence::default();
             for (kind, number) in steps {
-                let value = ValueId::of(number);
+                let value = ValueId::new(number);
                 match kind {
                     0 => {
                         prop_assert_eq!(sequence.without_first().is_some(), deque.pop_front().is_some());
@@ -256,7 +256,7 @@ mod tests {
 
     #[test]
     fn different_contents_are_not_equal() {
-        let [a, b] = [1, 2].map(ValueId::of);
+        let [a, b] = [1, 2].map(ValueId::new);
         let sequence = |values: &[ValueId]| values.iter().copied().collect::<Sequence>();
         assert_ne!(sequence(&[a, b]), sequence(&[b, a]));
         assert_ne!(sequence(&[a]), sequence(&[a, a]));
@@ -264,9 +264,9 @@ mod tests {
 
     #[test]
     fn long_sequences_are_fast_and_dropped_without_recursion() {
-        let mut sequence: Sequence = (0..300_000).map(ValueId::of).collect();
+        let mut sequence: Sequence = (0..300_000).map(ValueId::new).collect();
         for front in 0..1_000 {
-            assert_eq!(sequence.first(), Some(ValueId::of(front)));
+            assert_eq!(sequence.first(), Some(ValueId::new(front)));
             sequence = sequence.without_first().unwrap();
         }
         drop(sequence);

@@ -22,7 +22,7 @@ const CLASSES: [(&str, &[Kind]); 6] = [
 
 /// Reports the cycles of each class, unless there is one with fewer kinds of edges.
 pub(super) fn check(logs: &Logs<'_>, anomalies: &mut Anomalies) {
-    let graph = Graph::of(logs);
+    let graph = Graph::new(logs);
     let mut found = Vec::<&[Kind]>::new();
     for (name, kinds) in CLASSES {
         let is_part = |known: &&[Kind]| known[0] == kinds[0] && known.iter().all(|kind| kinds.contains(kind));

@@ -37,7 +37,7 @@ pub(super) struct Graph {
 }
 
 impl Graph {
-    pub fn of(logs: &Logs<'_>) -> Self {
+    pub fn new(logs: &Logs<'_>) -> Self {
         let all = &logs.history.all;
         let count = logs.history.all.len();
         let mut graph = Self {

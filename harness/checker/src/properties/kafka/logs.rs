@@ -55,7 +55,7 @@ pub(super) struct Logs<'a> {
 
 impl<'a> Logs<'a> {
     /// Puts the logs together, and reports offsets with several messages and messages with several offsets.
-    pub fn of(history: &'a Transactions<'a>, anomalies: &mut Anomalies) -> Self {
+    pub fn new(history: &'a Transactions<'a>, anomalies: &mut Anomalies) -> Self {
         let mut traces = vec![Trace::default(); history.messages.len()];
         for (at, txn) in history.all.iter().enumerate() {
             for send in txn.sends.iter() {

@@ -61,7 +61,7 @@ impl Checker for Kafka {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::of(KINDS);
+        let mut findings = Findings::new(KINDS);
         // An operation that cannot be read may have sent or polled anything, so no other finding would be certain.
         let history = match Transactions::read(&seen.operations) {
             Ok(history) => history,
@@ -71,7 +71,7 @@ impl Checker for Kafka {
             }
         };
         let mut anomalies = Anomalies { findings, strict: self.strict, tolerated: BTreeMap::new() };
-        let logs = Logs::of(&history, &mut anomalies);
+        let logs = Logs::new(&history, &mut anomalies);
         logs.check_polled(&mut anomalies);
         sessions::check(&logs, &mut anomalies);
         cycles::check(&logs, &mut anomalies);

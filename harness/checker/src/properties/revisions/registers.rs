@@ -38,7 +38,7 @@ enum Access {
 }
 
 impl Access {
-    fn of(op: RevisionOp) -> Option<Self> {
+    fn new(op: RevisionOp) -> Option<Self> {
         match op {
             RevisionOp::Read(found) => Some(Self::Read(found.map(|(_, revision)| revision))),
             RevisionOp::Write(_, returned) | RevisionOp::Cas(_, _, returned) => returned.map(Self::Write),
@@ -64,7 +64,7 @@ impl Checker for GlobalRevision {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["stale-revision"]);
+        let mut findings = Findings::new(&["stale-revision"]);
         let accesses = accesses(&seen.operations, &mut findings);
         let mut shown = Vec::new();
         let mut of_keys: HashMap<&Option<Value>, BTreeSet<u64>> = HashMap::default();
@@ -95,7 +95,7 @@ fn accesses<'a>(operations: &'a [Operation], findings: &mut Findings) -> Vec<(&'
     let mut accesses = Vec::new();
     for operation in operations {
         match model.parse(operation, &mut values) {
-            Ok(Parsed::Required(op)) => accesses.extend(Access::of(op).map(|access| (operation, access))),
+            Ok(Parsed::Required(op)) => accesses.extend(Access::new(op).map(|access| (operation, access))),
             Ok(Parsed::Optional(_) | Parsed::Ignored) => {}
             Err(unsupported) => findings.unknown("unsupported", || unsupported.finding().to_message()),
         }

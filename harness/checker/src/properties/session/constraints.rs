@@ -50,7 +50,7 @@ pub(super) fn constraints<'a>(
     tracker: &BudgetTracker,
 ) -> Result<Vec<Vec<Constraint<'a>>>, Limit> {
     let mut constraints: Vec<Vec<Constraint<'a>>> = traces.keys.iter().map(|_| Vec::new()).collect();
-    let past = Past::of(guarantee, traces);
+    let past = Past::new(guarantee, traces);
     for (number, session) in traces.sessions.iter().enumerate() {
         let mut walk =
             Walk { guarantee, number, traces, past: &past, last: HashMap::new(), seen: BTreeMap::new() };
@@ -72,7 +72,7 @@ struct Past<'a> {
 }
 
 impl<'a> Past<'a> {
-    fn of(guarantee: Guarantee, traces: &Traces<'a>) -> Self {
+    fn new(guarantee: Guarantee, traces: &Traces<'a>) -> Self {
         let mut by_key: HashMap<_, Vec<_>> = HashMap::new();
         for (number, session) in traces.sessions.iter().enumerate() {
             for step in session {

@@ -78,7 +78,7 @@ impl Checker for SessionGuarantee {
     }
 
     fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["broken"]);
+        let mut findings = Findings::new(&["broken"]);
         let traces = Traces::read(&seen.operations, &self.initial, &mut findings);
         let tracker = BudgetTracker::new(budget);
         match constraints(self.guarantee, &traces, &tracker) {

@@ -67,7 +67,7 @@ pub(super) struct Changes<'a> {
 
 impl<'a> Changes<'a> {
     /// Collects the changes, and reports events that no write explains.
-    pub fn of(input: &Input<'a>, violations: &mut Violations) -> Self {
+    pub fn new(input: &Input<'a>, violations: &mut Violations) -> Self {
         let mut changes = Self::default();
         for write in input.writes.iter() {
             changes.add_write(write, violations);

@@ -58,7 +58,7 @@ impl Checker for Watch {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let mut violations = Violations(Findings::of(KINDS));
+        let mut violations = Violations(Findings::new(KINDS));
         match Input::read(&seen.operations) {
             Ok(input) => check(&input, &mut violations),
             Err(why) => violations.0.unknown("unsupported", || why),
@@ -72,7 +72,7 @@ fn check(input: &Input<'_>, violations: &mut Violations) {
         for stream in input.streams.iter() {
             stream::check(stream, violations);
         }
-        let changes = Changes::of(input, violations);
+        let changes = Changes::new(input, violations);
         for stream in input.streams.iter() {
             replay::check(stream, &changes, violations);
         }

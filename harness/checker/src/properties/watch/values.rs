@@ -61,7 +61,7 @@ pub(super) fn check(input: &Input<'_>, violations: &mut Violations) {
     }
     for key in keys {
         let (logs, writes) = &by_key[key];
-        if let Some(mut order) = Order::of(key, writes, violations) {
+        if let Some(mut order) = Order::from_key(key, writes, violations) {
             order.check(logs);
         }
     }
@@ -69,7 +69,7 @@ pub(super) fn check(input: &Input<'_>, violations: &mut Violations) {
 
 impl<'a, 'v> Order<'a, 'v> {
     /// `None` if a value is written twice, which makes the verdict unknown.
-    fn of(key: &'a Value, writes: &[&Write<'a>], violations: &'v mut Violations) -> Option<Self> {
+    fn from_key(key: &'a Value, writes: &[&Write<'a>], violations: &'v mut Violations) -> Option<Self> {
         let mut items = vec![Item { done: Some(1), ..Item::default() }];
         let mut by_value = HashMap::default();
         for (value, write) in writes.iter().filter_map(|write| Some((write.value?, write.operation))) {

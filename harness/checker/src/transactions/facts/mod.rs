@@ -53,7 +53,7 @@ pub(crate) struct Known {
 }
 
 impl<'h> Facts<'h> {
-    pub fn of(history: &'h Transactions) -> Self {
+    pub fn new(history: &'h Transactions) -> Self {
         let mut facts = Self {
             history,
             is_committed: history.txns.iter().map(|txn| txn.outcome == Outcome::Ok).collect(),

@@ -310,7 +310,7 @@ impl Builder {
             ((Verb::Query, predicate, result), _) => self.rows.query(history, object, predicate, result)?,
             ((Verb::Commit, timestamp, _), _) => {
                 history.commits.resize(history.txns.len(), None);
-                history.commits[history.txns.len() - 1] = Some(Timestamp::of(timestamp)?);
+                history.commits[history.txns.len() - 1] = Some(Timestamp::new(timestamp)?);
             }
             ((verb, key, value), None) => self.tables.add(verb, key, value),
             // Independent tests have the same keys in each of their objects.

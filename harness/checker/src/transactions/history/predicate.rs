@@ -41,7 +41,7 @@ pub(crate) enum Step<'a> {
 }
 
 impl Predicate {
-    pub fn of(value: &Value) -> Self {
+    pub fn new(value: &Value) -> Self {
         let is =
             |word: &Value, name: &str| word.as_str().is_some_and(|word| word.trim_start_matches(':') == name);
         match value.as_array().map(Vec::as_slice) {

@@ -79,7 +79,7 @@ impl Rows {
         self.results.push(rows);
         let txn = history.count() - 1;
         let at = history.ops.unclosed();
-        history.queries.push(Query { txn, ops: at..at, predicate: Predicate::of(predicate), object });
+        history.queries.push(Query { txn, ops: at..at, predicate: Predicate::new(predicate), object });
         Ok(())
     }
 
@@ -151,7 +151,7 @@ impl Rows {
         if inits.is_empty() {
             return writes;
         }
-        let uses = FirstUses::of(&tables.history, inits.iter().map(|init| init.txn).zip(&ops));
+        let uses = FirstUses::new(&tables.history, inits.iter().map(|init| init.txn).zip(&ops));
         for (init, ops) in inits.iter().zip(ops) {
             if uses.all_follow(&tables.history, init, &ops) {
                 for op in ops.iter() {
@@ -185,7 +185,7 @@ struct FirstUses {
 }
 
 impl FirstUses {
-    fn of<'a>(history: &Transactions, inits: impl Iterator<Item = (Id, &'a Vec<Op>)>) -> Self {
+    fn new<'a>(history: &Transactions, inits: impl Iterator<Item = (Id, &'a Vec<Op>)>) -> Self {
         let mut uses = Self { keys: vec![[NONE; 2]; history.keys.len()], objects: HashMap::default() };
         let of_inits = inits.flat_map(|(txn, ops)| ops.iter().map(move |op| (txn, *op)));
         for (txn, op) in history.ops.pairs().chain(of_inits) {

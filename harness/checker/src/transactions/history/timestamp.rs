@@ -11,7 +11,7 @@ use super::EventError;
 pub(crate) struct Timestamp(i128, i128);
 
 impl Timestamp {
-    pub fn of(value: &Value) -> Result<Self, EventError> {
+    pub fn new(value: &Value) -> Result<Self, EventError> {
         let integer = |value: &Value| value.as_number().and_then(Number::as_i128);
         let parts = match value.as_array().map(Vec::as_slice) {
             Some([first, second]) => integer(first).zip(integer(second)),

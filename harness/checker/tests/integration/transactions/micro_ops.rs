@@ -18,7 +18,7 @@ fn judged(events: &[Event], initial: &Value, mut is_flat: impl FnMut() -> bool) 
             None => builder.push(event)?,
         }
     }
-    Ok(json!(Analysis::of(&builder.finish(), Level::STRICT, &Budget::default()).judgement()))
+    Ok(json!(Analysis::new(&builder.finish(), Level::STRICT, &Budget::default()).judgement()))
 }
 
 #[test]

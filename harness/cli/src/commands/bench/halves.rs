@@ -35,7 +35,7 @@ impl Workload for Halves {
 
     fn request(&self, op: &Op, _: u64) -> Body {
         let key = Key::new(op.key.as_ref().and_then(Value::as_str).unwrap_or_default());
-        Body::of(&match op.f {
+        Body::new(&match op.f {
             "write" => KvRequest::Write { key, value: op.value.clone() },
             _ => KvRequest::Read { key },
         })

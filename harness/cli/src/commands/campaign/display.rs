@@ -147,7 +147,7 @@ impl State {
             left,
             findings: self.findings.clone(),
             now: format!("{invalid} invalid, {unknown} unknown{now}"),
-            ..Tally::of(*done, *total, "run")
+            ..Tally::new(*done, *total, "run")
         }
     }
 }

@@ -41,7 +41,7 @@ pub struct Outcomes {
 
 impl Outcomes {
     /// Counts the outcomes of the clients' operations.
-    pub fn of(operations: Operations<'_>) -> Self {
+    pub fn new(operations: Operations<'_>) -> Self {
         let mut outcomes = Self::default();
         for (.., outcome) in operations.briefs().filter(|(process, ..)| process.is_client()) {
             *match outcome {

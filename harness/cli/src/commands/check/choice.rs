@@ -35,7 +35,7 @@ pub fn as_transactions(args: &CheckArgs) -> Result<Option<bool>, Failure> {
 /// An unknown verdict, if the names of the operations say too little to guess their model. For a test of another tool,
 /// which needs no flags, it is also unknown if no model has them.
 pub fn too_little(operations: Operations<'_>, is_test: bool) -> Option<TestVerdict> {
-    let words = Words::of(operations);
+    let words = Words::new(operations);
     let mut judgement = Judgement::new(Verdict::Unknown);
     if let Some(only) = ["read", "add"].into_iter().find(|name| words.has(&[name], &[])) {
         let why =
@@ -71,7 +71,7 @@ pub fn model(named: Option<&str>, operations: Operations<'_>) -> Result<String, 
     if let Some(named) = named {
         return Ok(named.to_owned());
     }
-    let words = Words::of(operations);
+    let words = Words::new(operations);
     if words.names().is_empty() {
         return Ok(FOR_EMPTY.to_owned());
     }
@@ -133,7 +133,7 @@ mod tests {
     }
 
     fn fitting(lines: &[&str]) -> Vec<&'static str> {
-        fitting_models(&Words::of(&operations(lines)))
+        fitting_models(&Words::new(&operations(lines)))
     }
 
     #[test]

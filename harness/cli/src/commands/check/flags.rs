@@ -1,6 +1,6 @@
 //! A flag that has no effect is an error, unless it may have one on another history of the same test.
 //!
-//! Every flag that was given is refused, unless one of the selected checkers claims it. [`Unclaimed::of`] names all fields of
+//! Every flag that was given is refused, unless one of the selected checkers claims it. [`Unclaimed::new`] names all fields of
 //! the arguments, so a new flag does not compile before it is listed there.
 
 use ordalia::Failure;
@@ -50,7 +50,7 @@ impl Flag {
 struct Unclaimed(Vec<Flag>);
 
 impl Unclaimed {
-    fn of(args: &CheckArgs) -> Self {
+    fn new(args: &CheckArgs) -> Self {
         // The reader accounts for `import`. The other fields without a name here apply to every check.
         let CheckArgs {
             file: _,
@@ -120,7 +120,7 @@ pub fn for_objects(
             "--certificate needs a built-in model, because `verify` runs no programs",
         ));
     }
-    let mut flags = Unclaimed::of(args);
+    let mut flags = Unclaimed::new(args);
     let is_linearizable = with_linearizable(args);
     // Each model refuses an initial value and an algorithm that it does not have.
     flags.claim_if(is_linearizable, &[Model, Initial, Algorithm, TimeLimit, Memory]);
@@ -162,7 +162,7 @@ pub fn for_transactions(
             "an --initial for each key does not apply to isolation levels; see --model multi-register",
         ));
     }
-    let mut flags = Unclaimed::of(args);
+    let mut flags = Unclaimed::new(args);
     let has_lists = history.model() == "list-append";
     flags.claim_if(true, &[Level, TimeLimit, Memory, Certificate, Minimal]);
     // A history in which only nil was read is of both models.

@@ -68,7 +68,7 @@ fn read_and_check(catalog: &Catalog, args: &mut CheckArgs) -> Outcome {
     }
     let import = args.reader();
     args.file = jepsen::history_file(&args.file)?;
-    let test = Test::of(args);
+    let test = Test::new(args);
     let is_any = any_initial::is_asked(args);
     let as_transactions = as_transactions.or(is_any.then_some(false));
     // The names of the user's own operations say nothing about their values.

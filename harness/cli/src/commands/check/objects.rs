@@ -78,7 +78,7 @@ pub fn check(
     }
     let lacks_model = args.model.is_none() && args.checkers.is_empty();
     let guessed_from = is_guessed.then_some(catalog);
-    let outcomes = account::Outcomes::of(history.operations());
+    let outcomes = account::Outcomes::new(history.operations());
     let has_report = test.is_some() || !properties::with_linearizable(args);
     let mut verdict = match lacks_model
         .then(|| choice::too_little(history.operations(), test.is_some()))

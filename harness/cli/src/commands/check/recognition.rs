@@ -87,7 +87,7 @@ struct Shape<'a> {
 }
 
 impl<'a> Shape<'a> {
-    fn of(source: &'a Recorded, test: Option<&Test>) -> Self {
+    fn new(source: &'a Recorded, test: Option<&Test>) -> Self {
         let is_weak = !test.is_some_and(Test::uses_knossos);
         let has_final_reads = source.reading.ignored.contains("final?");
         let mut shape = Self {
@@ -154,7 +154,7 @@ pub fn is_of_registers(events: &PackedEvents) -> bool {
 
 /// The checker of a history, if it is recognised and the catalog has it. A notice gives the reason.
 pub fn checker(catalog: &Catalog, source: &mut Recorded, test: Option<&Test>) -> Option<String> {
-    let shape = Shape::of(source, test);
+    let shape = Shape::new(source, test);
     let (name, why, _) = RULES.iter().find(|(_, _, applies)| applies(&shape))?;
     catalog.checkers().find(|checker| checker.name == *name)?;
     notice(source, format!("using the checker {name}, because {why}; --checker or --model selects another"));

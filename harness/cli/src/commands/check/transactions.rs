@@ -61,7 +61,7 @@ pub fn check(
     if level.1 == Order::Session || level.1 == Order::RealTime && !history.has_invocations {
         input::demand_plain_sessions(source)?;
     }
-    let analysis = Analysis::of(history, level, &args.budget());
+    let analysis = Analysis::new(history, level, &args.budget());
     let mut judgement = analysis.judgement();
     judgement.detail("seconds", begun.elapsed().as_secs_f64());
     if level.1 == Order::RealTime && !history.has_invocations {

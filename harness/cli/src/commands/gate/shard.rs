@@ -41,7 +41,7 @@ pub fn run(
     let (found, _) = rounds(plan, baseline, jobs, args, |jobs, budget| {
         let round = campaign(catalog, plan, text, jobs, args, budget);
         let done = round.run_shard(&worker, worked.len(), &Display::new(args.plain), &interrupted)?;
-        let summary = Summary::of(plan, &record, &done);
+        let summary = Summary::new(plan, &record, &done);
         worked.push(done);
         Ok(summary)
     })?;

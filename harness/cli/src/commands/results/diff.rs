@@ -11,7 +11,7 @@ use crate::streams::{print_json, stdout};
 
 /// Prints how two runs differ.
 pub fn diff(results: &Path, args: &DiffArgs) -> Outcome {
-    let differences = Differences::of(results, &args.first, &args.second, true)?;
+    let differences = Differences::new(results, &args.first, &args.second, true)?;
     let mut out = stdout();
     if args.json {
         print_json(&differences)?;

@@ -37,7 +37,7 @@ struct Storing<'a> {
 }
 
 impl<'a> Storing<'a> {
-    fn of(args: &'a SimArgs) -> Self {
+    fn new(args: &'a SimArgs) -> Self {
         let results = &args.output.results;
         let budget = args.plan().budget();
         Self { results, budget, shrink_time: args.shrink_time, real: args.real }
@@ -110,7 +110,7 @@ fn check_determinism(test: &SimTest) -> Outcome {
 /// Runs and stores one test, and prints its verdict.
 fn single(catalog: &Catalog, test: &SimTest, args: &SimArgs) -> Outcome {
     note!("seed {} with {}", test.settings.seed, test.described());
-    let storing = Storing::of(args);
+    let storing = Storing::new(args);
     let kept = record(catalog, test, &storing)?;
     show(catalog, &kept.directory, &kept.verdict, args.output.display.json)?;
     if let Some(worst) = not_valid(&kept.verdict).first().filter(|worst| worst.verdict == Verdict::Invalid) {

@@ -40,7 +40,7 @@ pub fn sweep(catalog: &Catalog, tests: &SimTests, seeds: Range<u64>, args: &SimA
     let demands_points = args.demand_points;
     let sweep = Sweep { tests, seeds, jobs, time, fail_fast, check_determinism, demands_points };
     let swept = with_progress(&sweep.seeds, args, |stop, on_progress| sweep.run(stop, on_progress))?;
-    conclude(catalog, tests, &swept, &Storing::of(args), args.output.display.json)
+    conclude(catalog, tests, &swept, &Storing::new(args), args.output.display.json)
 }
 
 /// Runs the seeds of one shard, and publishes their results.
@@ -94,7 +94,7 @@ fn with_progress<T>(
     let tally = |so_far: &Swept| Tally {
         findings: so_far.by_checker.clone(),
         now: line(so_far),
-        ..Tally::of(done(so_far), total, unit)
+        ..Tally::new(done(so_far), total, unit)
     };
     let view = View::new(&format!("sim {}", args.plan().target_words()), args.output.display.plain);
     run(&stop, &|so_far| view.count(tally(so_far)))

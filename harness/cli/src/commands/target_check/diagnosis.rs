@@ -27,7 +27,7 @@ pub(super) enum Problem {
 
 impl Problem {
     /// The problem as far as the reply alone shows it. `took` is the time that the client waited.
-    pub fn of(reply: &Reply, took: Duration, timeout: Duration) -> Self {
+    pub fn new(reply: &Reply, took: Duration, timeout: Duration) -> Self {
         match reply {
             Reply::Answer(_) | Reply::Refused(_) => Self::Unexpected,
             Reply::NotSent(error) | Reply::Lost(error) => match error.kind.as_str() {

@@ -207,7 +207,7 @@ impl Check<'_> {
                 continue;
             }
             let is_outdated = self.problems.is_empty() && sample.outdated.iter().any(|old| fits(old, &reply));
-            let problem = match Problem::of(&reply, took, self.timeout()) {
+            let problem = match Problem::new(&reply, took, self.timeout()) {
                 _ if is_outdated && self.can_read_writes(client, &samples.control).await => Problem::Stale,
                 problem => problem,
             };
@@ -295,7 +295,7 @@ impl Check<'_> {
             clients.sort_by_key(|(node, _)| Some(*node) != leader);
             for (node, mut client) in clients {
                 let reply = client.call(request, self.timeout()).await;
-                if reply.is_answered() || Problem::of(&reply, Duration::ZERO, TIMEOUT) == Problem::Unreadable
+                if reply.is_answered() || Problem::new(&reply, Duration::ZERO, TIMEOUT) == Problem::Unreadable
                 {
                     return Some((node, client));
                 }
@@ -385,7 +385,7 @@ impl Check<'_> {
             // The remedy of this sample is about lost data, whatever the client is.
             line(
                 "",
-                Problem::of(&reply, begun.elapsed(), self.timeout()).advice(kept, &ClientKind::Described),
+                Problem::new(&reply, begun.elapsed(), self.timeout()).advice(kept, &ClientKind::Described),
             );
         }
         Ok(())

@@ -47,7 +47,7 @@ fn reads_of_values_with_revisions_leave_the_model_open() {
 #[test]
 fn a_field_that_may_order_the_commits_gets_a_hint() {
     for field in ["commit", "commit_ts", "commitSeq", "commit_lsn", "committed_at"] {
-        let case = Case::of(&format!(
+        let case = Case::new(&format!(
             "start,end,{field},ops\n1,5,10,[[:w 1 1]]\n1,5,20,[[:w 1 2]]\n6,7,30,[[:r 1 1]]\n"
         ));
         case.expect("check h", 0, &format!("use --map commit={field}"));

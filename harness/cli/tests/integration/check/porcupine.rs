@@ -12,7 +12,7 @@ pub(super) fn serial(operations: &[(Value, Value)]) -> Case {
             json!({"ClientId": at, "Input": input, "Call": 10 * at, "Output": output, "Return": 10 * at + 5});
         text += &format!("{operation:#}\n");
     }
-    Case::of(&text)
+    Case::new(&text)
 }
 
 /// An operation of the labs without versions.
@@ -132,7 +132,7 @@ fn events_are_paired_by_their_ids() {
             {"ClientId": 0, "Kind": false, "Value": {"Op": "read"}, "Id": 2},
             {"ClientId": 0, "Kind": true, "Value": {"Value": read}, "Id": 2},
         ]);
-        Case::of(&events.to_string())
+        Case::new(&events.to_string())
     };
     history(2).expect("check h", 0, "1 crashed");
     history(3).expect("check h", 1, "returned 3");

@@ -56,7 +56,7 @@ fn a_read_of_nil_is_excused_only_until_its_own_register_is_written() {
     let flags = "check h --model multi-register --initial x=0,y=0";
     let after_write_of = |register: &str| {
         let write = format!("0 txn [[:write,:{register},1]] [[:write,:{register},1]]");
-        Case::of(&serial(&[&write, "1 txn [[:read,:x,nil]] [[:read,:x,nil],[:read,:z,nil]]"]))
+        Case::new(&serial(&[&write, "1 txn [[:read,:x,nil]] [[:read,:x,nil],[:read,:z,nil]]"]))
     };
     after_write_of("y").expect(flags, 0, "counts as unknown");
     after_write_of("x").expect(flags, 1, "invalid");

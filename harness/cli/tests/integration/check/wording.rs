@@ -4,7 +4,7 @@ use crate::transactions::Case;
 
 #[test]
 fn a_return_before_its_call_is_shown() {
-    let case = Case::of("process,f,value,call,return\n0,write,1,10,20\n1,read,1,30,4");
+    let case = Case::new("process,f,value,call,return\n0,write,1,10,20\n1,read,1,30,4");
     case.expect("check h", 255, "found the return 4 and the call 30");
 }
 
@@ -13,7 +13,7 @@ fn an_unknown_verdict_offers_no_level_that_cannot_help() {
     let unsupported = Case::serial("0 ok [:w :x 1]; 1 ok [:incr :x 1]; 2 ok [:r :x 2]");
     assert!(!unsupported.expect("check h", 2, "incr").contains("--level"));
     let completions =
-        Case::of("{:process 0 :type :ok :value [[:w 1 1]]}\n{:process 1 :type :ok :value [[:r 1 1]]}");
+        Case::new("{:process 0 :type :ok :value [[:w 1 1]]}\n{:process 1 :type :ok :value [[:r 1 1]]}");
     let said = completions.expect("check h --level strict-serializable", 2, "unknown: strict-serializable");
     assert!(!said.contains("--level"), "{said}");
 }
@@ -26,7 +26,7 @@ fn an_unknown_verdict_names_the_most_common_error() {
                 "{{:process 0 :type :invoke {operation}}}\n{{:process 0 :type :fail {operation} :error :{error}}}\n"
             )
         };
-        Case::of(&["busy", "not-supported", "not-supported"].map(failed).concat()).expect(
+        Case::new(&["busy", "not-supported", "not-supported"].map(failed).concat()).expect(
             "check h",
             2,
             "the most common error, in 2 of 3 operations, is not-supported",
@@ -36,7 +36,7 @@ fn an_unknown_verdict_names_the_most_common_error() {
 
 #[test]
 fn the_operations_that_the_headline_leaves_out_are_explained() {
-    let case = Case::of("f,value,call,return,type\nwrite,1,1,2,ok\nwrite,2,3,4,fail\nread,1,5,6,ok\n");
+    let case = Case::new("f,value,call,return,type\nwrite,1,1,2,ok\nwrite,2,3,4,fail\nread,1,5,6,ok\n");
     assert!(case.expect("check h", 0, "register, 2 operations").contains("the verdict counts the 2 that"));
     assert!(
         !Case::of_operations("0 write 1 1; 0 read null 1")

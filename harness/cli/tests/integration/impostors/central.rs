@@ -152,7 +152,7 @@ impl Node for Central {
     }
 
     fn status(&self) -> Status {
-        Status::of("up")
+        Status::new("up")
     }
 
     fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {

@@ -36,7 +36,7 @@ pub enum Defect {
 }
 
 impl Defect {
-    fn of(config: &NodeConfig) -> Self {
+    fn new(config: &NodeConfig) -> Self {
         use Defect::{
             Constant, Echoes, Hangs, HangsAfterRestart, ReadOnlyAfterRestart, RefusesWrites, StoresNothing,
         };
@@ -74,7 +74,7 @@ impl<N: Node> Impostor<N> {
     /// Handles a request in the way of the defect. Returns it if the correct node is to handle it.
     fn cheat(&mut self, ticket: Ticket, mut request: Value, out: &mut Effects<Self>) -> Option<N::Request> {
         let kind = request["type"].as_str().unwrap().to_owned();
-        let typed: N::Request = Body::of(&request).read().unwrap();
+        let typed: N::Request = Body::new(&request).read().unwrap();
         let is_read_only = self.defect == Defect::RefusesWrites
             || self.defect == Defect::ReadOnlyAfterRestart && self.has_restarted;
         match self.defect {
@@ -133,7 +133,7 @@ impl<N: Node> Node for Impostor<N> {
         env: &mut Env,
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
-        let defect = Defect::of(config);
+        let defect = Defect::new(config);
         let has_restarted = !disk.records.is_empty();
         let config = NodeConfig { bugs: BTreeSet::new(), ..config.clone() };
         let disk =

@@ -57,7 +57,7 @@ struct Model {
 
 fn model<N: Node + 'static>(nodes: u16) -> Model {
     let simulate = simulate::<Impostor<N>>;
-    Model { info: N::INFO, topology: Topology::of::<N>(), workloads: N::WORKLOADS, nodes, simulate }
+    Model { info: N::INFO, topology: Topology::new::<N>(), workloads: N::WORKLOADS, nodes, simulate }
 }
 
 /// The first target that names the workload as its own, or else the first that supports its requests.

@@ -134,18 +134,18 @@ impl Etcd {
 
     async fn serve(&mut self, Call { request, file, .. }: Call<'_>) -> Result<Body, Failure> {
         Ok(if LockRequest::TYPES.contains(&request.kind()) {
-            Body::of(&self.serve_lock(typed(request)?, !file.client.unfenced_locks).await?)
+            Body::new(&self.serve_lock(typed(request)?, !file.client.unfenced_locks).await?)
         } else if LeaseRequest::TYPES.contains(&request.kind()) {
-            Body::of(&self.serve_lease(typed(request)?).await?)
+            Body::new(&self.serve_lease(typed(request)?).await?)
         } else if RevisionRequest::TYPES.contains(&request.kind()) {
-            Body::of(&self.serve_revisions(typed(request)?).await?)
+            Body::new(&self.serve_revisions(typed(request)?).await?)
         } else if LogRequest::TYPES.contains(&request.kind()) {
             match typed(request)? {
-                LogRequest::Set { path, value } => Body::of(&self.set(&path, &value).await?),
-                LogRequest::WatchLog { key, owner } => Body::of(&self.watch_log(key, owner).await?),
+                LogRequest::Set { path, value } => Body::new(&self.set(&path, &value).await?),
+                LogRequest::WatchLog { key, owner } => Body::new(&self.watch_log(key, owner).await?),
             }
         } else {
-            Body::of(&self.serve_register(typed(request)?, file.client.local_reads).await?)
+            Body::new(&self.serve_register(typed(request)?, file.client.local_reads).await?)
         })
     }
 

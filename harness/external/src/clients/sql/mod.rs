@@ -115,7 +115,7 @@ impl<D: Database> Connection for Sql<D> {
                 }
                 "read" => Ok(KvAnswer::ReadOk { value: txn[0].2.take() }).into(),
                 "write" => Ok(KvAnswer::WriteOk).into(),
-                _ => Outcome::Done(Reply::Answer(Body::of(&TxnOk { txn }))),
+                _ => Outcome::Done(Reply::Answer(Body::new(&TxnOk { txn }))),
             }))
         })
     }

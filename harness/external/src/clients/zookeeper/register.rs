@@ -42,7 +42,7 @@ impl Client for Registers {
             };
             // After a timeout the connection is dropped with the future.
             match timeout(within, self.serve(&request, within)).await {
-                Ok(Ok(Ok(answer))) => Reply::Answer(Body::of(&answer)),
+                Ok(Ok(Ok(answer))) => Reply::Answer(Body::new(&answer)),
                 Ok(Ok(Err(refusal))) => Reply::Refused(refusal),
                 Ok(Err(error)) if error.is_definite() => {
                     Reply::NotSent(OpError::with_text("connect-failed", error.to_string()))

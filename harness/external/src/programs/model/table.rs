@@ -160,7 +160,7 @@ impl Table {
     }
 
     fn intern(&mut self, operation: &Operation, is_read: bool) -> OpId {
-        let op = ModelOperation::of(operation, &self.ready.needs);
+        let op = ModelOperation::new(operation, &self.ready.needs);
         let is_completed = operation.outcome != Outcome::Info;
         self.op_numbers.get(&op).copied().unwrap_or_else(|| {
             let id = OpId { number: self.operations.len() as u32, is_read, is_completed };

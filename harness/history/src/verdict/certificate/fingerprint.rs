@@ -19,7 +19,7 @@ pub struct Fingerprint {
 
 impl Fingerprint {
     /// The fingerprint of a history.
-    pub fn of(operations: &[Operation]) -> Self {
+    pub fn new(operations: &[Operation]) -> Self {
         let mut checksum = Checksum(crc32fast::Hasher::new());
         for operation in operations {
             let kind = operation.error.as_ref().map(|error| &error.kind);

@@ -150,7 +150,7 @@ impl Certificate {
     ///
     /// # Errors
     /// Fails if the verdict is unknown, or if it is invalid and no core proves it.
-    pub fn of(
+    pub fn new(
         model: &str,
         initial: Option<&Value>,
         history: &History,
@@ -181,7 +181,7 @@ impl Certificate {
             version: VERSION,
             model: model.to_owned(),
             initial: initial.cloned(),
-            history: Fingerprint::of(&history.operations),
+            history: Fingerprint::new(&history.operations),
             valid: violation.is_none(),
             keys,
             violation,
@@ -246,7 +246,7 @@ mod tests {
             version: VERSION,
             model: "register".to_owned(),
             initial: Some(Value::Null),
-            history: Fingerprint::of(&[]),
+            history: Fingerprint::new(&[]),
             valid: true,
             keys,
             violation: None,

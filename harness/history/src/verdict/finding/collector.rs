@@ -31,7 +31,7 @@ pub struct Findings {
 
 impl Findings {
     /// Starts without findings. `kinds` are the violations that are always counted.
-    pub fn of(kinds: &[&'static str]) -> Self {
+    pub fn new(kinds: &[&'static str]) -> Self {
         let kind =
             |name: &&'static str| Kind { name, verdict: Verdict::Invalid, described: Vec::new(), count: 0 };
         let kinds = kinds.iter().map(kind).collect();
@@ -119,7 +119,7 @@ mod tests {
 
     #[test]
     fn all_findings_are_counted_and_the_first_ones_are_described() {
-        let mut findings = Findings::of(&["lost"]);
+        let mut findings = Findings::new(&["lost"]);
         findings.unknown("unread", || "nothing was read".to_owned());
         for at in 0..9 {
             findings.broken("lost", || format!("{at} was lost"));
@@ -130,16 +130,16 @@ mod tests {
         assert_eq!(judgement.reasons().len(), MAX_DESCRIBED + 2);
         assert_eq!(judgement.reasons()[MAX_DESCRIBED], "4 more of this kind: lost");
         assert_eq!(judgement.details["lost_count"], 9);
-        let mut late = Findings::of(&[]);
+        let mut late = Findings::new(&[]);
         late.unknown("unread", || "nothing was read".to_owned());
         late.broken("torn", || "half was read".to_owned());
         assert_eq!(late.conclude().reasons(), ["half was read", "nothing was read"]);
-        assert_eq!(Findings::of(&["made-up"]).conclude().details["made_up_count"], 0);
+        assert_eq!(Findings::new(&["made-up"]).conclude().details["made_up_count"], 0);
     }
 
     #[test]
     fn locations_are_listed_once_and_limited() {
-        let mut findings = Findings::of(&["late"]);
+        let mut findings = Findings::new(&["late"]);
         let late =
             |findings: &mut Findings, location| findings.broken_at("late", &[location], || "late".to_owned());
         for _ in 0..2 {
@@ -148,13 +148,13 @@ mod tests {
         late(&mut findings, json!({"node": "n4"}));
         late(&mut findings, json!({}));
         let sentences = json!([{"key": 3, "node": "n4"}, {"node": "n4"}]);
-        let mut many = Findings::of(&["late"]);
+        let mut many = Findings::new(&["late"]);
         for key in 0..1_000 {
             late(&mut many, json!({"key": key}));
         }
         assert_eq!(findings.conclude().details["locations"], sentences);
         assert_eq!(many.conclude().details["locations"].as_array().map(Vec::len), Some(LOCATIONS));
-        let mut unknown = Findings::of(&["late"]);
+        let mut unknown = Findings::new(&["late"]);
         unknown.unknown("unread", || "nothing was read".to_owned());
         assert!(!unknown.conclude().details.contains_key("locations"));
     }

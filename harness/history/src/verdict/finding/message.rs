@@ -88,7 +88,7 @@ pub struct Message {
 
 impl Message {
     /// A message of one part, without facts.
-    pub fn of(part: Part) -> Self {
+    pub fn new(part: Part) -> Self {
         Self { parts: vec![part], facts: Box::default() }
     }
 
@@ -123,7 +123,7 @@ impl Message {
 
 impl<T: fmt::Display> From<T> for Message {
     fn from(words: T) -> Self {
-        Self::of(Part::Text(words.to_string()))
+        Self::new(Part::Text(words.to_string()))
     }
 }
 

@@ -95,7 +95,7 @@ struct Accesses<'a> {
 }
 
 impl<'a> Accesses<'a> {
-    fn of(operations: &'a [Operation]) -> Self {
+    fn new(operations: &'a [Operation]) -> Self {
         let mut all = Self::default();
         for operation in operations {
             each_access(operation, |mode, access| match mode {
@@ -145,7 +145,7 @@ struct Observations<'a> {
 
 impl<'a> Observations<'a> {
     /// Uses only the reads of the operations that `counts` accepts.
-    fn of(accesses: &Accesses<'a>, counts: fn(&Operation) -> bool) -> Self {
+    fn new(accesses: &Accesses<'a>, counts: fn(&Operation) -> bool) -> Self {
         let mut ends = HashMap::default();
         for write in accesses.writes.iter().chain(&accesses.replacements) {
             let end = ends.entry((write.key, write.value)).or_insert(0);
@@ -189,8 +189,8 @@ impl<'a> Observations<'a> {
 ///
 /// `operations` are those of clients. They may leave out what [`LateEvidence`] has shown not to matter.
 fn judge_late_writes(operations: &[Operation], judgement: &mut Judgement) {
-    let accesses = Accesses::of(operations);
-    let observations = Observations::of(&accesses, |_| true);
+    let accesses = Accesses::new(operations);
+    let observations = Observations::new(&accesses, |_| true);
     // Then reads and writes have values of different forms, or another rule has already said that nothing was seen.
     if !accesses.writes.iter().any(|write| observations.shows(write)) {
         return;
@@ -203,7 +203,7 @@ fn judge_late_writes(operations: &[Operation], judgement: &mut Judgement) {
         }
     }
     let has_other_reads = !accesses.reads.iter().all(|read| is_read_only(read.operation));
-    let read_only = has_other_reads.then(|| Observations::of(&accesses, is_read_only));
+    let read_only = has_other_reads.then(|| Observations::new(&accesses, is_read_only));
     let mut cases = vec![(message!("no read showed any write that committed"), &observations, all.clone())];
     cases.extend(by_node.into_iter().map(|(name, writes)| {
         (message!("no read showed any write that committed at {}", node(name)), &observations, writes)

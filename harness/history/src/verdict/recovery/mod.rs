@@ -75,7 +75,7 @@ impl Recovery {
     fn judge_source(&self, source: &dyn OperationSource) -> Judgement {
         let faults = source.faults();
         let mut answers = Answers::after(&faults);
-        let mut quiet = QuietTimes::of(&faults);
+        let mut quiet = QuietTimes::new(&faults);
         let mut tried = Tried::after_last_heal(&faults);
         source.each_of_clients(&mut |one| {
             answers.add(one);

@@ -80,7 +80,7 @@ pub(super) struct QuietTimes {
 }
 
 impl QuietTimes {
-    pub fn of(faults: &[FaultWindow]) -> Self {
+    pub fn new(faults: &[FaultWindow]) -> Self {
         let clear = BTreeSet::from_iter(faults.iter().filter_map(|fault| clear_from(fault.end_ns?, faults)));
         let time = |clear_ns| {
             let next_ns = next_fault(faults, clear_ns).map_or(u64::MAX, |next| next.start_ns);

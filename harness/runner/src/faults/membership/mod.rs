@@ -129,7 +129,7 @@ impl<'a> Membership<'a> {
             if std::mem::replace(&mut latest, number) != number {
                 patience.renew();
             }
-            let request = Body::of(&Reconfigure { number, members: self.all_but(&absent) });
+            let request = Body::new(&Reconfigure { number, members: self.all_but(&absent) });
             match select_ok(self.nodes.iter().map(|via| Box::pin(self.send(&request, *via)))).await {
                 Ok(_) => self.confirm(Some(number), absent),
                 Err(why) => patience.bear(format!("the cluster does not change its members: {why}")).await?,

@@ -85,7 +85,7 @@ impl Server {
     }
 
     fn set(&mut self, states: &BTreeMap<NodeId, LinkState>) -> io::Result<()> {
-        if states.values().any(|state| matches!(Rule::of(*state), Rule::Queue(_))) {
+        if states.values().any(|state| matches!(Rule::new(*state), Rule::Queue(_))) {
             self.open_queue()?;
         }
         let mut script = String::new();
@@ -94,7 +94,7 @@ impl Server {
             if let Some((_, queue)) = &self.queue {
                 queue.set(link, state);
             }
-            script += &Rule::of(state).script(path(&link));
+            script += &Rule::new(state).script(path(&link));
         }
         self.nft.run(&script).map(drop)
     }
@@ -106,7 +106,7 @@ impl Server {
             let shaped = self.queue.as_ref().map(|(_, queue)| queue.shaped(link)).transpose()?;
             Ok((
                 from,
-                Counts { packets: Packets::of(path(&link), &listing)?, shaped: shaped.unwrap_or_default() },
+                Counts { packets: Packets::new(path(&link), &listing)?, shaped: shaped.unwrap_or_default() },
             ))
         };
         self.opening.addresses.keys().filter(|from| **from != self.opening.node).map(of).collect()

@@ -64,7 +64,7 @@ impl PacketRules for NamespaceNetwork {
                 }
             }
             self.router
-                .set(&Vec::from_iter(states.iter().map(|(path, state)| (*path, Rule::of(*state)))))
+                .set(&Vec::from_iter(states.iter().map(|(path, state)| (*path, Rule::new(*state)))))
                 .await
         })
     }

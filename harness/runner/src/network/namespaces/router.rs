@@ -83,7 +83,7 @@ impl Router {
     /// Fails if nft does not list the counters of a path.
     pub async fn packets(&self, paths: &[Path]) -> io::Result<Vec<Packets>> {
         let listing = spawn_blocking(|| run("nft", &[Packets::LISTING], "")).await??;
-        paths.iter().map(|path| Packets::of(*path, &listing)).collect()
+        paths.iter().map(|path| Packets::new(*path, &listing)).collect()
     }
 
     /// Whether a test packet gets from one node to another. It blocks for 100 ms if not.

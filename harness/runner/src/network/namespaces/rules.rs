@@ -128,7 +128,7 @@ pub(crate) fn table_of_node(
 
 impl Rule {
     /// The rule for the state of a link.
-    pub(crate) fn of(state: LinkState) -> Self {
+    pub(crate) fn new(state: LinkState) -> Self {
         match state.cut {
             Some(CutMode::Drop) => Self::Drop,
             Some(CutMode::Reject) => Self::Reject,
@@ -166,7 +166,7 @@ impl Packets {
     pub(crate) const LISTING: &str = "list counters table inet ordalia";
 
     /// Finds them in its output: `counter NAME { packets 3 bytes 180 }`.
-    pub(crate) fn of(path: Path, listing: &str) -> io::Result<Self> {
+    pub(crate) fn new(path: Path, listing: &str) -> io::Result<Self> {
         let counter = |kind: &str| {
             let (_, rest) = listing.split_once(&format!("counter {kind}_{} {{", path.name()))?;
             rest.split_whitespace().nth(1)?.parse().ok()

@@ -78,7 +78,7 @@ impl World<'_> {
         administrator.number += 1;
         let number = administrator.number;
         let members = all.iter().copied().filter(|id| !absent.contains(id));
-        let request = Body::of(&Reconfigure { number, members: members.collect() });
+        let request = Body::new(&Reconfigure { number, members: members.collect() });
         // Nodes that are members and stay members are most likely to know the leader.
         all.sort_by_key(|id| (administrator.outside.contains(id), absent.contains(id)));
         administrator.absent = absent;

@@ -32,7 +32,7 @@ pub const TRIGGERS: &[Trigger] = &[
 
 /// A cluster of three test nodes, for a schedule.
 pub fn subject() -> Subject {
-    Subject { triggers: TRIGGERS.iter().map(Into::into).collect(), ..Subject::of(3) }
+    Subject { triggers: TRIGGERS.iter().map(Into::into).collect(), ..Subject::new(3) }
 }
 
 #[derive(Debug)]
@@ -137,7 +137,7 @@ impl Workload for Writes {
     }
 
     fn request(&self, _: &Op, _: u64) -> Body {
-        Body::of(&json!({"type": "write"}))
+        Body::new(&json!({"type": "write"}))
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {

@@ -14,7 +14,7 @@ pub fn annotations(report: &GateReport) -> Vec<String> {
 }
 
 fn annotation(concern: &Concern) -> String {
-    let words = Words::of(concern);
+    let words = Words::new(concern);
     let level = if concern.verdict() == Verdict::Invalid { "error" } else { "warning" };
     let repeat = words.repeat.map(|command| format!("\nto repeat: {command}")).unwrap_or_default();
     let message = format!("{}: {}{repeat}", concern.cell(), short(&words.why, 1000));

@@ -75,7 +75,7 @@ pub fn summary(cells: Vec<Cell>, runs: Vec<Run>) -> Summary {
     let job = |run: &Run| plan.cells.iter().position(|cell| cell.name == run.cell);
     let done =
         runs.into_iter().filter_map(|run| Some((Job { cell: job(&run)?, seed: run.seed }, run.result)));
-    Summary::of(&plan, &record, &Worked { done: done.collect(), ended: Ended::All })
+    Summary::new(&plan, &record, &Worked { done: done.collect(), ended: Ended::All })
 }
 
 /// A new violation with seed 7, in one of 3 runs.

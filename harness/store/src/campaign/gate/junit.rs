@@ -48,7 +48,7 @@ fn case(xml: &mut String, report: &GateReport, cell: &str, concerns: &[&Concern]
     }
     xml.push_str(">\n");
     for concern in concerns {
-        let words = Words::of(concern);
+        let words = Words::new(concern);
         let title = escaped(&words.title);
         let why = escaped(&words.why);
         if let Concern::NotRun { .. } = concern {

@@ -89,7 +89,7 @@ pub(crate) fn headline(report: &GateReport) -> String {
 
 /// Adds one concern: what is wrong, where, and how to repeat it.
 fn section(text: &mut String, concern: &Concern) {
-    let words = Words::of(concern);
+    let words = Words::new(concern);
     let _ = writeln!(text, "**{}** in `{}`", plain(&words.title), plain(concern.cell()));
     let _ = writeln!(text, "\n> {}\n", plain(&short(&words.why, MAX_REASON)));
     if let Some(repeat) = words.repeat {

@@ -16,7 +16,7 @@ pub(crate) struct Words {
 }
 
 impl Words {
-    pub(crate) fn of(concern: &Concern) -> Self {
+    pub(crate) fn new(concern: &Concern) -> Self {
         match concern {
             Concern::NewFinding { finding, kind, runs, .. } => {
                 let what = match finding.verdict {

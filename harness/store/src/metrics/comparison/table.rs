@@ -42,7 +42,7 @@ pub struct Middle {
 }
 
 impl Middle {
-    pub(crate) fn of(values: impl Iterator<Item = f64>) -> Self {
+    pub(crate) fn new(values: impl Iterator<Item = f64>) -> Self {
         let values: Vec<f64> = values.collect();
         Self {
             runs: values.len(),
@@ -194,7 +194,7 @@ fn row(
     };
     Row {
         differences: by_side.iter().skip(1).map(difference).collect(),
-        sides: by_side.iter().map(|values| Middle::of(values.values().copied())).collect(),
+        sides: by_side.iter().map(|values| Middle::new(values.values().copied())).collect(),
         metric,
         title,
         unit,

@@ -26,7 +26,7 @@ pub(super) struct FinalPhase {
 
 impl FinalPhase {
     /// Starts without operations.
-    pub fn of(info: &RunInfo) -> Self {
+    pub fn new(info: &RunInfo) -> Self {
         let phase = info.phases.iter().find(|phase| phase.is_final());
         let are_all_reads = info.workload == Programs::WORKLOAD;
         Self { start_ns: phase.map(|phase| phase.start_ns), are_all_reads, ..Self::default() }

@@ -166,7 +166,7 @@ mod tests {
         let phases = vec![Phase { name: Phase::FINAL.to_owned(), start_ns: 2, end_ns: 100 }];
         let info = RunInfo { phases, ..RunInfo::default() };
         let mut judgement = Judgement::new(Verdict::Valid);
-        let mut final_phase = FinalPhase::of(&info);
+        let mut final_phase = FinalPhase::new(&info);
         History::new(events.collect()).unwrap().each(&mut |one| final_phase.add(one));
         judge_final_reads(&final_phase, &mut judgement);
         judgement.findings.into_iter().map(|one| (one.valid, one.kind, one.facts.key)).collect()

@@ -58,7 +58,7 @@ fn conclude(
     }
     let mut verdict = TestVerdict::compose(judgements);
     let mut malformed = answers::Malformed::default();
-    let mut final_phase = FinalPhase::of(run.info);
+    let mut final_phase = FinalPhase::new(run.info);
     let mut client_errors = clients::ClientErrors::default();
     run.history.each(&mut |one| {
         client_errors.add(one);

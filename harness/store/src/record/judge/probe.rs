@@ -25,7 +25,7 @@ pub(super) fn judge_probe(probed: &Probed, history: &dyn OperationSource, judgem
     }
     let mut groups: BTreeMap<Shortfall<'_>, Vec<&ProbedNode>> = BTreeMap::new();
     for node in &probed.nodes {
-        if let Some(shortfall) = Shortfall::of(node, probed, &failing, history) {
+        if let Some(shortfall) = Shortfall::new(node, probed, &failing, history) {
             groups.entry(shortfall).or_default().push(node);
         }
     }
@@ -77,7 +77,7 @@ struct Shortfall<'a> {
 
 impl<'a> Shortfall<'a> {
     /// `failing` are the kinds that no node serves. They are not held against a single node.
-    fn of(
+    fn new(
         node: &ProbedNode,
         probed: &'a Probed,
         failing: &[&str],

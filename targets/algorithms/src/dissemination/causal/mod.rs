@@ -184,7 +184,7 @@ impl Node for CausalBroadcast {
     }
 
     fn status(&self) -> Status {
-        Status::of("node").with("delivered", self.delivered.len()).with("held_back", self.held_back.len())
+        Status::new("node").with("delivered", self.delivered.len()).with("held_back", self.held_back.len())
     }
 
     fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {

@@ -173,7 +173,7 @@ impl Node for Gossip {
     }
 
     fn status(&self) -> Status {
-        Status::of("node").with("updates", self.updates.len()).with("hot", self.hot.len())
+        Status::new("node").with("updates", self.updates.len()).with("hot", self.hot.len())
     }
 
     fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {

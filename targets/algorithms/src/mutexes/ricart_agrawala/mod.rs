@@ -191,7 +191,7 @@ impl Node for RicartAgrawala {
     }
 
     fn status(&self) -> Status {
-        Status::of("node")
+        Status::new("node")
             .with("clock", self.clock)
             .with("requests", self.own.len())
             .with("deferred", self.deferred.len())

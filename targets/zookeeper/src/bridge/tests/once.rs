@@ -28,7 +28,7 @@ impl Client {
     /// Repeats a write until there is a reply, each time on another server.
     async fn write(&mut self, seq: u64, ops: &[WriteOp]) -> Result<BridgeResult, ZkError> {
         let request = CoordinationRequest::Multi { ops: ops.to_vec(), session: Some(1), seq: Some(seq) };
-        let writing = WriteRequest::of(&request).unwrap().unwrap();
+        let writing = WriteRequest::new(&request).unwrap().unwrap();
         loop {
             let server = self.fake.server().await;
             self.zk.connect(server).await?;
@@ -110,7 +110,7 @@ async fn if_the_result_of_a_write_is_unknown_the_session_ends() {
     let mut client = Client::new().await;
     client.fake.lock().put("/a", "0");
     let request = CoordinationRequest::Multi { ops: vec![set("/a", None)], session: Some(1), seq: Some(1) };
-    let writing = WriteRequest::of(&request).unwrap().unwrap();
+    let writing = WriteRequest::new(&request).unwrap().unwrap();
     client.deliveries(&[Delivery::Unanswered]);
     client.marker.write(1, &writing, &mut client.zk).await.unwrap_err();
     // Another client sets the node before the write is repeated.
@@ -127,7 +127,7 @@ async fn an_expired_session_is_not_reported_as_a_refusal() {
     client.deliveries(&[Delivery::Unanswered]);
     let id = client.zk.id();
     let request = CoordinationRequest::Multi { ops: vec![set("/a", None)], session: Some(1), seq: Some(1) };
-    let writing = WriteRequest::of(&request).unwrap().unwrap();
+    let writing = WriteRequest::new(&request).unwrap().unwrap();
     client.marker.write(1, &writing, &mut client.zk).await.unwrap_err();
     client.fake.lock().expire(id);
     assert_eq!(client.write(1, &[set("/a", None)]).await, Err(ZkError::Ended));

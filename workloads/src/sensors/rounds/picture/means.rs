@@ -27,7 +27,7 @@ pub(super) struct Panel<'a> {
 
 impl<'a> Panel<'a> {
     /// The panel, if there are means to draw.
-    pub(super) fn of(rounds: &'a Rounds, scene: &Scene<'a>) -> Option<Self> {
+    pub(super) fn new(rounds: &'a Rounds, scene: &Scene<'a>) -> Option<Self> {
         let counted: BTreeMap<u64, &Release> = rounds.counted();
         let shown = scene.releases.iter().filter(|release| {
             counted.get(&release.round).is_some_and(|counted| std::ptr::eq(*counted, **release))

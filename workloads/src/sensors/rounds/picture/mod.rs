@@ -77,9 +77,9 @@ pub(super) fn draw(run: &Run<'_>, rounds: &Rounds) -> Result<Vec<Plot>, ReportEr
 
 /// Draws one plot.
 fn picture(run: &Run<'_>, rounds: &Rounds, view: &View, style: &Style) -> Result<Plot, ReportError> {
-    let scene = Scene::of(rounds, view);
+    let scene = Scene::new(rounds, view);
     let leader_rows = strips::leader_rows(&scene);
-    let panel = means::Panel::of(rounds, &scene);
+    let panel = means::Panel::new(rounds, &scene);
     let names = config::names(&scene);
     let layout = Layout::new(scene.lanes.len(), leader_rows.count, names.len(), panel.is_some(), style.room);
     let frame = Frame::new(view.start_ns, view.end_ns, layout.height, run.faults);

@@ -12,7 +12,7 @@ pub(super) struct Cover {
 }
 
 impl Cover {
-    pub(super) fn of(pairs: &[Pair]) -> Self {
+    pub(super) fn new(pairs: &[Pair]) -> Self {
         let certain = pairs.iter().enumerate().filter(|(_, pair)| pair.put_by < pair.take_from);
         let mut spans: Vec<(u64, u64, u32)> =
             certain.map(|(at, pair)| (pair.put_by, pair.take_from, at as u32)).collect();
@@ -79,7 +79,7 @@ pub(super) fn free_moments(history: &BufferHistory<'_>, pairs: &Pairs) -> Result
     if pairs.empties.is_empty() {
         return Ok(Vec::new());
     }
-    let cover = Cover::of(&pairs.pairs);
+    let cover = Cover::new(&pairs.pairs);
     let moments = pairs.empties.iter().map(|empty| cover.gap(empty.from, empty.by).ok_or(empty));
     moments.collect::<Result<_, &Empty>>().map_err(|empty| {
         if pairs.crashed_takes {

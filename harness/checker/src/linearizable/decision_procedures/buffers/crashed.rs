@@ -31,7 +31,7 @@ struct Loose {
 }
 
 impl Loose {
-    fn of(pairs: &Pairs) -> Self {
+    fn new(pairs: &Pairs) -> Self {
         let mut loose: Vec<usize> =
             (0..pairs.pairs.len()).filter(|at| !pairs.pairs[*at].is_taken()).collect();
         loose.sort_by_key(|at| pairs.pairs[*at].put_by);
@@ -61,7 +61,7 @@ impl Loose {
 /// # Errors
 /// Fails if there are too few crashed takes, or they were invoked too late.
 pub(super) fn assign(history: &BufferHistory<'_>, pairs: &mut Pairs) -> Result<Vec<u64>, Decision> {
-    let loose = Loose::of(pairs);
+    let loose = Loose::new(pairs);
     let overtaken = overtaken(history, pairs, &loose)?;
     remove_loose(history, pairs, &loose, overtaken)
 }
@@ -71,7 +71,7 @@ pub(super) fn assign(history: &BufferHistory<'_>, pairs: &mut Pairs) -> Result<V
 /// # Errors
 /// Fails if there are too few crashed takes, or they were invoked too late.
 pub(super) fn assign_unordered(history: &BufferHistory<'_>, pairs: &mut Pairs) -> Result<Vec<u64>, Decision> {
-    let loose = Loose::of(pairs);
+    let loose = Loose::new(pairs);
     remove_loose(history, pairs, &loose, 0)
 }
 
@@ -80,7 +80,7 @@ pub(super) fn assign_unordered(history: &BufferHistory<'_>, pairs: &mut Pairs) -
 /// # Errors
 /// Fails if there is no such time for one of them.
 pub(super) fn empty_moments(history: &BufferHistory<'_>, pairs: &Pairs) -> Result<Vec<u64>, Decision> {
-    moments(history, pairs, &Loose::of(pairs))
+    moments(history, pairs, &Loose::new(pairs))
 }
 
 /// Lets crashed takes remove at least so many loose values, and all that were put before the buffer was found empty.
@@ -124,7 +124,7 @@ fn overtaken(history: &BufferHistory<'_>, pairs: &Pairs, loose: &Loose) -> Resul
 /// For each take that found nothing, the first time at which the queue may have been empty.
 fn moments(history: &BufferHistory<'_>, pairs: &Pairs, loose: &Loose) -> Result<Vec<u64>, Decision> {
     let taken: Vec<Pair> = pairs.pairs.iter().filter(|pair| pair.is_taken()).copied().collect();
-    let cover = Cover::of(&taken);
+    let cover = Cover::new(&taken);
     let will_do = |moment: &u64| cover.is_free(*moment) && loose.may_be_gone(*moment);
     let begun = loose.takes.iter().map(|(from, _)| *from);
     let mut candidates: Vec<u64> = cover.ends().chain(begun).filter(will_do).collect();

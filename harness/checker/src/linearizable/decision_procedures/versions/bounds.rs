@@ -31,7 +31,7 @@ impl Bounds {
     ///
     /// # Errors
     /// Fails if a level must begin later than it can.
-    pub(super) fn of(levels: &mut Levels) -> Result<Self, Stop> {
+    pub(super) fn new(levels: &mut Levels) -> Result<Self, Stop> {
         let mut limits = vec![Limit { time: 0, by: None, refused: false }];
         let mut level = 1;
         loop {

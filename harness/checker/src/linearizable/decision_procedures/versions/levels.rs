@@ -25,7 +25,7 @@ pub(super) struct Span {
 pub(super) const NEVER: u64 = u64::MAX;
 
 impl Span {
-    fn of(at: usize, call: &Call<VersionedOp>) -> Self {
+    fn new(at: usize, call: &Call<VersionedOp>) -> Self {
         let time = |event: u64| event.saturating_add(1).min(NEVER - 1);
         Self { call: at, from: time(call.invoke), by: call.complete.map_or(NEVER, time) }
     }
@@ -87,7 +87,7 @@ impl Levels {
     ///
     /// # Errors
     /// Fails if two calls contradict each other, or if a write returned no version.
-    pub(super) fn of(task: &Task<VersionedRegister>) -> Result<Self, Stop> {
+    pub(super) fn new(task: &Task<VersionedRegister>) -> Result<Self, Stop> {
         let base = task.init.map_or(0, |(_, version)| version.saturating_add(1));
         if base == u64::MAX {
             return Err(Stop::Abstain("there are too many versions"));
@@ -132,7 +132,7 @@ impl Levels {
     }
 
     fn add(&mut self, at: usize, call: &Call<VersionedOp>, base: u64) -> Result<(), Stop> {
-        let span = Span::of(at, call);
+        let span = Span::new(at, call);
         let completed = call.complete.is_some();
         let level = match named(&call.op) {
             Ok(Some(level)) => {

@@ -62,8 +62,8 @@ impl DecisionProcedure<VersionedRegister> for VersionRules {
 }
 
 fn arrange(task: &Task<VersionedRegister>) -> Result<Vec<usize>, Stop> {
-    let mut levels = Levels::of(task)?;
-    let bounds = Bounds::of(&mut levels)?;
+    let mut levels = Levels::new(task)?;
+    let bounds = Bounds::new(&mut levels)?;
     let writers = fill::fill(&levels, &bounds)?;
     Ok(order(&levels, &bounds, &writers))
 }

@@ -71,7 +71,7 @@ impl Chains {
             let last = self.block(zone.head).find(|at| list[*at as usize].last_begin == zone.last_begin);
             calls.extend(last.map(|at| self.evidence(list, at)));
         }
-        Failure::of(&calls)
+        Failure::new(&calls)
     }
 
     /// A value that a completed call names was written. So were all values before it in its chain.
@@ -99,7 +99,7 @@ impl Chains {
             let other = std::mem::replace(&mut self.next[link.from as usize], link.to);
             if other != NONE {
                 let both = [other, link.to].map(|at| self.evidence(list, at));
-                Failure::of(&both).keep_if_earlier(first);
+                Failure::new(&both).keep_if_earlier(first);
             }
         }
     }
@@ -122,7 +122,7 @@ impl Chains {
         // The remaining clusters depend on a value that nobody wrote, or form a cycle.
         for at in 0..list.len() as u32 {
             if !walked[at as usize] && self.cause[at as usize] != NONE {
-                Failure::of(&[self.evidence(list, at)]).keep_if_earlier(first);
+                Failure::new(&[self.evidence(list, at)]).keep_if_earlier(first);
             }
         }
     }
@@ -141,7 +141,7 @@ impl Chains {
                 let begin = (earlier, Side::Begin, after);
                 let end = (at, Side::End, cluster.first_end);
                 let clash = if after > cluster.write_begin { &[end, begin][..] } else { &[end] };
-                Failure::of(clash).keep_if_earlier(first);
+                Failure::new(clash).keep_if_earlier(first);
             }
             zone.first_end = zone.first_end.min(cluster.first_end);
             if cluster.last_begin > zone.last_begin {

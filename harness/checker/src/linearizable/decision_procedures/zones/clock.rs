@@ -19,7 +19,7 @@ impl Clock {
     const LATEST: u64 = NEVER as u64 - 2;
 
     /// A clock for calls in order of invocation; `None` if there are too many events.
-    pub(super) fn of<Op>(calls: &[Call<Op>]) -> Option<Self> {
+    pub(super) fn new<Op>(calls: &[Call<Op>]) -> Option<Self> {
         let origin = calls.first().map_or(0, |call| call.invoke);
         let span = calls.last().map_or(0, |call| call.invoke.saturating_sub(origin));
         (span < Self::LATEST).then_some(Self { origin })

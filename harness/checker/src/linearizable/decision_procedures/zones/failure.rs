@@ -23,7 +23,7 @@ pub(super) struct Failure {
 }
 
 impl Failure {
-    pub(super) fn of(calls: &[(u32, Side, Moment)]) -> Self {
+    pub(super) fn new(calls: &[(u32, Side, Moment)]) -> Self {
         let seen = calls.iter().map(|(.., moment)| *moment).max().unwrap_or(0);
         Self { calls: calls.to_vec(), seen }
     }
@@ -55,7 +55,7 @@ pub(super) fn core(
     failure: &Failure,
     reservation: &mut MemoryReservation<'_>,
 ) -> Result<Vec<usize>, Limit> {
-    let joined = UnionFind::of(clusters.list.len(), links, reservation)?;
+    let joined = UnionFind::new(clusters.list.len(), links, reservation)?;
     let mut wanted: Vec<_> =
         failure.calls.iter().map(|(at, side, moment)| (joined.group(*at), *side, *moment)).collect();
     let groups: Vec<u32> = wanted.iter().map(|(group, ..)| *group).collect();
@@ -85,7 +85,7 @@ pub(super) fn core(
 struct UnionFind(Vec<u32>);
 
 impl UnionFind {
-    fn of(count: usize, links: &[Link], reservation: &mut MemoryReservation<'_>) -> Result<Self, Limit> {
+    fn new(count: usize, links: &[Link], reservation: &mut MemoryReservation<'_>) -> Result<Self, Limit> {
         if links.is_empty() {
             return Ok(Self(Vec::new()));
         }

@@ -53,7 +53,7 @@ impl DecisionProcedure<Register> for Zones {
         task: &Task<Register>,
         tracker: &BudgetTracker,
     ) -> Result<Decision, Limit> {
-        let Some(clock) = Clock::of(&task.calls) else {
+        let Some(clock) = Clock::new(&task.calls) else {
             return Ok(Decision::Abstain("there are too many events"));
         };
         let mut reservation = tracker.reservation();
@@ -119,7 +119,7 @@ fn arrange_clusters(
     let mut first = None;
     for (at, cluster) in clusters.list.iter().enumerate() {
         if cluster.first_end < cluster.write_begin {
-            Failure::of(&[(at as u32, Side::End, cluster.first_end)]).keep_if_earlier(&mut first);
+            Failure::new(&[(at as u32, Side::End, cluster.first_end)]).keep_if_earlier(&mut first);
         }
     }
     if let Some(failure) = first {
@@ -133,7 +133,7 @@ fn arrange_clusters(
     });
     let blocks = match Blocks::swept(zones, clusters.list.len(), reservation)? {
         Ok(blocks) => blocks,
-        Err(conflict) => return Ok(Err(Failure::of(&conflict.calls()))),
+        Err(conflict) => return Ok(Err(Failure::new(&conflict.calls()))),
     };
     for at in 0..clusters.list.len() as u32 {
         if clusters.list[at as usize].first_end == NEVER {

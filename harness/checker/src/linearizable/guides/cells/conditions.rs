@@ -114,10 +114,10 @@ pub(super) fn unique_values(cells: &Cells, tracker: &BudgetTracker) -> Result<Op
     let [initial] = cells.initial[..] else { return Ok(None) };
     let unique = |value: u32| {
         let sources = cells.sources[value as usize].len() + usize::from(value == initial);
-        (sources <= 1).then_some(ValueId::of(value))
+        (sources <= 1).then_some(ValueId::new(value))
     };
     let relaxed = (cells.width..).zip(&cells.calls).filter_map(|(own, call)| {
-        let written = |value| unique(value).unwrap_or(ValueId::of(own));
+        let written = |value| unique(value).unwrap_or(ValueId::new(own));
         Some(call.with(match call.op {
             Access::Read(value) => RegisterOp::Read(unique(value)?),
             Access::Write(value) | Access::Append(value) => RegisterOp::Write(written(value)),
@@ -127,7 +127,7 @@ pub(super) fn unique_values(cells: &Cells, tracker: &BudgetTracker) -> Result<Op
             Access::ReadAll(_) | Access::Differs(_) => return None,
         }))
     });
-    let task = Task { init: ValueId::of(initial), calls: relaxed.collect() };
+    let task = Task { init: ValueId::new(initial), calls: relaxed.collect() };
     let silent = tracker.slice(Duration::MAX, tracker.budget().memory_bytes / 2);
     Ok(match Zones.decide(&Register::default(), &task, &silent)? {
         Decision::Illegal { core } => core.into_iter().filter_map(|at| task.calls[at].complete).max(),

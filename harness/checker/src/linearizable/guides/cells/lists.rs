@@ -12,7 +12,10 @@ pub(super) struct Lists {
 
 impl Lists {
     /// So many lists. Each entry is the number of a list, and its next item.
-    pub(super) fn of(count: usize, entries: impl DoubleEndedIterator<Item = (usize, usize)> + Clone) -> Self {
+    pub(super) fn new(
+        count: usize,
+        entries: impl DoubleEndedIterator<Item = (usize, usize)> + Clone,
+    ) -> Self {
         let mut starts = vec![0; count + 1];
         for (list, _) in entries.clone() {
             starts[list] += 1;
@@ -48,7 +51,7 @@ mod tests {
 
     #[test]
     fn items_keep_their_order() {
-        let lists = Lists::of(4, [(2, 7), (0, 9), (2, 5)].into_iter());
+        let lists = Lists::new(4, [(2, 7), (0, 9), (2, 5)].into_iter());
         assert_eq!([&lists[0], &lists[1], &lists[2], &lists[3]], [&[9][..], &[], &[7, 5], &[]]);
     }
 }

@@ -140,7 +140,7 @@ impl Cells {
         cells.completed = cells.by_completion();
         let needs = |at: &usize| cells.calls[*at].op.needs().iter().map(|value| *value as usize);
         let entries = cells.completed.iter().flat_map(|at| needs(at).map(move |value| (value, *at)));
-        cells.observers = Lists::of(cells.sources.len(), entries);
+        cells.observers = Lists::new(cells.sources.len(), entries);
         cells
     }
 
@@ -148,8 +148,8 @@ impl Cells {
         let count = initial.len() * width as usize;
         let entries =
             calls.iter().enumerate().filter_map(|(at, call)| Some((call.op.produces()? as usize, at)));
-        let sources = Lists::of(count, entries);
-        let observers = Lists::of(count, std::iter::empty());
+        let sources = Lists::new(count, entries);
+        let observers = Lists::new(count, std::iter::empty());
         Self { calls, initial, width, sources, observers, completed: Vec::new() }
     }
 

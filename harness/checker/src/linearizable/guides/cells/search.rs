@@ -70,7 +70,7 @@ impl<'a> Search<'a> {
         let values = cells.sources.len();
         let crashed = cells.calls.iter().enumerate().filter(|(_, call)| call.complete.is_none());
         let sources = crashed.filter_map(|(at, call)| Some((call.op.produces()? as usize, at)));
-        let crashed = Lists::of(values + 1, sources.flat_map(|(value, at)| [(value, at), (values, at)]));
+        let crashed = Lists::new(values + 1, sources.flat_map(|(value, at)| [(value, at), (values, at)]));
         let order = Order::new(cells);
         let marks = Vec::new();
         let waiting = Vec::new();

@@ -19,7 +19,7 @@ pub(crate) fn of_set(
     reservation: &mut MemoryReservation<'_>,
 ) -> Result<Box<dyn Guide>, Limit> {
     reserve(task.calls.len(), reservation)?;
-    let mut elements = Elements::of(task);
+    let mut elements = Elements::from_task(task);
     let mut calls = Vec::with_capacity(task.calls.len());
     for call in &task.calls {
         calls.push(call.with(match &call.op {
@@ -60,7 +60,7 @@ struct Elements {
 }
 
 impl Elements {
-    fn of(task: &Task<Set>) -> Self {
+    fn from_task(task: &Task<Set>) -> Self {
         let largest = |call: &Call<SetOp>| match &call.op {
             SetOp::Add(element) | SetOp::Remove(element) | SetOp::Contains(element, _) => Some(*element),
             SetOp::Read(elements) => elements.list().last().copied(),

@@ -22,7 +22,7 @@ pub(crate) fn of_kv(
     reservation: &mut MemoryReservation<'_>,
 ) -> Result<Box<dyn Guide>, Limit> {
     reserve(task.calls.len(), reservation)?;
-    let strings = Strings::of(task).ok_or(Limit::NotApplicable("the appends cannot be told apart"))?;
+    let strings = Strings::new(task).ok_or(Limit::NotApplicable("the appends cannot be told apart"))?;
     reserve(strings.states.len(), reservation)?;
     let Some(appends) = appends_as_accesses(&strings) else { return Ok(Box::new(Pieces::new(strings))) };
     let access = |call: &Call<Step>| match &call.op {
@@ -36,7 +36,7 @@ pub(crate) fn of_kv(
 /// The strings that a call observes, and those from which appends lead to them. No call can tell other strings apart.
 /// `None` if the history has no appends, or if these strings are not known.
 pub(crate) fn observed_strings(task: &Task<Kv>) -> Option<HashSet<Text>> {
-    Strings::of(task).filter(|strings| !strings.pieces.is_empty()).map(|strings| strings.observed())
+    Strings::new(task).filter(|strings| !strings.pieces.is_empty()).map(|strings| strings.observed())
 }
 
 /// What the appends of each piece do, if that is certain. All strings that nobody sees are one more value.

@@ -96,7 +96,7 @@ pub(super) struct Strings {
 
 impl Strings {
     /// `None` if an append may be illegal or without effect, or if there are too many ways to split the strings.
-    pub(super) fn of(task: &Task<Kv>) -> Option<Self> {
+    pub(super) fn new(task: &Task<Kv>) -> Option<Self> {
         let mut strings = Self::default();
         strings.initial = strings.written(&task.init);
         strings.calls = task.calls.iter().map(|call| call.with(strings.step(&call.op))).collect();

@@ -42,7 +42,7 @@ impl Checker for EtcdRequests {
     }
 
     fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["stale-revision", "wrong-response", "unexplained-revision"]);
+        let mut findings = Findings::new(&["stale-revision", "wrong-response", "unexplained-revision"]);
         // A request that cannot be read may have changed anything, so no other finding would be certain.
         let requests = match Requests::read(&seen.operations) {
             Ok(requests) => requests,

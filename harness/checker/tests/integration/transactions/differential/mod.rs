@@ -34,7 +34,7 @@ fn text(events: &[Event]) -> String {
 /// Checks that exactly these levels hold.
 fn expect(events: &[Event], holding: &[Level]) {
     let history = Builder::of(events).unwrap();
-    let analysis = Analysis::of(&history, Level::STRICT, &Budget::default());
+    let analysis = Analysis::new(&history, Level::STRICT, &Budget::default());
     for (name, level) in Level::ALL {
         let expected = if holding.contains(&level) { Verdict::Valid } else { Verdict::Invalid };
         assert_eq!(
@@ -50,7 +50,7 @@ fn expect(events: &[Event], holding: &[Level]) {
 /// Checks the certificate and the minimal history of one level.
 fn prove(events: &[Event], level: Level) -> Option<Certificate> {
     let history = Builder::of(events).unwrap();
-    let analysis = Analysis::of(&history, level, &Budget::default());
+    let analysis = Analysis::new(&history, level, &Budget::default());
     let verdict = analysis.judgement().valid;
     let certificate = analysis.certificate();
     assert_eq!(
@@ -61,7 +61,7 @@ fn prove(events: &[Event], level: Level) -> Option<Certificate> {
     );
     if let Some(minimal) = analysis.minimal() {
         assert_eq!(
-            Analysis::of(&Builder::of(&minimal).unwrap(), level, &Budget::default()).verdict(level),
+            Analysis::new(&Builder::of(&minimal).unwrap(), level, &Budget::default()).verdict(level),
             Verdict::Invalid,
             "{level}:\n{}",
             text(events)

@@ -59,7 +59,7 @@ impl<S: Scheduler> Follower<'_, S> {
                         states.iter().map(|(state, count)| format!("{count} {state}")).collect();
                     let all = u64::from(self.shards);
                     let left = missing.len() as u64;
-                    view.count(Tally { now: states.join(", "), ..Tally::of(all - left, all, "shard") });
+                    view.count(Tally { now: states.join(", "), ..Tally::new(all - left, all, "shard") });
                 }
                 Activity::Stuck(why) => {
                     self.scheduler.cancel()?;

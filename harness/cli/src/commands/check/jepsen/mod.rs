@@ -32,7 +32,7 @@ pub struct Test {
 
 impl Test {
     /// The test of a history that has one of Jepsen's names for it.
-    pub fn of(args: &CheckArgs) -> Option<Self> {
+    pub fn new(args: &CheckArgs) -> Option<Self> {
         let file = args.file.canonicalize().ok().filter(|_| directory::is_history(&args.file))?;
         let directory = file.parent()?;
         let name = |path: Option<&Path>| Some(path?.file_name()?.to_string_lossy().into_owned());

@@ -130,7 +130,7 @@ impl TestDriver for HostDriver {
     fn request(&mut self, node: NodeId, script: Script) -> Option<Ticket> {
         let request = self.requests;
         self.requests += 1;
-        let ticket = self.at(node).host.request(request, Body::of(&Request::Play { name: request, script }));
+        let ticket = self.at(node).host.request(request, Body::new(&Request::Play { name: request, script }));
         self.run(node);
         ticket
     }

@@ -72,7 +72,7 @@ impl TestDriver for SimDriver {
     fn request(&mut self, node: NodeId, script: Script) -> Option<Ticket> {
         let request = self.requests;
         self.requests += 1;
-        self.cluster.request(node, request, &Body::of(&Request::Play { name: request, script }))
+        self.cluster.request(node, request, &Body::new(&Request::Play { name: request, script }))
     }
 
     fn deliver(&mut self, from: NodeId, to: NodeId, number: u64, script: Script) {

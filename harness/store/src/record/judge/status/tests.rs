@@ -36,7 +36,7 @@ fn judged_with_pids(
     let mut judge = StatusJudge::new(info, faults.to_vec());
     for &(second, node, status) in lines {
         let status = status.map(|(role, term, index)| {
-            Status { term: Some(term), ..Status::of(role) }.with(Status::COMMIT_INDEX, index)
+            Status { term: Some(term), ..Status::new(role) }.with(Status::COMMIT_INDEX, index)
         });
         judge.add(StatusSample { time: second * SECOND, node: NodeId::new(node), status, pid: pid(second) });
     }
@@ -122,7 +122,7 @@ fn a_leader_without_a_term_is_not_blamed() {
     let info = reporting(&[Reported::Term]);
     let mut judge = StatusJudge::new(&info, Vec::new());
     for (node, term) in [(1, Some(1)), (2, None)] {
-        let status = Some(Status { term, ..Status::of("leader") });
+        let status = Some(Status { term, ..Status::new("leader") });
         judge.add(StatusSample { time: SECOND, node: NodeId::new(node), status, pid: None });
     }
     assert_eq!(judge.finish().valid, Verdict::Unknown);
