@@ -22,7 +22,7 @@ fn succeeds(request: &Value) -> Sample {
     sample(request, Ok(json!({"type": format!("{}_ok", Body::new(request).kind())})), REQUEST)
 }
 
-pub(crate) fn of(file: &Description, supports: &[&str]) -> Samples {
+pub(crate) fn requests(file: &Description, supports: &[&str]) -> Samples {
     let mut samples = if supports.contains(&"write") { of_store(supports) } else { of_others() };
     samples.in_order.push(succeeds(&json!({"type": "txn", "txn": [["r", 1, null]]})));
     samples.in_order.retain(|sample| supports.contains(&sample.request.kind()));

@@ -186,6 +186,9 @@ impl System for Described {
     }
 
     fn samples(&self) -> Samples {
-        crate::samples::of(&self.usual, &self.info.supports.iter().map(String::as_str).collect::<Vec<_>>())
+        crate::samples::requests(
+            &self.usual,
+            &self.info.supports.iter().map(String::as_str).collect::<Vec<_>>(),
+        )
     }
 }

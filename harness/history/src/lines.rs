@@ -30,7 +30,7 @@ impl Lines {
     }
 
     /// The line of the event with this index; `None` if the file has no lines.
-    pub fn of(&self, index: u64) -> Option<u64> {
+    pub fn line(&self, index: u64) -> Option<u64> {
         let at = self.jumps.partition_point(|(first, _)| *first <= index).checked_sub(1)?;
         let (first, line) = self.jumps[at];
         Some(line.saturating_add(index - first))
@@ -38,7 +38,7 @@ impl Lines {
 
     /// The file, and the line of the event with this index if there is one: `history.jsonl:12`.
     pub fn location(&self, path: &Path, index: u64) -> String {
-        match self.of(index) {
+        match self.line(index) {
             Some(line) => format!("{}:{line}", path.display()),
             None => path.display().to_string(),
         }
@@ -52,7 +52,7 @@ mod tests {
     #[test]
     fn lines_are_known_beyond_gaps() {
         let mut lines = Lines::default();
-        assert_eq!(lines.of(0), None);
+        assert_eq!(lines.line(0), None);
         for (index, line) in [(0, 1), (1, 2), (2, 5), (3, 6)] {
             lines.note(index, line);
         }
@@ -60,7 +60,7 @@ mod tests {
         further.note(0, 2);
         further.note(1, 3);
         lines.extend(4, 6, &further);
-        let found: Vec<_> = (0..6).filter_map(|index| lines.of(index)).collect();
+        let found: Vec<_> = (0..6).filter_map(|index| lines.line(index)).collect();
         assert_eq!(found, [1, 2, 5, 6, 8, 9]);
         assert_eq!(lines.jumps.len(), 3);
     }

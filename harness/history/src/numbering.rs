@@ -32,8 +32,8 @@ pub struct Numbering {
 
 impl Numbering {
     /// The number of the event with this index. Both events of a whole operation have the same number.
-    pub fn of(&self, index: u64) -> u64 {
-        self.numbers.of(index).unwrap_or(index)
+    pub fn number(&self, index: u64) -> u64 {
+        self.numbers.line(index).unwrap_or(index)
     }
 
     /// The name that a process has in the file; `None` if it is the one that the process prints.
@@ -55,7 +55,7 @@ impl Numbering {
     pub fn reordered(&self, indices: impl IntoIterator<Item = u64>) -> Self {
         let mut numbers = Lines::default();
         for (new, old) in (0..).zip(indices) {
-            numbers.note(new, self.of(old));
+            numbers.note(new, self.number(old));
         }
         Self { names: self.names.clone(), time_zero: self.time_zero.clone(), numbers, ..*self }
     }
@@ -117,7 +117,7 @@ impl Numbers {
         if !self.has_falling_index {
             return true;
         }
-        let mut indices: Vec<_> = (0..self.events).map(|event| self.indices.of(event)).collect();
+        let mut indices: Vec<_> = (0..self.events).map(|event| self.indices.line(event)).collect();
         indices.sort_unstable();
         indices.dedup();
         indices.len() as u64 == self.records

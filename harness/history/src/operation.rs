@@ -153,7 +153,7 @@ impl PairError {
             PairError::NothingOpen { index, .. } | PairError::TimeBackwards { index, .. } => (index, None),
         };
         for index in open.into_iter().chain([index]) {
-            *index = numbering.of(*index);
+            *index = numbering.number(*index);
         }
         self
     }

@@ -142,7 +142,7 @@ impl ParseError {
     }
 
     /// Converts the error to a [`ReadError`] that names the file.
-    pub(crate) fn of(self, path: &Path) -> ReadError {
+    pub(crate) fn in_file(self, path: &Path) -> ReadError {
         let path = path.to_owned();
         match self {
             ParseError::Foreign(found) => ReadError::Foreign { path, found },

@@ -17,7 +17,8 @@ impl Schedule {
     /// A fault with which more nodes crash or are Byzantine than is assumed.
     pub(crate) fn exceeds(&self, assumes: &Assumptions) -> Option<&TimedFault> {
         let mut byzantine = self.faults.iter().filter(|timed| timed.fault.kind() == FaultKind::Byzantine);
-        let has_too_many = nodes_hit(byzantine.clone()) > usize::from(assumes.byzantine_nodes.of(self.nodes));
+        let has_too_many =
+            nodes_hit(byzantine.clone()) > usize::from(assumes.byzantine_nodes.count(self.nodes));
         byzantine.next_back().filter(|_| has_too_many).or_else(|| self.first_over(assumes.crash_limit()?))
     }
 

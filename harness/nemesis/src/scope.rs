@@ -148,7 +148,7 @@ impl Scope {
 
     /// The usual number of Byzantine nodes in a cluster: as many as are tolerated, or one more beyond the assumptions.
     pub fn byzantine_nodes(&self, nodes: u16) -> u16 {
-        self.assumes.byzantine_nodes.of(nodes) + u16::from(self.is_beyond)
+        self.assumes.byzantine_nodes.count(nodes) + u16::from(self.is_beyond)
     }
 
     /// Whether the target tolerates any Byzantine nodes.

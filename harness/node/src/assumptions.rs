@@ -78,7 +78,7 @@ pub enum ByzantineNodes {
 
 impl ByzantineNodes {
     /// The number of Byzantine nodes that are tolerated in a cluster of `nodes`.
-    pub fn of(self, nodes: u16) -> u16 {
+    pub fn count(self, nodes: u16) -> u16 {
         match self {
             ByzantineNodes::None => 0,
             ByzantineNodes::FewerThanOneIn(number) => nodes.saturating_sub(1) / number.max(1),

@@ -53,7 +53,7 @@ impl Points {
     }
 
     /// The operations of this name that were kept, each with the position of its outcome in [`OUTCOMES`].
-    pub(crate) fn of<'a>(&'a self, f: &str) -> impl Iterator<Item = (usize, Sample)> + Clone + use<'a> {
+    pub(crate) fn samples<'a>(&'a self, f: &str) -> impl Iterator<Item = (usize, Sample)> + Clone + use<'a> {
         let all = self.by_name.get(f).into_iter().flatten().enumerate();
         all.flat_map(|(outcome, series)| series.samples.iter().map(move |sample| (outcome, *sample)))
     }
@@ -137,7 +137,7 @@ mod tests {
                 complete_index: None,
             });
         }
-        let kept: Vec<_> = points.of("read").collect();
+        let kept: Vec<_> = points.samples("read").collect();
         assert!(kept.len() < 1_000 && points.count == 20_000, "{}", kept.len());
         assert!(kept.contains(&(0, Sample { at_ns: 7_777, latency_ns: 1_000_001 })));
         assert!(kept.contains(&(1, Sample { at_ns: 500, latency_ns: 1_000 })));

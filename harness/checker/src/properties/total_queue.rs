@@ -56,7 +56,7 @@ struct Queue<'a> {
 }
 
 impl<'a> Queue<'a> {
-    fn of(&mut self, value: &'a Value) -> &mut ValueHistory<'a> {
+    fn history(&mut self, value: &'a Value) -> &mut ValueHistory<'a> {
         let Queue { values, in_order, .. } = self;
         values.entry(value).or_insert_with(|| {
             in_order.push(value);
@@ -69,13 +69,13 @@ impl<'a> Queue<'a> {
         match (operation.f.as_str(), operation.outcome) {
             ("enqueue", Outcome::Fail) | ("drain", Outcome::Fail) => {}
             ("enqueue", outcome) => {
-                let history = self.of(&operation.input);
+                let history = self.history(&operation.input);
                 history.attempts += 1;
                 history.first_attempt = history.first_attempt.or(Some(operation));
                 history.acknowledged.extend((outcome == Outcome::Ok).then_some(operation));
             }
             ("dequeue", Outcome::Ok) if operation.output.is_null() => self.last_empty = Some(operation),
-            ("dequeue", Outcome::Ok) => self.of(&operation.output).taken.push(operation),
+            ("dequeue", Outcome::Ok) => self.history(&operation.output).taken.push(operation),
             ("dequeue", Outcome::Fail) => {
                 let empty = operation.error.as_ref().is_none_or(|error| error.kind.contains("empty"));
                 self.last_empty = empty.then_some(operation).or(self.last_empty);
@@ -87,7 +87,7 @@ impl<'a> Queue<'a> {
                 let taken =
                     taken.ok_or_else(|| message!("drain with a list, found {}", show(&operation.output)))?;
                 for value in taken.iter() {
-                    self.of(value).taken.push(operation);
+                    self.history(value).taken.push(operation);
                 }
                 self.last_empty = Some(operation);
             }

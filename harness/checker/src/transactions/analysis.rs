@@ -198,8 +198,8 @@ impl<'h> Analysis<'h> {
     pub(crate) fn search(&self, level: Level) -> Result<Vec<Id>, Stop> {
         let (graph, readers) = if level.0 == Base::RepeatableRead { self.of_items() } else { self.whole() };
         // Cursor stability has no anti-dependencies, except those that the chains stand for.
-        let nobody =
-            (level == cursor::LEVEL).then(|| Groups::of(self.facts.versions.len(), std::iter::empty()));
+        let nobody = (level == cursor::LEVEL)
+            .then(|| Groups::from_pairs(self.facts.versions.len(), std::iter::empty()));
         let readers = nobody.as_ref().unwrap_or(readers);
         let work = if level == self.level && !self.is_side {
             u64::MAX

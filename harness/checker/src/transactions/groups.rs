@@ -21,7 +21,7 @@ impl<T: Copy + Default> Groups<T> {
     }
 
     /// Sorts pairs into so many lists, and keeps their order.
-    pub fn of(count: usize, pairs: impl Iterator<Item = (Id, T)> + Clone) -> Self {
+    pub fn from_pairs(count: usize, pairs: impl Iterator<Item = (Id, T)> + Clone) -> Self {
         let mut starts = vec![0_u32; count + 2];
         for (group, _) in pairs.clone() {
             starts[group as usize + 2] += 1;

@@ -26,7 +26,7 @@ impl Checker for Isolation {
     }
 
     fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
-        Builder::of(seen.events).map_or_else(
+        Builder::from_events(seen.events).map_or_else(
             |(event, why)| {
                 let mut judgement = Judgement::new(Verdict::Unknown);
                 judgement.unknown("unsupported", message!("{}: {why}", wording::event(event)));

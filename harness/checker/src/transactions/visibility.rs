@@ -321,11 +321,12 @@ impl Clocks {
     /// Of each session, the last writer in the causal past of the reader, unless it is in that of the version's writer too.
     fn sights(&self, facts: &Facts<'_>, visit: Visit<'_>) {
         let keys = facts.history.keys.len();
-        let writers = Groups::of(
+        let writers = Groups::from_pairs(
             keys,
             facts.writes.pairs().map(|(txn, (key, _))| (key, (self.sessions[txn as usize], txn))),
         );
-        let reads = Groups::of(keys, facts.reads.pairs().map(|(txn, (key, version))| (key, (txn, version))));
+        let reads =
+            Groups::from_pairs(keys, facts.reads.pairs().map(|(txn, (key, version))| (key, (txn, version))));
         let nothing = vec![0; self.width];
         for key in 0..keys as Id {
             let mut writers = writers.get(key).to_vec();

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use crate::support::{json, latest, ordalia_with, results, status, stderr_of};
 
-fn of(results: &Path, args: &[&str]) -> Output {
+fn run_in(results: &Path, args: &[&str]) -> Output {
     ordalia_with(&[&["results", "--results", results.to_str().unwrap()], args].concat())
 }
 
@@ -45,7 +45,7 @@ fn list_filters_runs_and_prints_the_newest_first() {
     store(root, "b.w", "20260102T000000Z-3", Some("\"unknown\""));
     store(root, "a.w", "20260102T000001Z-4", None);
     let runs = |args: &[&str]| -> Vec<u64> {
-        let output = of(root, &[&["list", "--json"], args].concat());
+        let output = run_in(root, &[&["list", "--json"], args].concat());
         let rows: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
         rows.as_array().unwrap().iter().map(|row| row["seed"].as_u64().unwrap()).collect()
     };
@@ -55,8 +55,8 @@ fn list_filters_runs_and_prints_the_newest_first() {
     assert_eq!(runs(&["--verdict", "unjudged"]), [4]);
     assert_eq!(runs(&["--limit", "1"]), [2]);
     assert_eq!(runs(&["--since", "1d"]), [0; 0]);
-    assert!(stdout_of(&of(root, &["list"])).starts_with("invalid  a.w/20260103T000000Z-2"));
-    assert_eq!(status(&of(root, &["list", "--since", "soon"])), 254);
+    assert!(stdout_of(&run_in(root, &["list"])).starts_with("invalid  a.w/20260103T000000Z-2"));
+    assert_eq!(status(&run_in(root, &["list", "--since", "soon"])), 254);
 }
 
 #[test]
@@ -76,12 +76,12 @@ fn gc_removes_only_valid_runs_that_nothing_refers_to() {
     std::os::unix::fs::symlink("a.w/20260101T000000Z-1", root.join("latest")).unwrap();
 
     fs::write(newest.join("history.jsonl"), "\n".repeat(9999)).unwrap();
-    let planned = stdout_of(&of(root, &["gc", "--keep", "1", "--older-than", "1d"]));
+    let planned = stdout_of(&run_in(root, &["gc", "--keep", "1", "--older-than", "1d"]));
     assert!(planned.contains("would remove a.w/20260101T000000Z-1"), "{planned}");
     assert!(planned.contains("would compress 1 run") && planned.contains("--yes"), "{planned}");
     assert!(valid.exists() && newest.join("history.jsonl").exists());
 
-    let done = stdout_of(&of(root, &["gc", "--keep", "1", "--older-than", "1d", "--yes"]));
+    let done = stdout_of(&run_in(root, &["gc", "--keep", "1", "--older-than", "1d", "--yes"]));
     assert!(done.contains("removed 1 run") && done.contains("kept 1 run: not valid"), "{done}");
     assert!(!valid.exists());
     for kept in [&invalid, &unjudged, &referred, &newest] {
@@ -94,18 +94,18 @@ fn gc_removes_only_valid_runs_that_nothing_refers_to() {
     }
     assert_eq!(fs::canonicalize(latest(root)).unwrap(), fs::canonicalize(&newest).unwrap());
 
-    let done = stdout_of(&of(root, &["rm", "a.w/20260101T000000Z-4", invalid.to_str().unwrap()]));
+    let done = stdout_of(&run_in(root, &["rm", "a.w/20260101T000000Z-4", invalid.to_str().unwrap()]));
     assert!(done.contains("it was used by campaigns/nightly/20260101T000000Z"), "{done}");
     assert!(!referred.exists() && !invalid.exists());
     assert_eq!(fs::read_to_string(root.join("removed.jsonl")).unwrap().lines().count(), 3);
-    let refused = of(root, &["rm", "campaigns/nightly/20260101T000000Z", "a.w/20260105T000000Z-9"]);
+    let refused = run_in(root, &["rm", "campaigns/nightly/20260101T000000Z", "a.w/20260105T000000Z-9"]);
     assert_eq!(status(&refused), 254);
     assert!(campaign.exists(), "one name was wrong, but another directory was removed");
     for wrong in ["campaigns", "campaigns/nightly", "a.w", "..", "/tmp", "."] {
-        assert_eq!(status(&of(root, &["rm", wrong])), 254, "{wrong}");
+        assert_eq!(status(&run_in(root, &["rm", wrong])), 254, "{wrong}");
     }
     fs::create_dir(root.join("a.w/20260106T000000Z-6")).unwrap();
-    stdout_of(&of(root, &["rm", "campaigns/nightly/20260101T000000Z", "a.w/20260106T000000Z-6"]));
+    stdout_of(&run_in(root, &["rm", "campaigns/nightly/20260101T000000Z", "a.w/20260106T000000Z-6"]));
     assert!(!campaign.exists());
 }
 
@@ -121,20 +121,20 @@ fn a_run_is_shown_and_two_are_compared() {
     };
     let first = sim("1", &[]);
     let second = sim("2", &["-r", "50"]);
-    let shown = stdout_of(&of(root, &["show"]));
+    let shown = stdout_of(&run_in(root, &["show"]));
     assert!(shown.contains("to repeat: ordalia sim raft-kv") && shown.contains("VALID"), "{shown}");
     let shown: serde_json::Value =
-        serde_json::from_slice(&of(root, &["show", "--json", first.to_str().unwrap()]).stdout).unwrap();
+        serde_json::from_slice(&run_in(root, &["show", "--json", first.to_str().unwrap()]).stdout).unwrap();
     assert_eq!(shown["settings"], json(&first.join("run.json")));
     assert!(shown["metrics"]["ok"].as_u64().unwrap() > 0);
     let names = [&first, &second]
         .map(|run| run.strip_prefix(fs::canonicalize(root).unwrap()).unwrap().to_str().unwrap());
-    let differ = stdout_of(&of(root, &["diff", names[0], names[1]]));
+    let differ = stdout_of(&run_in(root, &["diff", names[0], names[1]]));
     for word in ["rate", "seed", "linearizable", "ok_per_s"] {
         assert!(differ.contains(word), "{word}: {differ}");
     }
     assert!(!differ.contains("time_limit_ms"), "this setting is equal: {differ}");
-    assert_eq!(status(&of(root, &["show", "a.w/nothing"])), 254);
+    assert_eq!(status(&run_in(root, &["show", "a.w/nothing"])), 254);
 }
 
 #[test]
@@ -147,7 +147,7 @@ fn control_characters_in_stored_runs_do_not_reach_the_terminal() {
     fs::write(run.join("run.json"), info).unwrap();
     let run = run.to_str().unwrap();
     for args in [&["list"][..], &["list", "--json"], &["show", run], &["diff", run, run]] {
-        let output = of(directory.path(), args);
+        let output = run_in(directory.path(), args);
         let printed = stderr_of(&output) + &String::from_utf8_lossy(&output.stdout);
         assert!(printed.contains("2J") || args[0] == "diff", "{args:?}: {printed}");
         assert!(!printed.contains(|c: char| c.is_control() && c != '\n'), "{args:?}: {printed:?}");
@@ -167,7 +167,7 @@ fn thousands_of_runs_are_listed_quickly() {
     }
     for args in [&["list"][..], &["list", "--limit", "0"], &["gc", "--keep", "100"]] {
         let begun = Instant::now();
-        stdout_of(&of(directory.path(), args));
+        stdout_of(&run_in(directory.path(), args));
         println!("{args:?}: {:?}", begun.elapsed());
         assert!(begun.elapsed() < Duration::from_secs(20));
     }

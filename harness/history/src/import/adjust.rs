@@ -222,7 +222,7 @@ impl Recorded {
         self.numbering = self.numbering.reordered(self.events.iter().flat_map(doubled));
         let lines = std::mem::take(&mut self.lines);
         for event in std::mem::take(&mut self.events) {
-            let line = lines.of(event.index).unwrap_or_default();
+            let line = lines.line(event.index).unwrap_or_default();
             let invocation = event.process.is_client().then(|| Event {
                 kind: EventType::Invoke,
                 error: None,

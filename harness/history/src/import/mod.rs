@@ -70,7 +70,7 @@ impl Import {
     /// there is one.
     pub fn read(&self, path: &Path) -> Result<Recorded, ReadError> {
         let (format, input) = self.open(path)?;
-        self.collect(format, input, path).map_err(|error| error.of(path))
+        self.collect(format, input, path).map_err(|error| error.in_file(path))
     }
 
     /// Reads a file like [`Self::read`], but leaves its events packed. The [`Recorded`] has none. The limit of memory is for
@@ -81,7 +81,7 @@ impl Import {
     /// there is one.
     pub fn read_packed(&self, path: &Path) -> Result<(PackedEvents, Recorded), ReadError> {
         let (format, mut input) = self.open(path)?;
-        self.pack(format, &mut input, path, PackedEvents::bytes).map_err(|error| error.of(path))
+        self.pack(format, &mut input, path, PackedEvents::bytes).map_err(|error| error.in_file(path))
     }
 
     pub(crate) fn collect(
@@ -143,7 +143,7 @@ impl Import {
                 }
             })
         };
-        recorded.map_err(|error| error.of(path))
+        recorded.map_err(|error| error.in_file(path))
     }
 
     /// Streams the transactions of a format with sessions. No setting applies to them, since they have no names and only
@@ -169,7 +169,7 @@ impl Import {
     }
 
     fn open(&self, path: &Path) -> Result<(Format, Box<dyn BufRead>), ReadError> {
-        if let Some(input) = go::open_report(path).map_err(|error| error.of(path))? {
+        if let Some(input) = go::open_report(path).map_err(|error| error.in_file(path))? {
             return Ok((Format::Jsonl, input));
         }
         if path.is_dir() {
@@ -180,13 +180,16 @@ impl Import {
                 .map_or(Ok((Format::Cobra, Box::new(std::io::empty()))), |file| self.open(file));
         }
         let (head, mut input) =
-            with_head(open(path)?, CHUNK_BYTES).map_err(|error| ParseError::Io(error).of(path))?;
+            with_head(open(path)?, CHUNK_BYTES).map_err(|error| ParseError::Io(error).in_file(path))?;
         let text = head.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&head);
         input.consume(head.len() - text.len());
         if self.format != Some(Format::Dbcop) {
-            demand_utf8(text).map_err(|error| error.of(path))?;
+            demand_utf8(text).map_err(|error| error.in_file(path))?;
         }
-        Ok((self.format.map_or_else(|| detect(text), Ok).map_err(|error| error.of(path))?, Box::new(input)))
+        Ok((
+            self.format.map_or_else(|| detect(text), Ok).map_err(|error| error.in_file(path))?,
+            Box::new(input),
+        ))
     }
 
     fn scan(

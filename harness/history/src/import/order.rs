@@ -89,7 +89,7 @@ impl Collector {
                 .extend((!recorded.has_whole_operations).then(|| describe_disorder(&times, &order, &scale)));
         }
         for (index, before) in (0..).zip(&order) {
-            recorded.lines.note(index, self.lines.of(*before).unwrap_or_default());
+            recorded.lines.note(index, self.lines.line(*before).unwrap_or_default());
         }
         self.events.select(&mut order.into_iter(), &mut |event| {
             let at = event.index as usize;

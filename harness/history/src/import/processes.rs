@@ -36,7 +36,12 @@ impl Processes {
         self.unnamed > 0 || self.open.is_some()
     }
 
-    pub fn of(&mut self, found: Option<&Value>, origin: Origin, line: u64) -> Result<Process, ParseError> {
+    pub fn resolve(
+        &mut self,
+        found: Option<&Value>,
+        origin: Origin,
+        line: u64,
+    ) -> Result<Process, ParseError> {
         let is_mixed =
             if found.is_some() { self.are_invented() } else { self.has_numbers || !self.named.is_empty() };
         match found {
@@ -75,13 +80,17 @@ impl Processes {
         }
     }
 
-    /// What [`Self::of`] gives for a number.
+    /// What [`Self::resolve`] gives for a number.
     #[inline]
     pub fn numbered(&mut self, number: u64, line: u64) -> Result<Process, ParseError> {
         if self.has_numbers {
             return Ok(Process::Client(number));
         }
-        self.of(Some(&number.into()), Origin { kind: EventType::Invoke, is_whole: false, is_own: true }, line)
+        self.resolve(
+            Some(&number.into()),
+            Origin { kind: EventType::Invoke, is_whole: false, is_own: true },
+            line,
+        )
     }
 
     fn client(&mut self, found: &Value) -> Process {

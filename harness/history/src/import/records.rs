@@ -184,7 +184,7 @@ impl<'a> Records<'a> {
         }
         let index = fields.take(Field::Index).and_then(|index| index.as_u64());
         let origin = Origin { kind: outcome.kind, is_whole, is_own: fields.is_of_jepsen && index.is_some() };
-        let process = self.processes.of(fields.take(Field::Process).as_ref(), origin, line)?;
+        let process = self.processes.resolve(fields.take(Field::Process).as_ref(), origin, line)?;
         // Locks need no values, but reads and writes do.
         self.has_values |= fields.has(Field::F) && !fields.is(READS) && !fields.is(WRITES);
         let (argument, mut value) = values(&mut fields, &outcome, is_whole, line)?;

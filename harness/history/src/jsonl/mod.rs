@@ -36,7 +36,7 @@ pub fn read(path: &Path) -> Result<Recorded, ReadError> {
 /// # Errors
 /// Fails if the stream cannot be read, or is not a history.
 pub fn read_from(reader: impl BufRead, path: &Path) -> Result<Recorded, ReadError> {
-    parse(reader).map_err(|error| error.of(path))
+    parse(reader).map_err(|error| error.in_file(path))
 }
 
 /// Reads a history from a stream, and hands its events to `take` in order, some thousands at a time. The result has no events.
@@ -49,7 +49,7 @@ pub fn stream(
     path: &Path,
     take: &mut dyn FnMut(Vec<Event>),
 ) -> Result<Recorded, ReadError> {
-    parse_blocks(reader, take).map_err(|error| error.of(path))
+    parse_blocks(reader, take).map_err(|error| error.in_file(path))
 }
 
 /// Reads a history from a stream.
@@ -140,7 +140,7 @@ impl Joined {
         self.recorded.lines.extend(known, self.lines + 1, &block.event_lines);
         for (expected, event) in (known..).zip(&block.events) {
             if event.index != expected {
-                let line = self.recorded.lines.of(expected).unwrap_or_default();
+                let line = self.recorded.lines.line(expected).unwrap_or_default();
                 return Err(ParseError::Index { line, expected, found: event.index });
             }
         }

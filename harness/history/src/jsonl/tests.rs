@@ -79,8 +79,8 @@ fn blocks_are_joined_in_order() {
     let recorded = reading(&lines.join("\n")).unwrap();
     assert_eq!(recorded.events.len(), count);
     assert!(recorded.events.iter().enumerate().all(|(at, event)| event.index == at as u64));
-    assert_eq!(recorded.lines.of(0), Some(1));
-    assert_eq!(recorded.lines.of(count as u64 - 1), Some(count as u64 + 1));
+    assert_eq!(recorded.lines.line(0), Some(1));
+    assert_eq!(recorded.lines.line(count as u64 - 1), Some(count as u64 + 1));
     let damaged = count - 1000;
     lines[damaged] = "{}".to_owned();
     let error = reading(&lines.join("\n")).unwrap_err().to_string();

@@ -187,7 +187,7 @@ fn trial(rng: &mut Rng, directory: &Path) -> bool {
     let Ok(recorded) = read_auto(&path) else { return false };
     let events = recorded.events;
     if let Err(error) = pair(&events) {
-        assert!(recorded.lines.of(error.index()).is_some(), "{error} has no line");
+        assert!(recorded.lines.line(error.index()).is_some(), "{error} has no line");
     }
     assert_eq!(again(&directory.join("again.jsonl"), Format::Jsonl, &events), events);
     if events.is_sorted_by_key(|event| event.time) {

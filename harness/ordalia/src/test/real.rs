@@ -74,7 +74,7 @@ impl RealTest {
         let target = entry.make(&plan)?;
         let mut plan = with_usual_rate(plan, &workload).with_seed(seed).with_real_defaults();
         plan.nodes = Some(nodes);
-        plan.concurrency = plan.concurrency.map(|clients| Concurrency::Total(clients.of(nodes)));
+        plan.concurrency = plan.concurrency.map(|clients| Concurrency::Total(clients.total(nodes)));
         plan.workload = Some(workload.name.clone());
         let scope = real_scope(target.as_ref(), entry.nodes(), &plan);
         // Without link faults there is no need for proxies.

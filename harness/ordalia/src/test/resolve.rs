@@ -117,7 +117,7 @@ fn check_own(own: &TargetEntry, plan: &TestPlan, nodes: Option<u16>) -> Result<(
         (own.check_options)(settings, nodes).map_err(|why| Failure::wrong("options", why))?;
     }
     let Some(byzantine) = plan.byzantine_nodes else { return Ok(()) };
-    let tolerated = (own.topology.fault_model)(&plan.options).assumes.byzantine_nodes.of(nodes);
+    let tolerated = (own.topology.fault_model)(&plan.options).assumes.byzantine_nodes.count(nodes);
     if byzantine > nodes {
         return Err(Failure::usage(format!(
             "--byzantine-nodes: expected at most the {nodes} nodes of the cluster, found {byzantine}"

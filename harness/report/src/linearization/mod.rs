@@ -61,7 +61,7 @@ impl LinearizationPage<'_> {
 
     /// The number by which the reader finds the event with this index.
     fn number(&self, index: u64) -> u64 {
-        self.numbering.map_or(index, |numbering| numbering.of(index))
+        self.numbering.map_or(index, |numbering| numbering.number(index))
     }
 
     /// Names the performer of an operation: `client 3`, or in a file `process 3` or `process alice`.

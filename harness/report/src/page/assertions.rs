@@ -7,7 +7,7 @@ use crate::load::Loaded;
 use crate::markup::scrolling;
 
 /// What the nodes asserted; `None` if they asserted nothing.
-pub(super) fn of(loaded: &Loaded) -> Option<&Assertions> {
+pub(super) fn recorded(loaded: &Loaded) -> Option<&Assertions> {
     loaded.info.as_ref().map(|info| &info.assertions).filter(|assertions| !assertions.is_empty())
 }
 

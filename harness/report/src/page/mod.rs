@@ -127,7 +127,7 @@ fn contents(loaded: &Loaded, has_finding: bool, sections: &[Shown]) -> Markup {
             a href="#nodes" { "Nodes" }
             a href="#links" { "Links" }
             a href="#faults" { "Faults" }
-            @if assertions::of(loaded).is_some() { a href="#assertions" { "Assertions" } }
+            @if assertions::recorded(loaded).is_some() { a href="#assertions" { "Assertions" } }
             a href="#operations" { "Operations" }
         }
     }

@@ -24,7 +24,10 @@ pub(super) fn draw(loaded: &Loaded, finding: Option<&Explanation<'_>>) -> Result
     let of_clients = statistics.by_name.iter().filter(|(_, tally)| tally.has_clients);
     let names: Vec<String> = of_clients.map(|(name, _)| name.to_string()).collect();
     let points = names.iter().enumerate().flat_map(|(position, name)| {
-        statistics.points.of(name).map(move |(outcome, sample)| (sample, position * OUTCOMES.len() + outcome))
+        statistics
+            .points
+            .samples(name)
+            .map(move |(outcome, sample)| (sample, position * OUTCOMES.len() + outcome))
     });
     let Some(y) = span(points.clone().map(|(sample, _)| sample.latency_ns)) else { return Ok(None) };
     let frame = Frame::new(0, loaded.end_ns, HEIGHT, &loaded.windows);

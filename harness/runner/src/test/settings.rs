@@ -43,7 +43,7 @@ impl TestSettings {
 
     /// The number of client threads.
     pub(crate) fn threads(&self) -> usize {
-        self.plan.real_concurrency().of(self.schedule.nodes)
+        self.plan.real_concurrency().total(self.schedule.nodes)
     }
 
     /// The longest wait for a leader before the load begins.

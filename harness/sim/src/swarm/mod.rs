@@ -83,7 +83,7 @@ impl Swarm {
             seed,
             nodes,
             target: TargetSettings { name: plan.target.clone(), options, bugs: plan.bugs.clone() },
-            concurrency: plan.concurrency.unwrap_or(clients).of(nodes),
+            concurrency: plan.concurrency.unwrap_or(clients).total(nodes),
             rate: plan.rate.map_or(Some(draws.rate), |rate| rate.0),
             shape: self.load_shape(seed, &draws),
             time_limit: plan.time_limit(),

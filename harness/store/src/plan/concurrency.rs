@@ -22,7 +22,7 @@ impl Concurrency {
     const MAX_PER_NODE: usize = 100;
 
     /// The total number for a cluster of this size.
-    pub fn of(self, nodes: u16) -> usize {
+    pub fn total(self, nodes: u16) -> usize {
         match self {
             Concurrency::Total(number) => number,
             Concurrency::PerNode(number) => number * usize::from(nodes),
@@ -69,7 +69,7 @@ mod tests {
     #[test]
     fn it_is_a_number_or_a_multiple_of_the_nodes() {
         assert_eq!("10".parse(), Ok(Concurrency::Total(10)));
-        assert_eq!("2n".parse::<Concurrency>().map(|clients| clients.of(5)), Ok(10));
+        assert_eq!("2n".parse::<Concurrency>().map(|clients| clients.total(5)), Ok(10));
         assert_eq!("n".parse(), Ok(Concurrency::PerNode(1)));
         for wrong in ["0", "0n", "101n", "", "-1", "x", "99999999"] {
             assert!(wrong.parse::<Concurrency>().is_err(), "{wrong}");

@@ -42,7 +42,7 @@ pub(crate) fn stream_history(
             }
         })?;
     let Some((index, time)) = late else { return Ok(recorded) };
-    let line = recorded.lines.of(index).unwrap_or_default();
+    let line = recorded.lines.line(index).unwrap_or_default();
     let expected = "a time up to 2^57 ns".to_owned();
     Err(ReadError::Form { path: path.to_owned(), line, expected, found: time.to_string() })
 }

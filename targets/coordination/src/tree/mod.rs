@@ -470,6 +470,6 @@ impl StateMachine for Tree {
     }
 
     fn weight(command: &Command) -> usize {
-        weight::of(command)
+        weight::weigh(command)
     }
 }

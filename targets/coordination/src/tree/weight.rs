@@ -9,7 +9,7 @@ use super::command::{Action, Command};
 const FRAME: usize = 32;
 
 /// The approximate size of a command in bytes.
-pub(super) fn of(command: &Command) -> usize {
+pub(super) fn weigh(command: &Command) -> usize {
     FRAME
         + match &command.action {
             Action::Write(op, _) => of_op(op),

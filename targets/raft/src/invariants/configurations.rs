@@ -50,7 +50,7 @@ impl Configurations {
     }
 
     /// The configurations that are or were in the log of a node, each with the term of its entry, the latest first.
-    fn of<'a, S: StateMachine>(
+    fn held<'a, S: StateMachine>(
         &'a self,
         step: &'a Step<'_, S>,
         committed: &'a Committed,
@@ -67,7 +67,7 @@ pub(super) fn check<S: StateMachine>(step: &Step<'_, S>, committed: &Committed) 
     if !step.log_changed() {
         return Ok(());
     }
-    let mut held = step.configurations.of(step, committed);
+    let mut held = step.configurations.held(step, committed);
     let latest = held.next();
     check_latest(step, latest.map(|(_, configuration)| configuration))?;
     match (latest, held.next()) {

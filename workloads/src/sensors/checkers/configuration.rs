@@ -58,7 +58,7 @@ struct Configurations<'a> {
 }
 
 impl<'a> Configurations<'a> {
-    fn of(operations: &'a [Operation]) -> Self {
+    fn new(operations: &'a [Operation]) -> Self {
         let mut known = Self {
             ok: BTreeMap::new(),
             in_force: BTreeMap::new(),
@@ -128,7 +128,7 @@ impl Checker for Configuration {
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
         let mut findings = Findings::new(&["late", "malformed", "other-value", "went-back"]);
         let node_events = NodeEvents::new(&seen.operations);
-        let known = Configurations::of(&seen.operations);
+        let known = Configurations::new(&seen.operations);
         check_in_force(&node_events, &known, &mut findings);
         let faults = fault_windows(seen.events);
         let end = end_ns(&seen.operations);

@@ -31,7 +31,7 @@ impl DecisionProcedure<Counter> for CounterRules {
         tracker.check_time()?;
         let mut reservation = tracker.reservation();
         reservation.charge(task.calls.len().saturating_mul(BYTES_PER_CALL))?;
-        let decision = match Positions::of(task) {
+        let decision = match Positions::new(task) {
             Ok(positions) => positions.judge().unwrap_or_else(|decision| decision),
             Err(decision) => decision,
         };
@@ -108,7 +108,7 @@ impl<'a> Positions<'a> {
     ///
     /// # Errors
     /// Fails if the algorithm cannot decide the history, or if a value is impossible.
-    fn of(task: &'a Task<Counter>) -> Result<Self, Decision> {
+    fn new(task: &'a Task<Counter>) -> Result<Self, Decision> {
         let step = step_size(task)?;
         let mut positions = Self { task, fixed: Vec::new(), loose: Vec::new(), idle: Vec::new() };
         for (at, call) in task.calls.iter().enumerate() {

@@ -18,7 +18,7 @@ pub(super) fn without_groups<M: Model>(trial: &Trial<'_, M>, stuck: usize) -> Ve
     };
     let links: Vec<Link<'_>> = all.iter().map(link).collect();
     let suspects = || [trial.suspects(&all), vec![stuck]].concat();
-    let Some(groups) = Groups::of(&links, &suspects) else { return all };
+    let Some(groups) = Groups::from_links(&links, &suspects) else { return all };
     let every: Vec<usize> = (0..groups.members.len()).collect();
     // Operations that observe all values must be left out first.
     let unswept = groups.assemble(&links, &every);
@@ -49,7 +49,7 @@ struct Groups {
 
 impl Groups {
     /// `None` if an operation depends on all others.
-    fn of(links: &[Link<'_>], suspects: &dyn Fn() -> Vec<usize>) -> Option<Self> {
+    fn from_links(links: &[Link<'_>], suspects: &dyn Fn() -> Vec<usize>) -> Option<Self> {
         let mutators = (0..links.len()).filter(|at| !links[*at].observation);
         let (always, mutators): (Vec<usize>, Vec<usize>) =
             mutators.partition(|at| *links[*at].dependency == Dependency::Kept);

@@ -141,12 +141,12 @@ impl<'h> Facts<'h> {
 
     /// For each version, the transactions that have read it as an item.
     pub fn item_readers(&self) -> Groups<Id> {
-        Groups::of(self.versions.len(), self.item_reads().map(|(txn, (_, version))| (version, txn)))
+        Groups::from_pairs(self.versions.len(), self.item_reads().map(|(txn, (_, version))| (version, txn)))
     }
 
     /// For each version, the transactions that have read it.
     pub fn readers(&self) -> Groups<Id> {
-        Groups::of(self.versions.len(), self.reads.pairs().map(|(txn, (_, version))| (version, txn)))
+        Groups::from_pairs(self.versions.len(), self.reads.pairs().map(|(txn, (_, version))| (version, txn)))
     }
 
     /// For each key, the versions whose place nothing shows: appends that nobody has read, and writes without a read.
@@ -156,7 +156,7 @@ impl<'h> Facts<'h> {
             false => self.known(*version).parent == NONE,
         };
         let open: Vec<Item> = self.writes.pairs().map(|(_, item)| item).filter(is_open).collect();
-        Groups::of(self.history.keys.len(), open.iter().copied())
+        Groups::from_pairs(self.history.keys.len(), open.iter().copied())
     }
 
     fn report(

@@ -24,13 +24,13 @@ impl<'g> Tangle<'g> {
         Self { view, components: view.components(is_inside) }
     }
 
-    fn of(&self, vertex: Id) -> Id {
+    fn component(&self, vertex: Id) -> Id {
         self.components[vertex as usize]
     }
 
     /// The edges of a vertex that are on a cycle.
     fn inner(&self, vertex: Id) -> impl Iterator<Item = Hop> {
-        self.view.hops(vertex).filter(move |hop| self.of(hop.to) == self.of(vertex))
+        self.view.hops(vertex).filter(move |hop| self.component(hop.to) == self.component(vertex))
     }
 
     /// All such edges of one kind, between nodes.
@@ -40,7 +40,7 @@ impl<'g> Tangle<'g> {
                 .filter(move |hop| hop.kind == kind)
                 .map(move |hop| (self.view.node(from), self.view.node(hop.to)))
         };
-        (0..self.view.vertices()).filter(|vertex| self.of(*vertex) != NONE).flat_map(of)
+        (0..self.view.vertices()).filter(|vertex| self.component(*vertex) != NONE).flat_map(of)
     }
 
     /// The shortest cycles through some of these edges. With `is_single`, they have no further anti-dependency.
@@ -65,21 +65,25 @@ impl<'g> Tangle<'g> {
     /// Returns the edges whose target reaches their source in this view, or enough of them. One pass in topological order
     /// answers that for 128 edges.
     fn closed(&self, edges: impl Iterator<Item = (Id, Id)>) -> Vec<(Id, Id)> {
-        let mut edges: Vec<_> = edges.filter(|(from, to)| self.of(*to) >= self.of(*from)).collect();
-        edges.sort_unstable_by_key(|(_, to)| std::cmp::Reverse(self.of(*to)));
-        let inside = (0..self.view.vertices()).filter(|vertex| self.of(*vertex) != NONE);
+        let mut edges: Vec<_> =
+            edges.filter(|(from, to)| self.component(*to) >= self.component(*from)).collect();
+        edges.sort_unstable_by_key(|(_, to)| std::cmp::Reverse(self.component(*to)));
+        let inside = (0..self.view.vertices()).filter(|vertex| self.component(*vertex) != NONE);
         let count = inside.clone().count();
-        let members =
-            crate::transactions::groups::Groups::of(count, inside.map(|vertex| (self.of(vertex), vertex)));
+        let members = crate::transactions::groups::Groups::from_pairs(
+            count,
+            inside.map(|vertex| (self.component(vertex), vertex)),
+        );
         let mut reached = vec![0_u128; count];
         let mut closed = Vec::new();
         for batch in edges.chunks(128) {
-            let span = batch.iter().map(|(from, _)| self.of(*from)).min().unwrap_or(0)..=self.of(batch[0].1);
+            let span = batch.iter().map(|(from, _)| self.component(*from)).min().unwrap_or(0)
+                ..=self.component(batch[0].1);
             for component in span.clone() {
                 reached[component as usize] = 0;
             }
             for (bit, (_, to)) in batch.iter().enumerate() {
-                reached[self.of(*to) as usize] |= 1 << bit;
+                reached[self.component(*to) as usize] |= 1 << bit;
             }
             for component in span.rev() {
                 let bits = reached[component as usize];
@@ -88,7 +92,7 @@ impl<'g> Tangle<'g> {
                     .iter()
                     .filter(|_| bits != 0)
                     .flat_map(|vertex| self.view.hops(*vertex));
-                for next in next.map(|hop| self.of(hop.to)).filter(|next| *next != NONE) {
+                for next in next.map(|hop| self.component(hop.to)).filter(|next| *next != NONE) {
                     reached[next as usize] |= bits;
                 }
             }
@@ -96,7 +100,7 @@ impl<'g> Tangle<'g> {
                 batch
                     .iter()
                     .enumerate()
-                    .filter(|(bit, (from, _))| reached[self.of(*from) as usize] & 1 << bit != 0)
+                    .filter(|(bit, (from, _))| reached[self.component(*from) as usize] & 1 << bit != 0)
                     .map(|(_, edge)| *edge),
             );
             if closed.len() >= TRIES {
@@ -158,7 +162,7 @@ fn of_order<'g>(tangle: impl Fn(Base) -> Tangle<'g>, known: Option<Shape>) -> Ve
     found.extend(all.through(Kind::Rw, dependencies.closed(snapshots.edges(Kind::Rw)).into_iter(), true));
     found.extend(snapshots.through(Kind::Rw, snapshots.edges(Kind::Rw), false));
     let needs_adjacent = |(from, to): &(Id, Id)| {
-        snapshots.of(snapshots.view.start(*from)) != snapshots.of(snapshots.view.commit(*to))
+        snapshots.component(snapshots.view.start(*from)) != snapshots.component(snapshots.view.commit(*to))
     };
     found.extend(all.through(Kind::Rw, all.edges(Kind::Rw).filter(needs_adjacent), false));
     found

@@ -96,7 +96,7 @@ impl<'a> Edges<'a> {
         let pairs = of_registers
             .map(|(_, (_, version))| (facts.known(version).parent, version))
             .filter(|(parent, _)| *parent != NONE);
-        let children = Groups::of(facts.versions.len(), pairs);
+        let children = Groups::from_pairs(facts.versions.len(), pairs);
         for parent in 0..children.count() {
             self.miss(readers.get(parent), children.get(parent));
         }
@@ -159,7 +159,7 @@ impl<'a> Edges<'a> {
     pub fn graph(&self) -> Graph {
         Graph {
             txns: self.facts.history.count(),
-            edges: Groups::of(self.nodes as usize, self.all.iter().copied()),
+            edges: Groups::from_pairs(self.nodes as usize, self.all.iter().copied()),
         }
     }
 }

@@ -107,7 +107,7 @@ fn sort_versions(history: &Transactions) -> (Groups<Id>, Groups<Id>) {
         .filter(|version| history.is_initial(*version) || history.writer(*version) != NONE)
         .map(|version| (history.key_of(version), version));
     let [clean, dirty] = [false, true].map(|wanted| {
-        Groups::of(history.keys.len(), versions.clone().filter(|item| is_dirty(item.1) == wanted))
+        Groups::from_pairs(history.keys.len(), versions.clone().filter(|item| is_dirty(item.1) == wanted))
     });
     (clean, dirty)
 }

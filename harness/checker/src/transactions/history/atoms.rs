@@ -36,7 +36,7 @@ pub(super) struct Atoms {
 }
 
 impl Atoms {
-    pub fn of(&mut self, value: &Value) -> Atom {
+    pub fn intern(&mut self, value: &Value) -> Atom {
         self.find(value).unwrap_or_else(|| {
             self.values.push(value.clone());
             self.bytes += 128 + 2 * value.to_string().len();
@@ -45,7 +45,7 @@ impl Atoms {
     }
 
     pub fn of_integer(&mut self, integer: i64) -> Atom {
-        if integer >= FIRST_INTEGER { Atom(integer) } else { self.of(&integer.into()) }
+        if integer >= FIRST_INTEGER { Atom(integer) } else { self.intern(&integer.into()) }
     }
 
     pub fn find(&self, value: &Value) -> Option<Atom> {

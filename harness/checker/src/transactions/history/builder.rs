@@ -90,7 +90,7 @@ impl Builder {
     ///
     /// # Errors
     /// Fails with the index of the first event that [`push`](Self::push) refuses, and the reason.
-    pub fn of(events: &[Event]) -> Result<Transactions, (u64, EventError)> {
+    pub fn from_events(events: &[Event]) -> Result<Transactions, (u64, EventError)> {
         Self::default().finish_with(events)
     }
 

@@ -315,7 +315,7 @@ impl Transactions {
 
     /// `T17`: as in Elle, by the number of its completion.
     pub(crate) fn name(&self, txn: Id) -> String {
-        format!("T{}", self.numbering.of(self.txn(txn).events[1].into()))
+        format!("T{}", self.numbering.number(self.txn(txn).events[1].into()))
     }
 
     pub(crate) fn key_name(&self, key: Id) -> String {

@@ -44,7 +44,7 @@ pub(super) struct Rows {
 impl Rows {
     /// Takes the values of the invocation and the completion of the last transaction, which is an `init`.
     pub fn init(&mut self, history: &mut Transactions, object: Option<&Value>, values: [&Value; 2]) {
-        let object = history.atoms.of(object.unwrap_or(&Value::Null));
+        let object = history.atoms.intern(object.unwrap_or(&Value::Null));
         let all: BTreeMap<_, _> = values.into_iter().filter_map(Value::as_object).flatten().collect();
         let rows = all.into_iter().map(|(key, value)| (key.as_str().into(), value));
         let rows = self.rows(history, object, true, rows);
@@ -59,7 +59,7 @@ impl Rows {
         predicate: &Value,
         result: &Value,
     ) -> Result<(), EventError> {
-        let object = history.atoms.of(object.unwrap_or(&Value::Null));
+        let object = history.atoms.intern(object.unwrap_or(&Value::Null));
         let is_pair = |row: &Value| row.as_array().is_some_and(|row| row.len() == 2);
         let rows = match result {
             Value::Null => Vec::new(),
@@ -93,8 +93,8 @@ impl Rows {
     ) -> Vec<Row> {
         let Transactions { atoms, assumptions, .. } = history;
         let row = |(key, value): (Value, &Value)| {
-            let value = if *value == assumptions.initial { Atom::NIL } else { atoms.of(value) };
-            (Name { object, key: atoms.of(&key), is_of_map }, value)
+            let value = if *value == assumptions.initial { Atom::NIL } else { atoms.intern(value) };
+            (Name { object, key: atoms.intern(&key), is_of_map }, value)
         };
         let rows: Vec<Row> = rows.filter(|(_, value)| !value.is_null()).map(row).collect();
         self.bytes += 128 + 80 * rows.len();
@@ -110,7 +110,7 @@ impl Rows {
                 key.as_str().filter(|_| name.is_of_map).and_then(|text| serde_json::from_str(text).ok());
             let key = scoped(key);
             let key = parsed.filter(|_| !tables.has_key(&key)).map_or(key, scoped);
-            let key = tables.history.atoms.of(&key);
+            let key = tables.history.atoms.intern(&key);
             tables.key(key)
         })
     }

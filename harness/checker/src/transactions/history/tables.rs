@@ -26,7 +26,7 @@ impl Default for Tables {
 impl Tables {
     /// Adds a read, a write, an append or a delete.
     pub fn add(&mut self, verb: Verb, key: &Value, value: &Value) {
-        let key = self.history.atoms.of(key);
+        let key = self.history.atoms.intern(key);
         let key = self.key(key);
         let Transactions { assumptions, atoms, are_lists, .. } = &mut self.history;
         let is_initial = verb != Verb::Append && *value == assumptions.initial;
@@ -35,10 +35,10 @@ impl Tables {
             _ if is_initial => Atom::NIL,
             Value::Null if verb != Verb::Append => Atom::MISSING,
             Value::Array(elements) if verb == Verb::Read && are_lists[key as usize] != Some(false) => {
-                let elements: Vec<Atom> = elements.iter().map(|element| atoms.of(element)).collect();
+                let elements: Vec<Atom> = elements.iter().map(|element| atoms.intern(element)).collect();
                 return self.read_list(key, elements.into_iter());
             }
-            _ => atoms.of(value),
+            _ => atoms.intern(value),
         };
         self.access(verb, key, atom);
     }

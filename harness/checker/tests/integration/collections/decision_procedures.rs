@@ -92,7 +92,7 @@ fn random<W: World>(seed: u64, count: usize, shape: impl Fn(usize) -> Shape) -> 
         for _ in 0..round % 3 {
             mutate(&mut rng, &mut task);
         }
-        confirm(&W::of(), &task, &mut tally);
+        confirm(&W::model(), &task, &mut tally);
     }
     tally
 }

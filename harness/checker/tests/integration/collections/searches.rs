@@ -13,7 +13,7 @@ struct AllOfTwo;
 
 impl Tests for AllOfTwo {
     fn run<W: World>(&self) {
-        let verdicts = compare_all(&W::of(), &W::first(), &W::alphabet(), 2);
+        let verdicts = compare_all(&W::model(), &W::first(), &W::alphabet(), 2);
         assert!(verdicts.iter().all(|count| *count > 50), "{}: {verdicts:?}", name::<W>());
     }
 }
@@ -41,7 +41,7 @@ impl Tests for RandomOnes {
             for _ in 0..round % 3 {
                 mutate(&mut rng, &mut task);
             }
-            verdicts[usize::from(compare(&W::of(), &task))] += 1;
+            verdicts[usize::from(compare(&W::model(), &task))] += 1;
         }
         assert!(verdicts.iter().all(|count| *count > 100), "{}: {verdicts:?}", name::<W>());
     }
@@ -54,7 +54,7 @@ fn random_histories_with_crashes_and_duplicates() {
 
 /// The verdict of brute force if each crashed dequeue took one fixed value, for all choices of these values.
 fn by_choice(task: &Task<UnorderedQueue>, at: usize) -> bool {
-    let model = UnorderedQueue::of();
+    let model = UnorderedQueue::model();
     let unknown = |call: &Call<BufferOp>| call.op == BufferOp::TakeUnknown;
     let Some(next) = (at..task.calls.len()).find(|call| unknown(&task.calls[*call])) else {
         return oracle(&model, task);
@@ -84,7 +84,7 @@ fn unknown_removals_agree_with_trying_every_value() {
             }
         }
         unknowns += task.calls.iter().filter(|call| call.op == BufferOp::TakeUnknown).count();
-        let expected = oracle(&UnorderedQueue::of(), &task);
+        let expected = oracle(&UnorderedQueue::model(), &task);
         assert_eq!(by_choice(&task, 0), expected, "{:#?}", task.calls);
         verdicts[usize::from(expected)] += 1;
     }
@@ -101,7 +101,7 @@ impl Tests for LongOnes {
             let shape = Shape { clients: 1 + round % 4, count: 60, domain: round % 5, crashes: 0.0 };
             let task: Task<W> = simulate(&mut rng, shape);
             for algorithm in crate::support::searches::<W>() {
-                crate::support::confirm(algorithm.as_ref(), &W::of(), &task, true);
+                crate::support::confirm(algorithm.as_ref(), &W::model(), &task, true);
             }
         }
     }
@@ -118,7 +118,7 @@ fn observations_do_not_change_the_state() {
     struct Observations;
     impl Tests for Observations {
         fn run<W: World>(&self) {
-            let model = W::of();
+            let model = W::model();
             let mut states = vec![W::first()];
             for _ in 0..4 {
                 let after = states.iter().flat_map(|state| {

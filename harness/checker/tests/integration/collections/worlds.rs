@@ -18,7 +18,7 @@ pub fn values(count: usize) -> Vec<ValueId> {
 
 /// How clients use an object.
 pub trait World: Model + Sized {
-    fn of() -> Self;
+    fn model() -> Self;
 
     /// The next operation of a client. `at` is the number of the call, and `domain` the number of values; if
     /// it is 0, each value is put in once.
@@ -38,7 +38,7 @@ pub trait World: Model + Sized {
 
     /// The initial state.
     fn first() -> Self::State {
-        Self::of().init(&mut Values::default())
+        Self::model().init(&mut Values::default())
     }
 }
 
@@ -52,7 +52,7 @@ fn value(rng: &mut ChaCha8Rng, at: usize, domain: usize) -> ValueId {
 }
 
 impl<D: Discipline> World for Buffer<D> {
-    fn of() -> Self {
+    fn model() -> Self {
         Self::new(Vec::new())
     }
 
@@ -88,7 +88,7 @@ impl<D: Discipline> World for Buffer<D> {
 }
 
 impl World for Set {
-    fn of() -> Self {
+    fn model() -> Self {
         Set::new(Vec::new())
     }
 
@@ -149,7 +149,7 @@ impl World for Set {
 }
 
 impl World for Counter {
-    fn of() -> Self {
+    fn model() -> Self {
         Counter::new(0)
     }
 
@@ -217,7 +217,7 @@ pub struct Shape {
 
 /// A legal history.
 pub fn simulate<W: World>(rng: &mut ChaCha8Rng, shape: Shape) -> Task<W> {
-    let model = W::of();
+    let model = W::model();
     let mut state = W::first();
     let mut calls: Vec<Call<W::Op>> = Vec::new();
     let mut silent = Vec::new();
@@ -276,7 +276,7 @@ pub fn mutate<W: World>(rng: &mut ChaCha8Rng, task: &mut Task<W>) {
 
 /// The name of a model, for messages.
 pub fn name<W: World>() -> &'static str {
-    W::of().name()
+    W::model().name()
 }
 
 /// Runs a test for each model of this file.

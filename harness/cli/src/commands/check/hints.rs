@@ -29,7 +29,7 @@ struct Trial<'a> {
 }
 
 /// The flags with which a history that is not linearizable would be.
-pub fn of(history: &Loaded, model: &str, initial: Option<&Value>) -> Vec<String> {
+pub fn for_model(history: &Loaded, model: &str, initial: Option<&Value>) -> Vec<String> {
     if history.event_count() > MAX_EVENTS {
         return Vec::new();
     }

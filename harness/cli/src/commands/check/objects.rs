@@ -290,7 +290,7 @@ impl<'a> Checks<'a> {
         let hints = if judgement.valid == Verdict::Invalid && !any_initial::is_asked(args) && is_built_in {
             let alternative =
                 self.guessed_from.and_then(|catalog| alternatives::hint(catalog, model, history, initial));
-            hints::of(history, model, initial).into_iter().chain(alternative).collect()
+            hints::for_model(history, model, initial).into_iter().chain(alternative).collect()
         } else {
             Vec::new()
         };

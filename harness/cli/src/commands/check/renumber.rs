@@ -9,7 +9,7 @@ pub fn renumber(judgement: &mut Judgement, numbering: &Numbering) {
     for finding in judgement.findings.iter_mut() {
         finding.renumber(numbering);
     }
-    let renumber = |index: &mut Value| *index = index.as_u64().map(|index| numbering.of(index)).into();
+    let renumber = |index: &mut Value| *index = index.as_u64().map(|index| numbering.number(index)).into();
     let renumber_operation = |operation: &mut Value| {
         for name in ["invoke_index", "complete_index"] {
             operation.get_mut(name).into_iter().for_each(renumber);

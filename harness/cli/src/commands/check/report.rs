@@ -38,8 +38,8 @@ pub fn write(
 ) -> anyhow::Result<()> {
     let Some(path) = &args.html else { return Ok(()) };
     for one in &mut history.operations {
-        one.invoke_index = source.numbering.of(one.invoke_index);
-        one.complete_index = one.complete_index.map(|index| source.numbering.of(index));
+        one.invoke_index = source.numbering.number(one.invoke_index);
+        one.complete_index = one.complete_index.map(|index| source.numbering.number(index));
     }
     history.operations.sort_by_key(|one| one.invoke_index);
     let mut verdict = verdict.clone();

@@ -74,7 +74,7 @@ pub fn require_checked(
             notice(source, format!("the results of {f} are not checked, because the model {model} has none"));
             continue;
         }
-        let completion = source.numbering.of(first.complete_index.unwrap_or(first.invoke_index));
+        let completion = source.numbering.number(first.complete_index.unwrap_or(first.invoke_index));
         let why = message!(
             "the model {model} does not check the results of {f}, such as {} in event {completion}; if they do not \
              matter, use --ignore {f}.result, and otherwise another --model",

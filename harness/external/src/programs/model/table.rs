@@ -245,7 +245,10 @@ impl Table {
     fn ask(&mut self, steps: &[Step]) -> Result<Vec<Transition>, Stop> {
         let mut states = Positions::default();
         let mut operations = Positions::default();
-        let pairs = steps.iter().map(|(state, op)| [states.of(state.0), operations.of(op.number)]).collect();
+        let pairs = steps
+            .iter()
+            .map(|(state, op)| [states.position(state.0), operations.position(op.number)])
+            .collect();
         let request = Request::Step {
             steps: pairs,
             states: states.list.iter().map(|number| &*self.states[*number as usize].0).collect(),
@@ -364,7 +367,7 @@ struct Positions {
 }
 
 impl Positions {
-    fn of(&mut self, number: u32) -> usize {
+    fn position(&mut self, number: u32) -> usize {
         match self.positions.entry(number) {
             Entry::Occupied(known) => *known.get(),
             Entry::Vacant(new) => {

@@ -88,7 +88,7 @@ impl Finding {
 
     /// Names events and processes as the checked file does. Checkers know events only by their position after sorting.
     pub fn renumber(&mut self, numbering: &Numbering) {
-        let renumber = |index: &mut u64| *index = numbering.of(*index);
+        let renumber = |index: &mut u64| *index = numbering.number(*index);
         self.facts.operations.iter_mut().chain(&mut self.facts.wrong).for_each(renumber);
         for part in &mut self.message {
             match part {
@@ -98,7 +98,9 @@ impl Finding {
                 Part::Event(index) | Part::AtEvent(index) => renumber(index),
                 Part::Actor { process, name, .. } => *name = numbering.name(*process).map(str::to_owned),
                 // Positions stand for the missing times, and must not look like measurements.
-                Part::Time(position) if numbering.lacks_times => *part = Part::Event(numbering.of(*position)),
+                Part::Time(position) if numbering.lacks_times => {
+                    *part = Part::Event(numbering.number(*position))
+                }
                 Part::Duration(events) if numbering.lacks_times => {
                     *part = Part::Text(text::many(*events, "event"))
                 }

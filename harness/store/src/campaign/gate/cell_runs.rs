@@ -109,7 +109,7 @@ impl<'a> CellRuns<'a> {
 
     /// The values of a metric, by seed.
     pub fn metric(&self, metric: Metric) -> BySeed {
-        let value = |run: &&JobResult| metric.of(run.metrics.as_ref()?);
+        let value = |run: &&JobResult| metric.value(run.metrics.as_ref()?);
         let values = |runs: &Vec<&JobResult>| runs.iter().filter_map(value).collect::<Vec<f64>>();
         let by_seed = self.runs.iter().map(|(seed, runs)| (*seed, values(runs)));
         by_seed.filter(|(_, values)| !values.is_empty()).collect()

@@ -22,7 +22,7 @@ ordalia_node::named! {
 
 impl Metric {
     /// The value in a run. `None` if the run does not have it.
-    pub fn of(self, metrics: &Metrics) -> Option<f64> {
+    pub fn value(self, metrics: &Metrics) -> Option<f64> {
         match self {
             Self::Answered => (metrics.ok + metrics.fail + metrics.info > 0).then_some(metrics.answered),
             Self::RecoveryMs => {

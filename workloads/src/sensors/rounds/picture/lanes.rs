@@ -43,7 +43,7 @@ impl Track {
     }
 
     /// The top and the height of an activity's bar. The bar of waiting is low, so that a number fits above it.
-    fn of(&self, activity: Activity) -> (f64, f64) {
+    fn band(&self, activity: Activity) -> (f64, f64) {
         match activity {
             Activity::Measuring => (self.bar, self.bar_height),
             Activity::Waiting => (self.bar + self.bar_height * 0.6, self.bar_height * 0.4),
@@ -122,7 +122,7 @@ fn bars(
     wanted: &dyn Fn(Ending) -> bool,
     titled: bool,
 ) -> Markup {
-    let (y, height) = track.of(activity);
+    let (y, height) = track.band(activity);
     let own = || lane.bars.iter().filter(|bar| bar.activity == activity && wanted(bar.ending));
     let extent = |bar: &Bar| {
         let left = frame.x(bar.start_ns as f64);

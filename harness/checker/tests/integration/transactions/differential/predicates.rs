@@ -185,7 +185,7 @@ fn a_certificate_cannot_explain_an_absent_row_by_a_version_that_matches() {
     let steps = [json!(["w", 0, 1]), json!(["delete", 0]), json!(["w", 0, 2]), json!(["rp", "true", {}])];
     let event =
         |(at, step)| Event::new(at, at, Process::Client(0), EventType::Ok, "txn".into(), json!([step]));
-    let history = Builder::of(&(0..).zip(steps).map(event).collect::<Vec<_>>()).unwrap();
+    let history = Builder::from_events(&(0..).zip(steps).map(event).collect::<Vec<_>>()).unwrap();
     let is_accepted = |version: u32, execution: [u32; 8]| {
         let certificate = json!({"level": "serializable", "proof": {"chosen": [[version], execution]}});
         let certificate: Certificate = serde_json::from_value(certificate).unwrap();
