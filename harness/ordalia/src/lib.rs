@@ -20,7 +20,7 @@
 //!
 //! | module | does |
 //! |---|---|
-//! | [`test`](mod@test) | runs one test, with real processes or simulated |
+//! | [`run`](mod@run) | runs one test, with real processes or simulated |
 //! | [`sweep`] | runs the simulated tests of many seeds |
 //! | [`mutants`] | counts the seeds until planted bugs are found |
 //! | [`claims`] | tests the claims of targets within their assumptions and beyond them |
@@ -29,7 +29,7 @@
 //! | `shard` (feature `real`) | runs a part of many tests, and merges the parts |
 //! | `search` (feature `real`) | runs short real tests until one has a finding |
 //! | `shrink` (feature `real`) | shrinks a real run, and shows which faults its finding needs |
-//! | [`store`] | finds and removes stored runs |
+//! | [`results`] | finds and removes stored runs |
 //! | [`requests`] | records which workloads make the requests of each target |
 
 mod builder;
@@ -42,15 +42,15 @@ pub mod comparison;
 mod failure;
 pub mod mutants;
 pub mod requests;
+pub mod results;
+pub mod run;
 #[cfg(feature = "real")]
 pub mod search;
 #[cfg(feature = "real")]
 pub mod shard;
 #[cfg(feature = "real")]
 pub mod shrink;
-pub mod store;
 pub mod sweep;
-pub mod test;
 
 #[cfg(feature = "real")]
 pub use builder::{Real, real, system};

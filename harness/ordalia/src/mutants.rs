@@ -19,7 +19,7 @@ use serde::Serialize;
 use crate::Catalog;
 use crate::Failure;
 use crate::catalog::{TargetEntry, check_bugs};
-use crate::test::{SimTest, SimTests, fault_lines, shrink_if};
+use crate::run::{SimTest, SimTests, fault_lines, shrink_if};
 
 /// The distance between the first seeds of two rounds.
 pub const ROUND: u64 = 1_000_000;

@@ -17,7 +17,7 @@ use ordalia_store::plan::TestPlan;
 use crate::Catalog;
 use crate::Failure;
 use crate::catalog::{Simulator, TargetEntry, WorkloadEntry};
-use crate::test::SimTests;
+use crate::run::SimTests;
 
 /// The length of each recorded test.
 const TIME_LIMIT: Duration = Duration::from_secs(3);

@@ -13,7 +13,7 @@ use ordalia_store::shard::Gap;
 use serde::{Deserialize, Serialize};
 
 use crate::Failure;
-use crate::test::SimTests;
+use crate::run::SimTests;
 
 /// A range of seeds to run.
 pub struct Sweep<'a> {

@@ -6,7 +6,7 @@
 //!
 //! | directory | content |
 //! |---|---|
-//! | `test/` | the settings of a test, its phases in order, and its progress |
+//! | `run/` | the settings of a test, its phases in order, and its progress |
 //! | `world/` | the running cluster: its addresses, start, status and heal |
 //! | `load/` | the clients, which run the operations of a workload |
 //! | `faults/` | the injectors, which carry out the decisions of the nemesis and collect evidence |
@@ -30,9 +30,9 @@ mod load;
 pub mod network;
 pub mod placement;
 mod recording;
+mod run;
 mod service;
 pub mod target;
-mod test;
 mod world;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -43,12 +43,12 @@ pub use interactive::{Done, Order, OrderError, Orders, Remote};
 pub use live_check::LiveCheck;
 pub use ordalia_supervisor::FilePatterns;
 pub use recording::recorder::Recorder;
+pub use run::node_state::{Health, NodeState};
+pub use run::observer::{Observer, Progress, Silent};
+pub use run::rotation::check_leaders_in_turn;
+pub use run::settings::TestSettings;
+pub use run::{check_test, run_test};
 pub use target::builtin::BuiltIn;
-pub use test::node_state::{Health, NodeState};
-pub use test::observer::{Observer, Progress, Silent};
-pub use test::rotation::check_leaders_in_turn;
-pub use test::settings::TestSettings;
-pub use test::{check_test, run_test};
 pub use world::PANICKED;
 pub use world::live::Live;
 

@@ -76,7 +76,7 @@ impl CompareArgs {
         let mut plan = sides.iter().fold(self.test.plan(Mode::Real), |plan, side| side.with_usual(plan));
         let workload = plan.workload.as_deref().or(sides.first().map(|side| side.workload()));
         if let Some(workload) = workload.and_then(|name| catalog.find_workload(name).ok()) {
-            plan = ordalia::test::with_usual_rate(plan, &workload);
+            plan = ordalia::run::with_usual_rate(plan, &workload);
         }
         let plan = plan.with_real_defaults();
         let mode = if self.sim { Mode::Sim } else { Mode::Real };

@@ -14,7 +14,7 @@ use anyhow::Context;
 use ordalia::Catalog;
 use ordalia::Failure;
 use ordalia::catalog::Startable;
-use ordalia::test::block_on;
+use ordalia::run::block_on;
 use ordalia_generator::{Workload, WorkloadSettings};
 use ordalia_history::pair;
 use ordalia_history::verdict::text::many;

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use ordalia::Catalog;
 use ordalia::Failure;
-use ordalia::test::RealTest;
+use ordalia::run::RealTest;
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{Programs, RunDirectory, read_text};
 

@@ -3,7 +3,7 @@
 use std::io::Write;
 
 use ordalia::Catalog;
-use ordalia::test::runtime;
+use ordalia::run::runtime;
 use ordalia_nemesis::{FaultKind, Injector};
 use ordalia_runner::doctor;
 

@@ -1,7 +1,7 @@
 //! Ctrl-C: the first one stops the command cleanly, the second one exits at once.
 
 use anyhow::Context;
-use ordalia::test::runtime;
+use ordalia::run::runtime;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 

@@ -3,7 +3,7 @@
 use std::io::Write;
 
 use ordalia::Catalog;
-use ordalia::test::{info_of, judge_run, plan_of};
+use ordalia::run::{info_of, judge_run, plan_of};
 use ordalia_checker::TestVerdict;
 use ordalia_generator::WorkloadSettings;
 use ordalia_store::plan::TestPlan;

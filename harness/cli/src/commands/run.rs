@@ -5,7 +5,7 @@ use std::path::Path;
 
 use ordalia::Catalog;
 use ordalia::Failure;
-use ordalia::test::{RealTest, as_usage, block_on, repeated};
+use ordalia::run::{RealTest, as_usage, block_on, repeated};
 use ordalia_history::verdict::Verdict;
 use ordalia_nemesis::Schedule;
 use ordalia_runner::{Section, dry_run};

@@ -3,8 +3,8 @@
 use std::io::Write;
 use std::path::Path;
 
+use ordalia::run::{info_of, repeated};
 use ordalia::shrink::{End, Progress, Shrink, Shrunk};
-use ordalia::test::{info_of, repeated};
 use ordalia::{Catalog, Failure};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::{many, shorten};

@@ -9,7 +9,7 @@ use std::time::Duration;
 use ordalia::Catalog;
 use ordalia::Failure;
 use ordalia::catalog::Startable;
-use ordalia::test::{RealTest, runtime};
+use ordalia::run::{RealTest, runtime};
 use ordalia_node::{Group, NodeId};
 use ordalia_runner::{Observer, Order, Orders, Progress, Remote};
 use ordalia_store::plan::{Command, Mode, TestPlan};

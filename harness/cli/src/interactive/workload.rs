@@ -10,7 +10,7 @@ use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 pub struct Interactive;
 
 impl Interactive {
-    pub const NAME: &str = ordalia::test::INTERACTIVE;
+    pub const NAME: &str = ordalia::run::INTERACTIVE;
     const MODEL: &str = "cas-register";
 }
 

@@ -1,7 +1,7 @@
 //! The lists of runs, campaigns and comparisons. Only the files of the rows on one page are read.
 
 use maud::{Markup, html};
-use ordalia::store::{self, StoredRun};
+use ordalia::results::{self, StoredRun};
 use ordalia_history::verdict::Verdict;
 use ordalia_history::verdict::text::{many, shorten};
 use ordalia_store::record::{ConfinedPath, DirectoryLock, TargetSettings, directories, read_json};

@@ -20,7 +20,7 @@ use axum::routing::{MethodRouter, get};
 use axum::{Router, middleware};
 use layout::Problem;
 use maud::Markup;
-use ordalia::store::{StoredRun, results_directory};
+use ordalia::results::{StoredRun, results_directory};
 use ordalia_store::record::ConfinedPath;
 
 use crate::args::ServeArgs;

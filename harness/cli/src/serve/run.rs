@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
-use ordalia::store::StoredRun;
-use ordalia::test::info_of;
+use ordalia::results::StoredRun;
+use ordalia::run::info_of;
 use ordalia_history::FaultPhase;
 use ordalia_history::verdict::text::{shorten, time};
 use ordalia_history::verdict::{TestVerdict, Verdict};

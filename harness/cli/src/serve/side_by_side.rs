@@ -1,7 +1,7 @@
 //! The page that shows two runs side by side.
 
 use maud::html;
-use ordalia::store::Differences;
+use ordalia::results::Differences;
 
 use super::layout::{encoded, frame, table};
 use super::{Asked, Page, Site, run};

@@ -11,7 +11,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use ordalia::checker::Budget;
 use ordalia::generator::WorkloadSettings;
-use ordalia::test::{SimTest, info_of};
+use ordalia::run::{SimTest, info_of};
 use ordalia_store::metrics::metrics_of;
 use ordalia_store::record::{RunDirectory, judge_directory};
 use ordalia_tiers::{nightly, second_tier};

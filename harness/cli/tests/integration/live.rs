@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use ordalia::Catalog;
 use ordalia::mutants::Mutant;
-use ordalia::test::{SimTest, SimTests};
+use ordalia::run::{SimTest, SimTests};
 use ordalia_history::verdict::{Budget, Checker, EvidenceFile, History, MINIMAL, Verdict};
 use ordalia_history::{Operation, Paired, Pairing, Process};
 use ordalia_store::plan::TestPlan;

@@ -12,7 +12,7 @@ use tokio::sync::watch;
 
 use super::{Test, conclude, test_function};
 use crate::catalog::Files;
-use crate::test::RealTest;
+use crate::run::RealTest;
 use crate::{Catalog, Failure};
 
 /// Marks a [`Test`] that runs real processes.

@@ -9,8 +9,8 @@ use ordalia_node::Node;
 
 use super::{Test, conclude};
 use crate::catalog::TargetEntry;
+use crate::run::{SimTest, SimTests, command_for_file, fault_lines, keep, shrink};
 use crate::sweep::{DETERMINISM, Sweep, processors};
-use crate::test::{SimTest, SimTests, command_for_file, fault_lines, keep, shrink};
 use crate::{Catalog, Failure};
 
 /// Marks a [`Test`] that runs in the simulator.

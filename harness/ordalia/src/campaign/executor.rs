@@ -18,7 +18,7 @@ use tokio::sync::watch;
 
 use super::Campaign;
 use crate::Failure;
-use crate::test::{RealTest, SimTest, SimTests, keep, shrink};
+use crate::run::{RealTest, SimTest, SimTests, keep, shrink};
 
 /// How many simulated runs of one cell are stored. For the others, the summary has the verdict, reason and command.
 pub(super) const KEPT_PER_CELL: u32 = 20;

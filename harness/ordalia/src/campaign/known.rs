@@ -6,7 +6,7 @@ use ordalia_store::plan::{Mode, PlanError, TestPlan};
 
 use crate::Catalog;
 use crate::Failure;
-use crate::test::{RealTest, SimTests};
+use crate::run::{RealTest, SimTests};
 
 impl ordalia_store::campaign::PlanCatalog for Catalog {
     fn workload_of(&self, target: &str) -> Option<String> {

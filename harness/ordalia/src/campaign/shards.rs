@@ -19,10 +19,10 @@ use tokio::sync::watch;
 
 use super::executor::{KEPT_PER_CELL, LocalExecutor};
 use super::{Campaign, as_usage};
+use crate::run::SimTest;
 use crate::shard::{
     Definition, Note, Outcome, Published, Tests, Worker, as_failure, import, note_attempts, replace_command,
 };
-use crate::test::SimTest;
 use crate::{Catalog, Failure};
 
 /// What a shard records beside the rows of its jobs.

@@ -7,7 +7,7 @@ use ordalia_store::plan::{Command, Mode, TestPlan};
 use ordalia_store::record::{Experiment, RunDirectory, read_json};
 
 use super::Catalog;
-use crate::test::{info_of, repeat_command, repeated};
+use crate::run::{info_of, repeat_command, repeated};
 
 impl Catalog {
     /// Writes the report of a run, and returns the path of its page.
@@ -31,7 +31,7 @@ impl Catalog {
             .chain(invariants)
             .collect();
         let mut commands = Vec::new();
-        let interactive = info.as_ref().is_some_and(|info| info.workload == crate::test::INTERACTIVE);
+        let interactive = info.as_ref().is_some_and(|info| info.workload == crate::run::INTERACTIVE);
         if info.is_some_and(|info| info.simulated) {
             let repeat = repeat_command(self, run.root());
             commands.extend([("repeat", repeat.clone()), ("shrink", repeat + " --shrink")]);
@@ -77,7 +77,7 @@ impl Catalog {
             no_invariants: true,
             ..TestPlan::default()
         };
-        crate::test::resolve_simulated(self, &plan).ok()?;
+        crate::run::resolve_simulated(self, &plan).ok()?;
         Some(format!("{} --fail-fast", plan.command(self.program())))
     }
 }

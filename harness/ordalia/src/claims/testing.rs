@@ -12,7 +12,7 @@ use ordalia_store::plan::TestPlan;
 use super::{Example, Outcome, Row, Tested};
 use crate::Catalog;
 use crate::Failure;
-use crate::test::SimTests;
+use crate::run::SimTests;
 
 /// The length of each load.
 pub(super) const TIME_LIMIT: Duration = Duration::from_secs(10);

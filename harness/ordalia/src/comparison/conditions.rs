@@ -8,7 +8,7 @@ use ordalia_store::record::{UNOPTIMISED_NOTE, is_optimised};
 use super::side::Side;
 use crate::Catalog;
 use crate::Failure;
-use crate::test::{check_schedule, random_schedule, resolve, wrong_faults};
+use crate::run::{check_schedule, random_schedule, resolve, wrong_faults};
 
 /// The conditions that all sides share.
 pub struct Conditions {

@@ -34,7 +34,7 @@ use tokio::sync::watch;
 
 use crate::Catalog;
 use crate::Failure;
-use crate::test::info_of;
+use crate::run::info_of;
 
 /// The settings of a comparison, with the targets to compare.
 pub struct Sides<'a> {

@@ -12,7 +12,7 @@ use super::Sides;
 use super::conditions::Conditions;
 use super::side::Side;
 use crate::Failure;
-use crate::test::{RealTest, SimTest, SimTests, keep};
+use crate::run::{RealTest, SimTest, SimTests, keep};
 
 impl Sides<'_> {
     /// A run with real processes and the fault schedule of a file.

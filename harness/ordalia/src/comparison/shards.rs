@@ -16,11 +16,11 @@ use tokio::sync::watch;
 
 use super::conditions::Conditions;
 use super::{Directory, Runs, Sides, entry, side};
+use crate::run::info_of;
 use crate::shard::{
     Assignment, Definition, Note, Outcome, Published, Tests, Worker, as_failure, import, note_attempts,
     replace_command,
 };
-use crate::test::info_of;
 use crate::{Catalog, Failure};
 
 /// All that determines the runs of a comparison.

@@ -9,7 +9,7 @@ use super::Sides;
 use crate::Catalog;
 use crate::Failure;
 use crate::catalog::{Startable, is_required};
-use crate::test::{real_scope, resolve, simulated_scope};
+use crate::run::{real_scope, resolve, simulated_scope};
 
 /// One side: a target with its options.
 pub struct Side {

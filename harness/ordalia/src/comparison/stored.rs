@@ -11,7 +11,7 @@ use ordalia_store::record::{RunDirectory, RunInfo, TargetSettings};
 use super::{Directory, Runs, entry};
 use crate::Catalog;
 use crate::Failure;
-use crate::test::{info_of, target_of};
+use crate::run::{info_of, target_of};
 
 /// Compares stored runs that have a verdict.
 ///

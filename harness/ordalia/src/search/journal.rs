@@ -10,8 +10,8 @@ use ordalia_store::shard::checksum;
 use serde::{Deserialize, Serialize};
 
 use crate::Failure;
+use crate::results::SEARCHES;
 use crate::shard::fingerprint;
-use crate::store::SEARCHES;
 
 /// How many of the last tests of a profile decide how often it is chosen.
 const RECENT: usize = 3;

@@ -28,7 +28,7 @@ use summary::Expected;
 pub use summary::Searched;
 use tokio::sync::watch;
 
-use crate::test::RealTest;
+use crate::run::RealTest;
 use crate::{Catalog, Failure};
 
 /// The length of a test's load, unless it is given. Two faults that outlast an election fit into it.
@@ -178,7 +178,7 @@ impl<'a> Search<'a> {
                 running -= 1;
             }
         });
-        crate::store::repair_links(self.results)?;
+        crate::results::repair_links(self.results)?;
         error.map_or_else(|| self.conclude(*interrupted.borrow()), Err)
     }
 
@@ -252,7 +252,7 @@ impl<'a> Search<'a> {
         let why =
             if verdict.is_some() { "a search found no violation in it" } else { "a search stopped it early" };
         let command = Some(ended.settings.command.clone());
-        crate::store::remove(self.results, &name.to_string_lossy(), verdict, command, why).map(drop)
+        crate::results::remove(self.results, &name.to_string_lossy(), verdict, command, why).map(drop)
     }
 
     fn expected(&self) -> Expected {

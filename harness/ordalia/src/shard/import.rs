@@ -10,7 +10,7 @@ use ordalia_store::record::{
 };
 use ordalia_store::shard::{Attempt, RunFiles, checksum};
 
-use crate::test::info_of;
+use crate::run::info_of;
 use crate::{Catalog, Failure};
 
 /// Copies a run of an attempt, and returns its directory relative to `results`. That has another name than `run` if two shards

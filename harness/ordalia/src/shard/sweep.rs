@@ -14,8 +14,8 @@ use serde::{Deserialize, Serialize};
 
 use super::worker::Outcome;
 use super::{Assignment, Definition, Note, Published, Tests, Worker, as_failure, note_attempts};
+use crate::run::SimTests;
 use crate::sweep::{SeedResult, Sweep, Swept};
-use crate::test::SimTests;
 use crate::{Catalog, Failure};
 
 /// All that determines the tests of a sweep and its result.

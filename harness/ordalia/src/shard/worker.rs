@@ -229,9 +229,14 @@ impl Worker {
             ConfinedPath::new(&local).join(&work).join(RESUMABLE).remove().map_err(Failure::from);
         drop(lock);
         if removes {
-            finished =
-                crate::store::remove(&local, &work.to_string_lossy(), None, None, "its shard was published")
-                    .map(drop);
+            finished = crate::results::remove(
+                &local,
+                &work.to_string_lossy(),
+                None,
+                None,
+                "its shard was published",
+            )
+            .map(drop);
         }
         for failure in finished.err().iter() {
             note(&format!("the work directory is left: {failure}"));

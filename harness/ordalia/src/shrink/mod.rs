@@ -29,7 +29,7 @@ use strategy::{Stop, Strategy};
 use tokio::sync::watch;
 use trials::RealTrials;
 
-use crate::test::RealTest;
+use crate::run::RealTest;
 use crate::{Catalog, Failure};
 
 /// The directory of the trials, in that of the run.
@@ -125,7 +125,7 @@ pub struct Shrink<'a> {
 }
 
 impl<'a> Shrink<'a> {
-    /// Reads the finding of a run. `plan` [repeats](crate::test::repeated) the run, and `jobs` is as for [`RealTest::jobs`].
+    /// Reads the finding of a run. `plan` [repeats](crate::run::repeated) the run, and `jobs` is as for [`RealTest::jobs`].
     ///
     /// # Errors
     /// Fails if the run has no violation, if its files cannot be read, or if its test cannot be run here.
@@ -187,7 +187,7 @@ impl<'a> Shrink<'a> {
     /// Fails if another process is shrinking the run, or if the files cannot be removed.
     pub fn forget(&self) -> Result<(), Failure> {
         if self.run.file(DIRECTORY).exists() {
-            crate::store::remove(self.run.root(), DIRECTORY, None, None, "it was shrunk anew")?;
+            crate::results::remove(self.run.root(), DIRECTORY, None, None, "it was shrunk anew")?;
         }
         let file = self.run.file(Experiment::FILE);
         Ok(file.remove().map_err(RecordError::at(&file))?)

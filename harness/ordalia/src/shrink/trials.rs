@@ -26,8 +26,8 @@ use super::candidate::{Candidate, Failing, Traced};
 use super::strategy::{Outcome, Stop, Trial, Trials};
 use super::{Progress, RESULTS, Shrink};
 use crate::Failure;
+use crate::run::RealTest;
 use crate::shard::fingerprint;
-use crate::test::RealTest;
 
 const JOURNAL: &str = "trials.jsonl";
 
@@ -88,7 +88,7 @@ impl<'a> RealTrials<'a> {
                 let _ = self.remove(name, Verdict::Invalid);
             }
         }
-        crate::store::repair_links(&self.directory)
+        crate::results::repair_links(&self.directory)
     }
 
     /// The number of trials so far.
@@ -187,7 +187,7 @@ impl<'a> RealTrials<'a> {
     }
 
     fn remove(&self, name: &str, verdict: Verdict) -> Result<(), Failure> {
-        crate::store::remove(&self.directory, name, Some(verdict), None, "it is not the smallest test")
+        crate::results::remove(&self.directory, name, Some(verdict), None, "it is not the smallest test")
             .map(drop)
     }
 }
@@ -243,7 +243,7 @@ fn run_one(
     if let Ok((run, _)) = ran {
         let name = run.root().strip_prefix(directory).unwrap_or(run.root()).display().to_string();
         drop(run);
-        crate::store::remove(directory, &name, None, None, "it was interrupted")?;
+        crate::results::remove(directory, &name, None, None, "it was interrupted")?;
     }
     Ok(None)
 }

@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 
 use ordalia::Catalog;
 use ordalia::Failure;
+use ordalia::run::SimTests;
 use ordalia::sweep::processors;
-use ordalia::test::SimTests;
 use ordalia_checker::{Budget, Verdict};
 use ordalia_sim::{Effort, Go, try_sweep};
 use ordalia_store::plan::{Mode, TestPlan};

@@ -3,7 +3,7 @@
 use std::io::Write;
 use std::path::Path;
 
-use ordalia::store::Differences;
+use ordalia::results::Differences;
 
 use crate::args::DiffArgs;
 use crate::exit::Outcome;

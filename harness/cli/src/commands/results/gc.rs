@@ -7,7 +7,7 @@ use std::io::Write;
 use std::path::Path;
 
 use ordalia::Failure;
-use ordalia::store::{StoredRun, bytes_of, references, remove, repair_links, results_directory, runs};
+use ordalia::results::{StoredRun, bytes_of, references, remove, repair_links, results_directory, runs};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::{bytes, many};
 use ordalia_store::record::RunDirectory;

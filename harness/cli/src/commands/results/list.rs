@@ -3,8 +3,8 @@
 use std::io::Write;
 use std::path::Path;
 
-use ordalia::store::{Row, StoredRun, results_directory, runs};
-use ordalia::test::read_info;
+use ordalia::results::{Row, StoredRun, results_directory, runs};
+use ordalia::run::read_info;
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::{count, many};
 

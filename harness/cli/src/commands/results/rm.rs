@@ -4,7 +4,7 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use ordalia::Failure;
-use ordalia::store::{StoredRun, references, remove, repair_links, resolve, results_directory};
+use ordalia::results::{StoredRun, references, remove, repair_links, resolve, results_directory};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::bytes;
 use ordalia_store::record::DirectoryLock;

@@ -3,8 +3,8 @@
 use std::io::Write;
 use std::path::Path;
 
-use ordalia::store::{bytes_of, named, references};
-use ordalia::test::info_of;
+use ordalia::results::{bytes_of, named, references};
+use ordalia::run::info_of;
 use ordalia_history::verdict::text::{bytes, one_line};
 use ordalia_store::metrics::metrics_of;
 use ordalia_store::record::{RunDirectory, read_json};

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use ordalia::Catalog;
 use ordalia::Failure;
-use ordalia::test::{
+use ordalia::run::{
     Kept, RealTest, SimTest, SimTests, command_for_file, info_of, keep, repeat_command, repeated,
 };
 use ordalia_checker::{Budget, Verdict};

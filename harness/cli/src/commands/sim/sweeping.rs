@@ -9,9 +9,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use ordalia::Catalog;
 use ordalia::Failure;
+use ordalia::run::{SimTest, SimTests, fault_lines, shrink};
 use ordalia::shard::{SweepSettings, merge_sweep, sweep_shard};
 use ordalia::sweep::{DETERMINISM, Sweep, Swept};
-use ordalia::test::{SimTest, SimTests, fault_lines, shrink};
 use ordalia_history::verdict::text::{count, many};
 use ordalia_node::Assertions;
 use ordalia_report::Story;

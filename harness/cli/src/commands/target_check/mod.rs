@@ -11,7 +11,7 @@ use diagnosis::{Problem, describe, fits, is_definite_failure};
 use ordalia::Catalog;
 use ordalia::Failure;
 use ordalia::catalog::Startable;
-use ordalia::test::{RealTest, as_usage, block_on};
+use ordalia::run::{RealTest, as_usage, block_on};
 use ordalia_generator::Reply;
 use ordalia_history::verdict::Verdict;
 use ordalia_history::verdict::text::many;

@@ -18,7 +18,7 @@ pub use removal::{remove, repair_links};
 use serde::{Deserialize, Serialize};
 
 use crate::Failure;
-use crate::test::target_of;
+use crate::run::target_of;
 
 /// The directories in the results directory that have no runs.
 const OTHERS: [&str; 5] = ["campaigns", "comparisons", "baselines", "shards", SEARCHES];

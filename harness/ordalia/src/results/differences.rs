@@ -11,8 +11,8 @@ use serde::Serialize;
 use serde_json::{Map, Value};
 
 use crate::Failure;
-use crate::store::named;
-use crate::test::info_of;
+use crate::results::named;
+use crate::run::info_of;
 
 /// The settings that differ between any two runs.
 const ALWAYS_DIFFERENT: [&str; 18] = [
