@@ -5,11 +5,11 @@ use std::ops::Range;
 use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
+use ordalia_campaign::shard::Gap;
+use ordalia_campaign::{CheckerVerdict, not_valid};
 use ordalia_checker::Verdict;
 use ordalia_node::Assertions;
 use ordalia_sim::Go;
-use ordalia_store::campaign::{CheckerVerdict, not_valid};
-use ordalia_store::shard::Gap;
 use serde::{Deserialize, Serialize};
 
 use crate::Failure;

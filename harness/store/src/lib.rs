@@ -5,11 +5,7 @@
 //! | [`plan`] | all settings of a test, and the command that repeats it |
 //! | [`record`] | the files of a run, and the verdict that follows from them |
 //! | [`metrics`] | the metrics of a run, and statistics over several runs |
-//! | [`campaign`] | the file, the journal and the baseline of a matrix of tests |
-//! | [`shard`] | the results of tests that ran on several machines, and their merge |
 
-pub mod campaign;
 pub mod metrics;
 pub mod plan;
 pub mod record;
-pub mod shard;

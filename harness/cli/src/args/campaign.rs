@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use clap::{Args, ValueEnum};
 use ordalia::shard::Submission;
-use ordalia_store::campaign::StopEarly;
+use ordalia_campaign::StopEarly;
+use ordalia_campaign::shard::Shard;
 use ordalia_store::plan::span;
-use ordalia_store::shard::Shard;
 
 use super::{BudgetArgs, JobsArgs, OutputArgs};
 

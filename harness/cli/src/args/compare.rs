@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use clap::Args;
 use ordalia::comparison::{By, SimEnvironment};
+use ordalia_campaign::shard::Shard;
 use ordalia_store::plan::{Mode, Seeds, TestPlan, span};
-use ordalia_store::shard::Shard;
 
 use super::{OutputArgs, TestArgs};
 

@@ -4,8 +4,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use ordalia_campaign::shard::Shard;
 use ordalia_store::plan::span;
-use ordalia_store::shard::Shard;
 
 use super::JobsArgs;
 

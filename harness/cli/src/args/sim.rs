@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use ordalia_campaign::shard::Shard;
 use ordalia_store::plan::{Mode, Seeds, TestPlan, span};
-use ordalia_store::shard::Shard;
 
 use super::{InvariantArgs, JobsArgs, OutputArgs, TargetArgs, TestArgs};
 

@@ -5,8 +5,8 @@ use std::io::Write;
 use ordalia::comparison::MergedComparison;
 use ordalia::shard::{Tests, as_failure};
 use ordalia::{Catalog, Failure};
-use ordalia_store::campaign::Division;
-use ordalia_store::shard::{ShardSet, Shards};
+use ordalia_campaign::Division;
+use ordalia_campaign::shard::{ShardSet, Shards};
 
 use crate::args::{GateOutputArgs, MergeArgs};
 use crate::commands::shard::print_note;

@@ -5,9 +5,9 @@ use std::path::Path;
 
 use ordalia::Failure;
 use ordalia::shard::{Assignment, Published};
+use ordalia_campaign::shard::Shard;
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::{count, many};
-use ordalia_store::shard::Shard;
 
 use crate::streams::{note, stdout};
 

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use ordalia::Failure;
 use ordalia::shard::Destination;
-use ordalia_store::shard::{DirectoryStorage, Storage};
+use ordalia_campaign::shard::{DirectoryStorage, Storage};
 
 /// Whether the value of `--results` is a URL and not a path.
 pub fn is_url(results: &Path) -> bool {

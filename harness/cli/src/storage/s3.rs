@@ -7,8 +7,8 @@ use std::io::{self, ErrorKind};
 use std::sync::Arc;
 use std::time::Duration;
 
+use ordalia_campaign::shard::Storage;
 use ordalia_store::record::{RecordError, most_file_bytes};
-use ordalia_store::shard::Storage;
 use rusty_s3::actions::ListObjectsV2;
 use rusty_s3::{Bucket, Credentials, S3Action, UrlStyle};
 use tokio_rustls::rustls::crypto::ring;

@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
+use ordalia_campaign::{Cell, Job, JobOutcome, JobResult, not_valid, storable};
 use ordalia_checker::{Budget, TestVerdict, Verdict};
 use ordalia_node::Assertions;
 use ordalia_runner::Observer;
-use ordalia_store::campaign::{Cell, Job, JobOutcome, JobResult, not_valid, storable};
 use ordalia_store::metrics::{Metrics, metrics_of};
 use ordalia_store::plan::{Mode, TestPlan, span};
 use ordalia_store::record::{
@@ -162,7 +162,7 @@ impl<'a> LocalExecutor<'a> {
     }
 }
 
-impl ordalia_store::campaign::JobExecutor for LocalExecutor<'_> {
+impl ordalia_campaign::JobExecutor for LocalExecutor<'_> {
     fn execute(&self, cell: &Cell, job: Job, recording: &(dyn Fn(&str) + Sync)) -> JobOutcome {
         let started = Instant::now();
         let seen = Mutex::new(None);

@@ -8,7 +8,7 @@ use crate::Catalog;
 use crate::Failure;
 use crate::run::{RealTest, SimTests};
 
-impl ordalia_store::campaign::PlanCatalog for Catalog {
+impl ordalia_campaign::PlanCatalog for Catalog {
     fn workload_of(&self, target: &str) -> Option<String> {
         self.startable(target).ok().map(|entry| entry.workload().to_owned())
     }

@@ -8,11 +8,11 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use executor::LocalExecutor;
-use ordalia_history::verdict::text::many;
-use ordalia_store::campaign::{
+use ordalia_campaign::{
     CampaignDirectory, CampaignError, FileError, Job, Journal, Limits, Plan, PlanRecord, Stored, Summary,
     Watcher, Work, read_plan,
 };
+use ordalia_history::verdict::text::many;
 use ordalia_store::record::DirectoryLock;
 pub use shards::{MergedCampaign, merge};
 use tokio::sync::watch;

@@ -3,16 +3,16 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use ordalia_checker::Verdict;
-use ordalia_history::verdict::text::many;
-use ordalia_store::campaign::gate::Baseline;
-use ordalia_store::campaign::{
+use ordalia_campaign::gate::Baseline;
+use ordalia_campaign::shard::{Attempt, Merged, Shards};
+use ordalia_campaign::{
     CampaignDirectory, CampaignSettings, Division, Ended, Journal, NotReached, Plan, PlanRecord, Results,
     Row, Summary, Watcher, Work, Worked,
 };
+use ordalia_checker::Verdict;
+use ordalia_history::verdict::text::many;
 use ordalia_store::plan::Mode;
 use ordalia_store::record::{ConfinedPath, DirectoryLock, RunDirectory, time_stamp};
-use ordalia_store::shard::{Attempt, Merged, Shards};
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;

@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::Path;
 
+use ordalia_campaign::shard::{Attempt, Gap, Merged, Shards, TestResult};
 use ordalia_checker::Verdict;
 use ordalia_runner::Observer;
 use ordalia_store::metrics::comparison::{Comparison, Entry};
 use ordalia_store::plan::{Seeds, TestPlan};
 use ordalia_store::record::RunDirectory;
-use ordalia_store::shard::{Attempt, Gap, Merged, Shards, TestResult};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 

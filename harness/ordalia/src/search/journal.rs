@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use ordalia_campaign::shard::checksum;
 use ordalia_checker::Verdict;
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{ConfinedPath, DirectoryLock, RecordError, append_line, read_json_lines};
-use ordalia_store::shard::checksum;
 use serde::{Deserialize, Serialize};
 
 use crate::Failure;

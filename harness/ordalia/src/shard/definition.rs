@@ -5,11 +5,11 @@ use std::fmt;
 use std::path::Path;
 use std::str::FromStr;
 
-use ordalia_store::campaign::CampaignSettings;
-use ordalia_store::campaign::gate::Baseline;
+use ordalia_campaign::CampaignSettings;
+use ordalia_campaign::gate::Baseline;
+use ordalia_campaign::shard::{FORMAT, SETTINGS, Settings, ShardSet, checksum};
 use ordalia_store::plan::{Mode, TestPlan};
 use ordalia_store::record::{RecordError, binary_checksum, time_stamp};
-use ordalia_store::shard::{FORMAT, SETTINGS, Settings, ShardSet, checksum};
 use serde::{Deserialize, Serialize};
 
 use super::SweepSettings;

@@ -3,12 +3,12 @@
 use std::path::Path;
 
 use anyhow::{Context, bail};
+use ordalia_campaign::shard::{Attempt, RunFiles, checksum};
 use ordalia_store::plan::Command;
 use ordalia_store::record::{
     ConfinedPath, DirectoryLock, RecordError, RunDirectory, create_directory, link_latest, read_bytes,
     write_json,
 };
-use ordalia_store::shard::{Attempt, RunFiles, checksum};
 
 use crate::run::info_of;
 use crate::{Catalog, Failure};

@@ -1,6 +1,6 @@
 //! Runs a part of a campaign, a gate, a sweep or a comparison, and merges the parts.
 //!
-//! [`ordalia_store::shard`] describes the files. Here a [`Definition`] says what all shards must agree on, a [`Worker`] publishes
+//! [`ordalia_campaign::shard`] describes the files. Here a [`Definition`] says what all shards must agree on, a [`Worker`] publishes
 //! the results of one shard, and `import` copies its stored runs to where they are merged.
 
 mod definition;
@@ -14,8 +14,8 @@ use std::sync::Arc;
 pub(crate) use definition::fingerprint;
 pub use definition::{Definition, Submission, Tests};
 pub(crate) use import::{import, replace_command};
+use ordalia_campaign::shard::{Merged, Shard, ShardError, Storage};
 use ordalia_history::verdict::text::many;
-use ordalia_store::shard::{Merged, Shard, ShardError, Storage};
 pub use sweep::{SweepSettings, merge_sweep, sweep_shard};
 pub(crate) use worker::Outcome;
 pub use worker::{Published, Worker};

@@ -5,10 +5,10 @@ use std::ops::Range;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
+use ordalia_campaign::shard::{Merged, Shards, TestResult};
 use ordalia_checker::Verdict;
 use ordalia_node::Assertions;
 use ordalia_store::plan::TestPlan;
-use ordalia_store::shard::{Merged, Shards, TestResult};
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 

@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::anyhow;
-use ordalia_checker::Verdict;
-use ordalia_store::record::{ConfinedPath, DirectoryLock, RecordError, directories, read_bytes, time_text};
-use ordalia_store::shard::{
+use ordalia_campaign::shard::{
     DirectoryStorage, Header, RunFiles, SHARDS, Shard, ShardSet, Storage, TestResult, checksum,
 };
+use ordalia_checker::Verdict;
+use ordalia_store::record::{ConfinedPath, DirectoryLock, RecordError, directories, read_bytes, time_text};
 use serde::Serialize;
 
 use super::{Assignment, Definition, Note};

@@ -7,18 +7,18 @@ use std::thread::{Builder, ScopedJoinHandle};
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
+use ordalia_campaign::not_valid;
+use ordalia_campaign::shard::checksum;
 use ordalia_checker::{TestVerdict, Verdict};
 use ordalia_history::FaultPhase;
 use ordalia_history::verdict::{Finding, Interval};
 use ordalia_nemesis::{ClusterView, Schedule};
 use ordalia_runner::Silent;
-use ordalia_store::campaign::not_valid;
 use ordalia_store::plan::{Concurrency, TestPlan};
 use ordalia_store::record::{
     ConfinedPath, RecordError, RunDirectory, StatusSample, append_line, each_json_line, inside,
     read_fault_records, read_json, read_json_lines,
 };
-use ordalia_store::shard::checksum;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 

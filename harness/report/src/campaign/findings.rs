@@ -1,7 +1,7 @@
 //! The findings, each with the command that repeats it.
 
 use maud::{Markup, html};
-use ordalia_store::campaign::{CellSummary, Finding, Summary};
+use ordalia_campaign::{CellSummary, Finding, Summary};
 
 use super::runs::report_of;
 use crate::format;

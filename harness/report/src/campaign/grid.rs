@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
-use ordalia_store::campaign::{CellSummary, JobResult, Plan, Summary};
+use ordalia_campaign::{CellSummary, JobResult, Plan, Summary};
 
 use super::runs::report_of;
 use crate::format;

@@ -1,7 +1,7 @@
 //! Performance of each cell: the median over its runs, with its 95 % confidence interval.
 
 use maud::{Markup, html};
-use ordalia_store::campaign::{CellSummary, Spread, Summary};
+use ordalia_campaign::{CellSummary, Spread, Summary};
 
 use crate::markup::scrolling;
 

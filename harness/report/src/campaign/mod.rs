@@ -6,7 +6,7 @@ mod metrics;
 mod runs;
 
 use maud::{Markup, PreEscaped, html};
-use ordalia_store::campaign::{Summary, Totals};
+use ordalia_campaign::{Summary, Totals};
 use ordalia_store::record::ConfinedPath;
 
 use crate::markup::{SCRIPT, STYLE, appearance, document};

@@ -220,7 +220,7 @@ pub fn write_history(path: &ConfinedPath, events: &[Event]) -> Result<(), Record
 }
 
 /// Writes a file under a temporary name, syncs it, and renames it.
-pub(crate) fn write_whole(
+pub fn write_whole(
     path: &ConfinedPath,
     write: impl FnOnce(&mut BufWriter<&File>) -> io::Result<()>,
 ) -> Result<(), RecordError> {

@@ -54,9 +54,9 @@ mod traffic;
 pub use assertions::read_assertions;
 pub use compress::{Saved, append_line, plain_or_compressed};
 pub use confined::ConfinedPath;
-pub(crate) use directory::write_whole;
 pub use directory::{
     RunDirectory, create_directory, directories, inside, write_history, write_json, write_json_lines,
+    write_whole,
 };
 pub use error::RecordError;
 pub use evidence::{NEVER_FIRED, judge_faults};

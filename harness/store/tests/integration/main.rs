@@ -2,5 +2,4 @@
 
 #![allow(clippy::unwrap_used, reason = "a test may fail by panicking")]
 
-mod campaign;
 mod metrics;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
+use ordalia_campaign::{Cell, Job, JobResult, Limits, Watcher};
 use ordalia_checker::Verdict;
-use ordalia_store::campaign::{Cell, Job, JobResult, Limits, Watcher};
 use ordalia_store::plan::{Mode, span};
 
 use crate::streams::{lock, note};

@@ -11,9 +11,9 @@ pub use display::Display;
 use ordalia::campaign::{Campaign, read};
 use ordalia::shard::{Assignment, Worker};
 use ordalia::{Catalog, Failure};
+use ordalia_campaign::shard::{Shard, Shards};
+use ordalia_campaign::{CampaignSettings, Division, Limits};
 use ordalia_checker::Verdict;
-use ordalia_store::campaign::{CampaignSettings, Division, Limits};
-use ordalia_store::shard::{Shard, Shards};
 
 use crate::args::{CampaignArgs, On};
 use crate::commands::shard::print_note;

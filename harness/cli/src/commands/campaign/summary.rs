@@ -2,8 +2,8 @@
 
 use std::io::Write;
 
+use ordalia_campaign::{CampaignDirectory, CellSummary, Detection, Finding, Summary, Totals};
 use ordalia_history::verdict::text::{count, many};
-use ordalia_store::campaign::{CampaignDirectory, CellSummary, Detection, Finding, Summary, Totals};
 
 use crate::commands::table::table;
 use crate::streams::{print_json, stdout};

@@ -12,10 +12,10 @@ use machine::machine;
 use ordalia::Catalog;
 use ordalia::Failure;
 use ordalia::campaign::{Campaign, read};
+use ordalia_campaign::gate::order::order;
+use ordalia_campaign::gate::{Baseline, BaselineError, GateReport, compare};
+use ordalia_campaign::{Job, Limits, Plan, StopEarly, Summary};
 use ordalia_checker::Verdict;
-use ordalia_store::campaign::gate::order::order;
-use ordalia_store::campaign::gate::{Baseline, BaselineError, GateReport, compare};
-use ordalia_store::campaign::{Job, Limits, Plan, StopEarly, Summary};
 use ordalia_store::plan::unknown;
 pub use shard::conclude_merged;
 

@@ -5,7 +5,7 @@ use std::io::Write;
 use std::path::Path;
 
 use anyhow::Context;
-use ordalia_store::campaign::gate::{GateReport, annotations, junit, markdown};
+use ordalia_campaign::gate::{GateReport, annotations, junit, markdown};
 
 use crate::args::GateOutputArgs;
 use crate::streams::stdout;

@@ -5,11 +5,11 @@ use std::path::Path;
 use ordalia::Catalog;
 use ordalia::campaign::MergedCampaign;
 use ordalia::shard::Worker;
+use ordalia_campaign::gate::order::order;
+use ordalia_campaign::gate::{Baseline, Concern, compare};
+use ordalia_campaign::shard::Shard;
+use ordalia_campaign::{Division, Plan, PlanRecord, Summary};
 use ordalia_checker::Verdict;
-use ordalia_store::campaign::gate::order::order;
-use ordalia_store::campaign::gate::{Baseline, Concern, compare};
-use ordalia_store::campaign::{Division, Plan, PlanRecord, Summary};
-use ordalia_store::shard::Shard;
 
 use super::machine::machine;
 use super::{campaign, outputs, rounds};

@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 use ordalia::Catalog;
 use ordalia::Failure;
 use ordalia::campaign::read;
+use ordalia_campaign::gate::{Baseline, CellBaseline, CellRuns, VERSION};
+use ordalia_campaign::{Finding, Job, Plan};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::many;
-use ordalia_store::campaign::gate::{Baseline, CellBaseline, CellRuns, VERSION};
-use ordalia_store::campaign::{Finding, Job, Plan};
 use ordalia_store::plan::Mode;
 
 use super::machine::machine;
@@ -80,7 +80,7 @@ fn former(args: &GateArgs) -> Result<Option<Baseline>, Failure> {
         return Ok(None);
     }
     match Baseline::read(&args.baseline) {
-        Err(ordalia_store::campaign::gate::BaselineError::Version { .. }) => Ok(None),
+        Err(ordalia_campaign::gate::BaselineError::Version { .. }) => Ok(None),
         read => read.map(Some).map_err(super::as_usage),
     }
 }

@@ -14,10 +14,10 @@ use ordalia::Failure;
 use ordalia::run::{
     Kept, RealTest, SimTest, SimTests, command_for_file, info_of, keep, repeat_command, repeated,
 };
+use ordalia_campaign::not_valid;
 use ordalia_checker::{Budget, Verdict};
 use ordalia_history::verdict::text::many;
 use ordalia_runner::Silent;
-use ordalia_store::campaign::not_valid;
 use ordalia_store::record::RunDirectory;
 pub use sweeping::merge;
 use tokio::sync::watch;

@@ -12,13 +12,13 @@ use ordalia::Failure;
 use ordalia::run::{SimTest, SimTests, fault_lines, shrink};
 use ordalia::shard::{SweepSettings, merge_sweep, sweep_shard};
 use ordalia::sweep::{DETERMINISM, Sweep, Swept};
+use ordalia_campaign::shard::{Shard, Shards};
 use ordalia_history::verdict::text::{count, many};
 use ordalia_node::Assertions;
 use ordalia_report::Story;
 use ordalia_sim::{ShrinkEnd, Shrunk};
 use ordalia_store::plan::span;
 use ordalia_store::record::read_json;
-use ordalia_store::shard::{Shard, Shards};
 
 use super::{Storing, record, repeat};
 use crate::args::SimArgs;

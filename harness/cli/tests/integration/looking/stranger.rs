@@ -228,7 +228,7 @@ fn the_readers_of_stored_results_open_files_only_through_confined_paths() {
     for directory in [
         "harness/report",
         "harness/store/src/metrics",
-        "harness/store/src/campaign",
+        "harness/campaign/src",
         "harness/cli/src/serve",
         "workloads/src/sensors/rounds",
     ] {

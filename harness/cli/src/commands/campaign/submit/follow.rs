@@ -3,8 +3,8 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
+use ordalia_campaign::shard::{ShardSet, ranges};
 use ordalia_history::verdict::text::many;
-use ordalia_store::shard::{ShardSet, ranges};
 use tokio::sync::watch;
 
 use super::scheduler::{Activity, Scheduler};

@@ -3,7 +3,7 @@
 
 use ordalia::Failure;
 use ordalia::campaign::Campaign;
-use ordalia_store::campaign::KubernetesSettings;
+use ordalia_campaign::KubernetesSettings;
 use serde_json::{Value, json};
 
 use super::scheduler::{Activity, Job, LOG_LINES, Scheduler, call, counted};

@@ -5,10 +5,10 @@ use std::path::Path;
 
 use anyhow::Context;
 use ordalia::Failure;
-use ordalia_store::campaign::{SlurmSettings, Workers};
+use ordalia_campaign::shard::ranges;
+use ordalia_campaign::{SlurmSettings, Workers};
 use ordalia_store::plan::Command;
 use ordalia_store::record::{ConfinedPath, last_lines};
-use ordalia_store::shard::ranges;
 
 use super::scheduler::{Activity, Job, LOG_LINES, Scheduler, call, counted, text_of};
 

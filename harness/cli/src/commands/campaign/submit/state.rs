@@ -4,8 +4,8 @@ use std::path::Path;
 
 use ordalia::Failure;
 use ordalia::shard::{Definition, Submission};
+use ordalia_campaign::shard::SHARDS;
 use ordalia_store::record::{ConfinedPath, DirectoryLock, RecordError, directories, read_json, write_json};
-use ordalia_store::shard::SHARDS;
 use serde::{Deserialize, Serialize};
 
 /// The directory of the state. It is not that of the shards, because locking a directory removes the files that are being

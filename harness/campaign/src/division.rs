@@ -1,0 +1,151 @@
+//! How a campaign is divided into shards, and what they must agree on.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::shard::Shard;
+use crate::{Cell, Job, Plan};
+use ordalia_store::plan::{Mode, Seeds, TestPlan};
+
+/// Says to which shard each job of a plan belongs.
+#[derive(Clone, Debug)]
+pub struct Division {
+    cells: Vec<DividedCell>,
+}
+
+#[derive(Clone, Debug)]
+struct DividedCell {
+    /// The position of the cell's first job among the turns of the shards.
+    first: u64,
+    seeds: Vec<u64>,
+    is_whole: bool,
+}
+
+impl Division {
+    /// The shards take turns with the seeds of each cell, so that they get the same share of slow cells.
+    pub fn of_campaign(plan: &Plan) -> Self {
+        Self::new(plan, |_| false)
+    }
+
+    /// Like [`Division::of_campaign`], but all real runs of a cell belong to one shard. That shard can then see whether their
+    /// metrics are worse, and repeat them on the same machine.
+    pub fn of_gate(plan: &Plan) -> Self {
+        Self::new(plan, |cell| cell.plan.mode == Mode::Real)
+    }
+
+    fn new(plan: &Plan, is_whole: fn(&Cell) -> bool) -> Self {
+        // Whole cells are counted apart, so that they go to different shards whatever lies between them.
+        let mut whole_cells = 0;
+        let mut jobs = 0;
+        let divided = |cell: &Cell| {
+            let seeds = Vec::from_iter(cell.plan.seeds.iter());
+            let is_whole = is_whole(cell);
+            let (next, turns) =
+                if is_whole { (&mut whole_cells, 1) } else { (&mut jobs, seeds.len() as u64) };
+            *next += turns;
+            DividedCell { first: *next - turns, seeds, is_whole }
+        };
+        Self { cells: plan.cells.iter().map(divided).collect() }
+    }
+
+    /// Whether the job is one of the plan, and belongs to the shard.
+    pub fn has(&self, shard: Shard, job: Job) -> bool {
+        let Some(cell) = self.cells.get(job.cell) else { return false };
+        let Ok(turn) = cell.seeds.binary_search(&job.seed) else { return false };
+        shard.has(cell.first + if cell.is_whole { 0 } else { turn as u64 })
+    }
+}
+
+/// All that determines the tests of a campaign and their verdicts. Limits on time and parallelism may differ between shards.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct CampaignSettings {
+    name: String,
+    demand_points: bool,
+    check_time: Option<Duration>,
+    check_memory: Option<u64>,
+    /// Each cell without its seeds, and their ranges. A list of a million seeds would have megabytes.
+    cells: Vec<(Cell, Vec<Range<u64>>)>,
+}
+
+fn with_seeds(cell: &Cell, seeds: Seeds) -> Cell {
+    Cell { name: cell.name.clone(), plan: TestPlan { seeds, ..cell.plan.clone() } }
+}
+
+impl CampaignSettings {
+    /// The settings of a plan, with the limits of the checkers that override it. The memory is in bytes.
+    pub fn new(plan: &Plan, check_time: Option<Duration>, check_memory: Option<u64>) -> Self {
+        let compact = |cell: &Cell| (with_seeds(cell, Seeds::default()), cell.plan.seeds.ranges().to_vec());
+        let name = plan.name.clone();
+        let cells = plan.cells.iter().map(compact).collect();
+        Self { name, demand_points: plan.demand_points, check_time, check_memory, cells }
+    }
+
+    /// The name of the campaign.
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// The plan of the campaign, with default limits.
+    ///
+    /// # Errors
+    /// Fails if no campaign's file could have given these settings. The error says why.
+    pub fn plan(&self) -> Result<Plan, String> {
+        Plan::check_name(&self.name)?;
+        let ranges = self.cells.iter().flat_map(|(_, ranges)| ranges);
+        let jobs = ranges.map(|range| range.end.saturating_sub(range.start)).fold(0, u64::saturating_add);
+        if !(1..=Plan::MAX_JOBS).contains(&jobs) {
+            return Err(format!("expected 1 to {} jobs, found {jobs}", Plan::MAX_JOBS));
+        }
+        let cells = self.cells.iter();
+        let cells = cells.map(|(cell, ranges)| with_seeds(cell, ranges.iter().cloned().flatten().collect()));
+        Ok(Plan { demand_points: self.demand_points, ..Plan::new(&self.name, cells.collect()) })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn plan() -> Plan {
+        let cell = |mode, seeds: Range<u64>| Cell {
+            name: format!("{seeds:?}"),
+            plan: TestPlan { mode, seeds: seeds.into(), ..TestPlan::default() },
+        };
+        let cells = [(Mode::Real, 0..4), (Mode::Sim, 5..7), (Mode::Real, 1..3), (Mode::Sim, 10..17)];
+        Plan::new("p", cells.map(|(mode, seeds)| cell(mode, seeds)).into())
+    }
+
+    /// The cells of the jobs of each of three shards.
+    fn cells(division: &Division) -> [Vec<usize>; 3] {
+        ["1/3", "2/3", "3/3"].map(|shard| {
+            let own =
+                plan().jobs_in_order().into_iter().filter(|job| division.has(shard.parse().unwrap(), *job));
+            let mut cells = Vec::from_iter(own.map(|job| job.cell));
+            cells.sort_unstable();
+            cells
+        })
+    }
+
+    #[test]
+    fn shards_share_each_cell_but_a_gate_keeps_real_cells_whole() {
+        let division = Division::of_campaign(&plan());
+        assert_eq!(cells(&division), [vec![0, 0, 2, 3, 3], vec![0, 1, 2, 3, 3], vec![0, 1, 3, 3, 3]]);
+        let of_gate = cells(&Division::of_gate(&plan()));
+        assert_eq!(of_gate, [vec![0, 0, 0, 0, 1, 3, 3], vec![1, 2, 2, 3, 3], vec![3, 3, 3]]);
+        for foreign in [Job { cell: 0, seed: 4 }, Job { cell: 4, seed: 0 }] {
+            assert!(!division.has(Shard::WHOLE, foreign));
+        }
+    }
+
+    #[test]
+    fn settings_give_the_plan_back_unless_they_are_impossible() {
+        let mut settings = CampaignSettings::new(&plan(), None, None);
+        assert_eq!(settings.plan(), Ok(plan()));
+        settings.cells[0].1.push(0..u64::MAX);
+        assert!(settings.plan().unwrap_err().contains("expected 1 to 2000000 jobs"));
+        settings.name = "../elsewhere".to_owned();
+        assert!(settings.plan().unwrap_err().contains("expected letters"));
+    }
+}

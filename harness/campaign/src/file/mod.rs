@@ -1,0 +1,259 @@
+//! Parses the TOML file of a campaign.
+//!
+//! The whole file is checked before anything is run. The error for an unknown key or value names its line and a similar
+//! name. The format is described in `harness/docs/campaigns.md`.
+
+mod error;
+mod product;
+mod scheduled;
+mod setting;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::time::Duration;
+
+pub use error::FileError;
+use error::Source;
+use product::{Choices, ParsedCell};
+use setting::{Choice, Key, Reader, integer};
+use toml::Spanned;
+use toml::de::{DeTable, DeValue};
+
+use crate::{Plan, PlanCatalog, StopEarly};
+use ordalia_store::plan::{span, unknown};
+use ordalia_store::record::read_text;
+
+/// The keys of the whole file.
+const KEYS: [&str; 13] = [
+    "version",
+    "name",
+    "jobs",
+    "real-jobs",
+    "budget",
+    "stop-early",
+    "demand-points",
+    "defaults",
+    "matrix",
+    "exclude",
+    "include",
+    "slurm",
+    "kubernetes",
+];
+
+/// The version of the format. It is the default if a file gives none.
+const VERSION: u64 = 1;
+
+/// The maximum number of parallel tests.
+const MAX_PARALLEL_JOBS: u64 = 256;
+
+/// The maximum size of a file, in bytes.
+const MAX_FILE_BYTES: usize = 4 << 20;
+
+/// Reads and validates the file of a campaign.
+///
+/// # Errors
+/// Fails if the file cannot be read, or is invalid. The error says where and why.
+pub fn read_plan(path: &Path, catalog: &dyn PlanCatalog) -> Result<(Plan, String), FileError> {
+    let text = read_text(path)?;
+    Ok((parse_plan(&text, path, catalog)?, text))
+}
+
+/// Parses and validates the text of a campaign's file. `path` is used in messages, and its stem is the default name
+/// of the campaign.
+///
+/// # Errors
+/// Fails if the text is invalid. The error says where and why.
+pub fn parse_plan(text: &str, path: &Path, catalog: &dyn PlanCatalog) -> Result<Plan, FileError> {
+    let source = Source { path, text };
+    if text.len() > MAX_FILE_BYTES {
+        return Err(source.wrong(1, format!("expected at most {MAX_FILE_BYTES} bytes")));
+    }
+    let document = DeTable::parse(text).map_err(|error| {
+        let line = error.span().map_or(1, |span| source.line(span.start));
+        source.wrong(line, format!("expected TOML: {}", error.message().replace('\n', ", ")))
+    })?;
+    let file = File { reader: Reader { source, catalog }, table: document.get_ref() };
+    file.check_version()?;
+    file.check_keys()?;
+    file.plan()
+}
+
+/// The whole file, parsed.
+struct File<'a, 'i> {
+    reader: Reader<'a>,
+    table: &'a DeTable<'i>,
+}
+
+type Value<'i> = Spanned<DeValue<'i>>;
+
+impl<'i> File<'_, 'i> {
+    /// Checks the version of the file. This comes first, because other versions may have other keys.
+    fn check_version(&self) -> Result<(), FileError> {
+        match self.table.get("version") {
+            Some(value) if integer(value) != Some(VERSION) => {
+                Err(self.reader.unexpected(value, "version", &VERSION.to_string()))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn check_keys(&self) -> Result<(), FileError> {
+        match self.table.keys().find(|key| !KEYS.contains(&key.get_ref().as_ref())) {
+            None => Ok(()),
+            Some(key) => {
+                let source = self.reader.source;
+                let mut text = unknown("key", key.get_ref(), KEYS);
+                if Key::named(key.get_ref()).is_some() {
+                    text = format!("the key {:?} belongs in [matrix] or [defaults]", key.get_ref());
+                }
+                Err(source.wrong(source.line(key.span().start), text))
+            }
+        }
+    }
+
+    fn plan(&self) -> Result<Plan, FileError> {
+        let name = self.name()?;
+        let jobs = self.parallel("jobs")?;
+        let real_jobs = self.parallel("real-jobs")?.unwrap_or(1);
+        let budget = self.budget()?;
+        let stop_early = self.stop_early()?;
+        let slurm = self.table.get("slurm").map(|table| scheduled::slurm(&self.reader, table)).transpose()?;
+        let kubernetes = self.table.get("kubernetes");
+        let kubernetes = kubernetes.map(|table| scheduled::kubernetes(&self.reader, table)).transpose()?;
+        let cells = self.cells()?;
+        product::check_all(&self.reader, &cells)?;
+        for one in &cells {
+            let checked = self.reader.catalog.check(&one.cell.plan);
+            checked.map_err(|error| one.wrong(self.reader.source, &error))?;
+        }
+        let cells = cells.into_iter().map(|one| one.cell).collect();
+        let demand_points = self.demand_points()?;
+        Ok(Plan { name, jobs, real_jobs, budget, stop_early, demand_points, slurm, kubernetes, cells })
+    }
+
+    fn demand_points(&self) -> Result<bool, FileError> {
+        let Some(value) = self.table.get("demand-points") else { return Ok(false) };
+        value
+            .get_ref()
+            .as_bool()
+            .ok_or_else(|| self.reader.unexpected(value, "demand-points", "true or false"))
+    }
+
+    fn name(&self) -> Result<String, FileError> {
+        let (line, name) = match self.table.get("name") {
+            Some(value) => {
+                (self.reader.line(value), self.reader.text(value, "name", "a text such as \"nightly\"")?)
+            }
+            None => {
+                let stem = self.reader.source.path.file_stem();
+                (1, stem.map(|stem| stem.to_string_lossy().into_owned()).unwrap_or_default())
+            }
+        };
+        Plan::check_name(&name).map(|()| name).map_err(|why| self.reader.source.wrong(line, why))
+    }
+
+    fn parallel(&self, key: &str) -> Result<Option<usize>, FileError> {
+        let Some(value) = self.table.get(key) else { return Ok(None) };
+        let number = integer(value).filter(|number| (1..=MAX_PARALLEL_JOBS).contains(number));
+        let number = number.and_then(|number| usize::try_from(number).ok());
+        let expected = format!("a number from 1 to {MAX_PARALLEL_JOBS}");
+        number.map(Some).ok_or_else(|| self.reader.unexpected(value, key, &expected))
+    }
+
+    fn budget(&self) -> Result<Option<Duration>, FileError> {
+        let Some(value) = self.table.get("budget") else { return Ok(None) };
+        let text = self.reader.text(value, "budget", "a duration such as \"5m\"")?;
+        let wrong = |why: String| self.reader.source.wrong(self.reader.line(value), format!("budget: {why}"));
+        span::parse(&text).map(Some).map_err(wrong)
+    }
+
+    fn stop_early(&self) -> Result<StopEarly, FileError> {
+        let Some(value) = self.table.get("stop-early") else { return Ok(StopEarly::Never) };
+        let expected = "\"never\", \"cell\", \"unknown\" or \"invalid\"";
+        let text = self.reader.text(value, "stop-early", expected)?;
+        text.parse().map_err(|why: String| self.reader.source.wrong(self.reader.line(value), why))
+    }
+
+    fn cells(&self) -> Result<Vec<ParsedCell>, FileError> {
+        let defaults = self.defaults()?;
+        let mut cells = Vec::new();
+        if let Some(matrix) = self.table.get("matrix") {
+            let table = self.choices(matrix, "matrix")?;
+            cells = product::cells(&self.reader, self.reader.line(matrix), &table, &defaults)?;
+        }
+        for exclusion in self.tables("exclude")? {
+            let table = self.choices(exclusion, "exclude")?;
+            if !product::exclude(&mut cells, &table) {
+                let text = "[[exclude]] names no cell of the matrix";
+                return Err(self.reader.source.wrong(self.reader.line(exclusion), text));
+            }
+        }
+        for inclusion in self.tables("include")? {
+            let table = self.choices(inclusion, "include")?;
+            cells.extend(product::cells(&self.reader, self.reader.line(inclusion), &table, &defaults)?);
+        }
+        if cells.is_empty() {
+            let line = self.table.get("matrix").map_or(1, |matrix| self.reader.line(matrix));
+            let text = match self.table.contains_key("exclude") {
+                true => "the matrix is empty: every cell is excluded",
+                false => "the matrix is empty: expected [matrix] with target and seeds, or [[include]]",
+            };
+            return Err(self.reader.source.wrong(line, text));
+        }
+        Ok(cells)
+    }
+
+    /// The defaults, with one value for each key.
+    fn defaults(&self) -> Result<BTreeMap<Key, Choice>, FileError> {
+        let Some(value) = self.table.get("defaults") else { return Ok(BTreeMap::new()) };
+        let choices = self.choices(value, "defaults")?;
+        let single = |(key, mut choices): (Key, Vec<Choice>)| match (choices.pop(), choices.is_empty()) {
+            (Some(choice), true) => Ok((key, choice)),
+            (choice, _) => {
+                let line = choice.map_or(1, |choice| choice.line);
+                let text =
+                    format!("[defaults] {}: expected one value; lists are allowed in [matrix]", key.name());
+                Err(self.reader.source.wrong(line, text))
+            }
+        };
+        choices.into_iter().map(single).collect()
+    }
+
+    /// The tables in a list of tables.
+    fn tables(&self, name: &str) -> Result<Vec<&Value<'i>>, FileError> {
+        let Some(value) = self.table.get(name) else { return Ok(Vec::new()) };
+        let list = value.get_ref().as_array();
+        let list = list.ok_or_else(|| self.reader.unexpected(value, name, &format!("[[{name}]] tables")))?;
+        Ok(list.iter().collect())
+    }
+
+    /// The values of each key in a table.
+    fn choices(&self, value: &Value<'i>, what: &str) -> Result<Choices, FileError> {
+        let source = self.reader.source;
+        let table = value.get_ref().as_table();
+        let table = table.ok_or_else(|| self.reader.unexpected(value, what, "a table"))?;
+        if table.is_empty() && what != "defaults" {
+            return Err(source.wrong(self.reader.line(value), format!("the table {what} is empty")));
+        }
+        let known = Key::ALL.map(Key::name);
+        let read = table.iter().map(|(name, value)| {
+            let key = Key::named(name.get_ref());
+            let line = source.line(name.span().start);
+            let what = format!("key of [{what}]");
+            let key = key.ok_or_else(|| source.wrong(line, unknown(&what, name.get_ref(), known)))?;
+            Ok((key, self.reader.choices(key, value)?))
+        });
+        read.collect()
+    }
+}
+
+/// The format of files and of the command line.
+impl std::str::FromStr for StopEarly {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        Self::named(text).ok_or_else(|| unknown("value of stop-early", text, Self::ALL.map(Self::name)))
+    }
+}

@@ -1,0 +1,50 @@
+//! Annotations for GitHub Actions, which reads them from the standard output.
+//!
+//! Each is a line `::error title=TITLE::MESSAGE`. `%`, carriage return and line feed are escaped as in URLs. In
+//! titles, colon and comma are escaped too (GitHub, *Workflow commands for GitHub Actions*).
+
+use ordalia_history::verdict::Verdict;
+
+use crate::gate::compare::{Concern, GateReport};
+use crate::gate::words::{Words, short};
+
+/// One line for each concern: an error for a regression, a warning if the result is unknown.
+pub fn annotations(report: &GateReport) -> Vec<String> {
+    report.concerns.iter().map(annotation).collect()
+}
+
+fn annotation(concern: &Concern) -> String {
+    let words = Words::new(concern);
+    let level = if concern.verdict() == Verdict::Invalid { "error" } else { "warning" };
+    let repeat = words.repeat.map(|command| format!("\nto repeat: {command}")).unwrap_or_default();
+    let message = format!("{}: {}{repeat}", concern.cell(), short(&words.why, 1000));
+    format!("::{level} title={}::{}", property(&words.title), data(&message))
+}
+
+fn data(text: &str) -> String {
+    text.replace('%', "%25").replace('\r', "%0D").replace('\n', "%0A")
+}
+
+fn property(text: &str) -> String {
+    data(text).replace(':', "%3A").replace(',', "%2C")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::gate::fixtures::new_violation;
+
+    #[test]
+    fn a_violation_is_an_error_on_one_line() {
+        let mut found = GateReport::default();
+        found.concerns.push(new_violation("sim raft-kv", "linearizable", "key k: 50 %\nstale"));
+        let lines = annotations(&found);
+        assert_eq!(
+            lines,
+            [concat!(
+                "::error title=linearizable found a violation::sim raft-kv: key k: 50 %25 stale (seed 7, 1 of 3 runs)",
+                "%0Ato repeat: ordalia sim raft-kv --seed 7"
+            )]
+        );
+    }
+}

@@ -1,0 +1,63 @@
+//! Tests of reading, validating and creating baselines.
+
+use super::*;
+use crate::gate::fixtures::{baseline, cell, run, summary};
+use ordalia_store::plan::Mode;
+
+fn refusal(text: &str) -> String {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("ci.json");
+    std::fs::write(&path, text).unwrap();
+    Baseline::read(&path).unwrap_err().to_string()
+}
+
+#[test]
+fn a_baseline_is_read_as_written_and_only_for_its_matrix() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("ci.json");
+    let mut written = baseline();
+    let cell = written.cells.entry("a".into()).or_default();
+    cell.metrics.entry(Metric::P99Ms).or_default().insert(3, vec![1.5, 2.5]);
+    written.write(&path).unwrap();
+    let read = Baseline::read(&path).unwrap();
+    assert_eq!(read, written);
+    assert!(read.check_plan(&path, "01234567").is_ok());
+    let refused = read.check_plan(&path, "89abcdef").unwrap_err().to_string();
+    assert!(refused.contains("expected checksum 89abcdef, found 01234567"), "{refused}");
+}
+
+#[test]
+fn other_versions_and_findings_without_a_reason_are_refused() {
+    let other = refusal(r#"{"version": 9, "whatever": 1}"#);
+    assert!(other.contains("expected a baseline of version 2, found 9"), "{other}");
+    assert!(refusal("[]").contains("expected a baseline, with its version"));
+    let mut silent = baseline();
+    let known = KnownFinding {
+        checker: "stats".into(),
+        verdict: Verdict::Unknown,
+        reason: " ".into(),
+        count: 1,
+        kinds: BTreeMap::new(),
+        seeds: vec![],
+    };
+    silent.cells.entry("a".into()).or_default().known.push(known);
+    let text = serde_json::to_string(&silent).unwrap();
+    assert!(refusal(&text).contains("expected a reason why the finding of stats in \"a\" is accepted"));
+}
+
+#[test]
+fn repetitions_keep_all_values_and_the_seeds_that_show_a_finding_every_time() {
+    let invalid = Some(("linearizable", Verdict::Invalid));
+    let cells = || vec![cell("a", Mode::Real, &[1, 2])];
+    let first = summary(cells(), vec![run("a", 1, 0.9, invalid), run("a", 2, 0.8, invalid)]);
+    let second = summary(cells(), vec![run("a", 1, 0.7, None), run("a", 2, 0.6, invalid)]);
+    let again = [second];
+    let ran = &CellRuns::from_rounds(&first, &again)[0];
+    let cell = CellBaseline::new(ran, |_| Some("known".to_owned()));
+    assert_eq!((cell.ran, cell.failed), (4, 3));
+    assert_eq!(cell.metrics[&Metric::Answered], BySeed::from([(1, vec![0.9, 0.7]), (2, vec![0.8, 0.6])]));
+    assert_eq!(cell.known.len(), 1);
+    assert_eq!(cell.known[0].seeds, [2]);
+    assert_eq!(cell.known[0].kinds["stale-read"], 3);
+    assert!(CellBaseline::new(ran, |_| None).known.is_empty());
+}

@@ -1,0 +1,130 @@
+//! The completed runs of a cell.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ordalia_history::verdict::Verdict;
+
+use crate::gate::metric::Metric;
+use crate::gate::noise::BySeed;
+use crate::{CellSummary, CheckerVerdict, Finding, First, JobResult, Summary};
+use ordalia_store::plan::Mode;
+
+/// The completed runs of one cell of a campaign, from one round or from several.
+#[derive(Clone, Debug)]
+pub struct CellRuns<'a> {
+    /// The summary of the cell's results in the first round.
+    pub cell: &'a CellSummary,
+    /// The results by seed: one from each round.
+    pub runs: BTreeMap<u64, Vec<&'a JobResult>>,
+}
+
+impl<'a> CellRuns<'a> {
+    /// The cells of a campaign with their runs, in the order of its plan. `again` are further rounds of the same campaign.
+    pub fn from_rounds(first: &'a Summary, again: &'a [Summary]) -> Vec<Self> {
+        let mut runs: BTreeMap<&str, BTreeMap<u64, Vec<&JobResult>>> = BTreeMap::new();
+        for round in std::iter::once(first).chain(again) {
+            for run in &round.runs {
+                runs.entry(&run.cell).or_default().entry(run.seed).or_default().push(&run.result);
+            }
+        }
+        let mut cells = Vec::new();
+        for cell in &first.cells {
+            let runs = runs.remove(cell.cell.name.as_str()).unwrap_or_default();
+            cells.push(Self { cell, runs });
+        }
+        cells
+    }
+
+    /// The cell's name.
+    pub fn name(&self) -> &'a str {
+        &self.cell.cell.name
+    }
+
+    /// Whether the runs of the cell are simulated.
+    pub fn is_simulated(&self) -> bool {
+        self.cell.cell.plan.mode == Mode::Sim
+    }
+
+    /// The number of runs in all rounds.
+    pub fn count(&self) -> u64 {
+        self.runs.values().flatten().count() as u64
+    }
+
+    /// The number of runs that were not valid.
+    pub fn failed(&self) -> u64 {
+        self.runs.values().flatten().filter(|run| run.verdict != Verdict::Valid).count() as u64
+    }
+
+    /// The findings by checker and verdict, the worst first. A seed is listed once for each round in which it had the finding.
+    pub fn findings(&self) -> Vec<Finding> {
+        let mut reported = BTreeSet::new();
+        for (_, _, checked) in self.checker_verdicts() {
+            reported.insert((std::cmp::Reverse(checked.verdict), checked.checker.as_str()));
+        }
+        let mut findings = Vec::new();
+        for (verdict, checker) in reported {
+            findings.extend(self.finding(checker, verdict.0, None));
+        }
+        findings
+    }
+
+    /// The runs in which a checker had this verdict, and a finding of this kind if one is given. `None` if there is no such run.
+    pub fn finding(&self, checker: &str, verdict: Verdict, kind: Option<&str>) -> Option<Finding> {
+        let mut finding = None;
+        for (seed, result, checked) in self.checker_verdicts() {
+            let has_kind = kind.is_none_or(|kind| checked.kinds.contains(kind));
+            if checked.checker != checker || checked.verdict != verdict || !has_kind {
+                continue;
+            }
+            let finding = finding.get_or_insert_with(|| Finding {
+                checker: checker.to_owned(),
+                verdict,
+                seeds: Vec::new(),
+                count: 0,
+                first: First {
+                    seed,
+                    why: checked.why.clone(),
+                    repeat: result.repeat.clone(),
+                    directory: result.directory.clone(),
+                },
+            });
+            finding.seeds.push(seed);
+            finding.count += 1;
+        }
+        finding
+    }
+
+    /// The kinds of a finding, each with the number of runs that have it.
+    pub fn kinds(&self, finding: &Finding) -> BTreeMap<String, u64> {
+        let mut kinds = BTreeMap::new();
+        for (_, _, checked) in self.checker_verdicts() {
+            if checked.checker == finding.checker && checked.verdict == finding.verdict {
+                for kind in &checked.kinds {
+                    *kinds.entry(kind.clone()).or_default() += 1;
+                }
+            }
+        }
+        kinds
+    }
+
+    /// The values of a metric, by seed.
+    pub fn metric(&self, metric: Metric) -> BySeed {
+        let value = |run: &&JobResult| metric.value(run.metrics.as_ref()?);
+        let values = |runs: &Vec<&JobResult>| runs.iter().filter_map(value).collect::<Vec<f64>>();
+        let by_seed = self.runs.iter().map(|(seed, runs)| (*seed, values(runs)));
+        by_seed.filter(|(_, values)| !values.is_empty()).collect()
+    }
+
+    /// Each verdict of a checker that is not valid, with its seed and its run, in the order of the seeds.
+    fn checker_verdicts(&self) -> Vec<(u64, &'a JobResult, &'a CheckerVerdict)> {
+        let mut verdicts = Vec::new();
+        for (&seed, results) in &self.runs {
+            for &result in results {
+                for checked in &result.not_valid {
+                    verdicts.push((seed, result, checked));
+                }
+            }
+        }
+        verdicts
+    }
+}

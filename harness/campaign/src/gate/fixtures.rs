@@ -1,0 +1,89 @@
+//! Plans, summaries and baselines for tests.
+
+use std::collections::BTreeMap;
+
+use ordalia_history::verdict::Verdict;
+
+use crate::gate::baseline::{Baseline, VERSION};
+use crate::gate::compare::Concern;
+use crate::{
+    Cell, CheckerVerdict, Ended, Finding, First, Job, JobResult, Plan, PlanRecord, Run, Summary, Worked,
+};
+use ordalia_store::metrics::Metrics;
+use ordalia_store::plan::{Mode, TestPlan};
+
+pub fn cell(name: &str, mode: Mode, seeds: &[u64]) -> Cell {
+    let plan = TestPlan {
+        mode,
+        target: "raft-kv".to_owned(),
+        workload: Some("register".to_owned()),
+        time_limit: Some(std::time::Duration::from_secs(10)),
+        seeds: seeds.iter().copied().collect(),
+        ..TestPlan::default()
+    };
+    Cell { name: name.to_owned(), plan }
+}
+
+pub fn plan(cells: Vec<Cell>) -> Plan {
+    Plan::new("ci", cells)
+}
+
+pub fn baseline() -> Baseline {
+    Baseline {
+        version: VERSION,
+        campaign: "ci.toml".to_owned(),
+        plan: "01234567".to_owned(),
+        ordalia: "0.1.0".to_owned(),
+        machine: "2 processors".to_owned(),
+        repetitions: 3,
+        cells: BTreeMap::new(),
+    }
+}
+
+/// A run with this share of answered operations and, if given, a checker that did not find it valid.
+pub fn run(cell: &str, seed: u64, answered: f64, checked: Option<(&str, Verdict)>) -> Run {
+    let not_valid: Vec<CheckerVerdict> = checked
+        .map(|(checker, verdict)| CheckerVerdict {
+            kinds: ["stale-read".to_owned()].into(),
+            ..CheckerVerdict::new(checker, verdict, "key k1 is stale".to_owned())
+        })
+        .into_iter()
+        .collect();
+    let result = JobResult {
+        not_reached: None,
+        verdict: not_valid.first().map_or(Verdict::Valid, |checked| checked.verdict),
+        not_valid,
+        directory: None,
+        repeat: format!("ordalia sim raft-kv --seed {seed}"),
+        wall_ms: 10,
+        metrics: Some(Metrics { ok: 100, answered, ..Metrics::default() }),
+    };
+    Run { cell: cell.to_owned(), seed, result }
+}
+
+/// The summary of a campaign with these cells and runs.
+pub fn summary(cells: Vec<Cell>, runs: Vec<Run>) -> Summary {
+    let plan = plan(cells);
+    let record = PlanRecord {
+        name: "ci".to_owned(),
+        checksum: "01234567".to_owned(),
+        version: "0.1.0".to_owned(),
+        binary: "0".to_owned(),
+        started: String::new(),
+        cells: plan.cells.clone(),
+    };
+    let job = |run: &Run| plan.cells.iter().position(|cell| cell.name == run.cell);
+    let done =
+        runs.into_iter().filter_map(|run| Some((Job { cell: job(&run)?, seed: run.seed }, run.result)));
+    Summary::new(&plan, &record, &Worked { done: done.collect(), ended: Ended::All })
+}
+
+/// A new violation with seed 7, in one of 3 runs.
+pub fn new_violation(cell: &str, checker: &str, why: &str) -> Concern {
+    let repeat = "ordalia sim raft-kv --seed 7".to_owned();
+    let first = First { seed: 7, why: why.to_owned(), repeat, directory: None };
+    let checker = checker.to_owned();
+    let verdict = Verdict::Invalid;
+    let finding = Finding { checker, verdict, seeds: vec![7], count: 1, first };
+    Concern::NewFinding { cell: cell.to_owned(), target: "kv".to_owned(), finding, kind: None, runs: 3 }
+}

@@ -1,0 +1,123 @@
+//! The report as a short Markdown summary for a pull request.
+
+use std::fmt::Write;
+
+use ordalia_history::verdict::Verdict;
+use ordalia_history::verdict::text::{count, many};
+
+use crate::gate::compare::{Concern, GateReport};
+use crate::gate::words::{Words, short};
+
+/// The number of concerns with details.
+const MAX_DETAILED: usize = 10;
+
+/// The maximum length of a reason, in characters.
+const MAX_REASON: usize = 400;
+
+/// Formats the report as Markdown.
+pub fn markdown(report: &GateReport) -> String {
+    let mut text = String::new();
+    let _ = writeln!(text, "## Ordalia: {}\n", headline(report));
+    let groups = groups(report);
+    for group in groups.iter().take(MAX_DETAILED) {
+        let link = |concern| {
+            report.link(concern).map(|link| format!("[Report](<{}>)", link.replace(['<', '>', '\n'], "")))
+        };
+        section(&mut text, group[0]);
+        text.extend(link(group[0]).map(|link| link + "\n\n"));
+        for other in group[1..].iter().take(MAX_DETAILED) {
+            let _ =
+                writeln!(text, "Also in `{}`. {}\n", plain(other.cell()), link(other).unwrap_or_default());
+        }
+        if let more @ 1.. = group.len().saturating_sub(MAX_DETAILED + 1) {
+            let _ = writeln!(text, "… and in {}.\n", many(more, "more cell"));
+        }
+    }
+    if let more @ 1.. = groups.len().saturating_sub(MAX_DETAILED) {
+        let _ = writeln!(text, "… and {more} more.\n");
+    }
+    let _ = writeln!(
+        text,
+        "{} of {}, of {}; {} within the noise of the baseline or better. The runs took {:.0} s.",
+        count(report.done),
+        many(report.planned, "run"),
+        many(report.cells.len(), "cell"),
+        many(report.compared - worse(report), "metric"),
+        report.seconds(None)
+    );
+    if !report.known.is_empty() {
+        let _ = writeln!(text, "\nThe baseline accepts these findings:\n");
+        for line in &report.known {
+            let _ = writeln!(text, "- {}", plain(line));
+        }
+    }
+    if !report.notes.is_empty() {
+        let _ = writeln!(text, "\n<details><summary>Not compared</summary>\n");
+        for note in &report.notes {
+            let _ = writeln!(text, "- {}", plain(note));
+        }
+        let _ = writeln!(text, "\n</details>");
+    }
+    text
+}
+
+/// The concerns. What one checker has found in several cells of one target is together.
+fn groups(report: &GateReport) -> Vec<Vec<&Concern>> {
+    let kind = |concern: &Concern| {
+        let Concern::NewFinding { target, finding, .. } = concern else { return None };
+        Some((target.clone(), finding.checker.clone(), finding.verdict))
+    };
+    let mut groups: Vec<Vec<&Concern>> = Vec::new();
+    for concern in &report.concerns {
+        match groups.iter_mut().find(|group| kind(concern).is_some() && kind(group[0]) == kind(concern)) {
+            Some(group) => group.push(concern),
+            None => groups.push(vec![concern]),
+        }
+    }
+    groups
+}
+
+/// The result in a few words.
+pub(crate) fn headline(report: &GateReport) -> String {
+    let worst = groups(report).iter().filter(|group| group[0].verdict() == report.verdict()).count();
+    match report.verdict() {
+        Verdict::Valid => "no regression".to_owned(),
+        Verdict::Invalid => many(worst, "regression"),
+        Verdict::Unknown => many(worst, "unknown result"),
+    }
+}
+
+/// Adds one concern: what is wrong, where, and how to repeat it.
+fn section(text: &mut String, concern: &Concern) {
+    let words = Words::new(concern);
+    let _ = writeln!(text, "**{}** in `{}`", plain(&words.title), plain(concern.cell()));
+    let _ = writeln!(text, "\n> {}\n", plain(&short(&words.why, MAX_REASON)));
+    if let Some(repeat) = words.repeat {
+        let _ = writeln!(text, "```sh\n{}\n```\n", short(&repeat, 2000).replace("```", ""));
+    }
+}
+
+fn worse(report: &GateReport) -> usize {
+    report.concerns.iter().filter(|concern| matches!(concern, Concern::Worse { .. })).count()
+}
+
+/// Escapes Markdown in a text, which may come from histories and nodes.
+fn plain(text: &str) -> String {
+    let mut plain = String::with_capacity(text.len());
+    for c in text.chars() {
+        match c {
+            '<' => plain.push_str("&lt;"),
+            '`' => plain.push('\''),
+            '*' | '[' | ']' | '|' | '\\' => {
+                plain.push('\\');
+                plain.push(c);
+            }
+            '\n' | '\r' => plain.push(' '),
+            _ => plain.push(c),
+        }
+    }
+    plain
+}
+
+#[cfg(test)]
+mod tests;

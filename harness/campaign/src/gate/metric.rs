@@ -1,0 +1,61 @@
+//! The metrics of a run that are compared with a baseline.
+
+use serde::{Deserialize, Serialize};
+
+use ordalia_store::metrics::Metrics;
+use ordalia_store::metrics::comparison::Unit;
+use ordalia_store::metrics::statistics::median;
+
+ordalia_node::named! {
+    /// A metric that is compared with a baseline.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+    #[serde(rename_all = "snake_case")]
+    pub enum Metric {
+        /// The fraction of the operations that got a reply, 0 to 1.
+        Answered = "answered operations",
+        /// The median recovery time after the faults and heals of a run, in milliseconds.
+        RecoveryMs = "recovery",
+        /// The 99th percentile of the latency of ok operations, from their invocation, in milliseconds.
+        P99Ms = "p99 latency",
+    }
+}
+
+impl Metric {
+    /// The value in a run. `None` if the run does not have it.
+    pub fn value(self, metrics: &Metrics) -> Option<f64> {
+        match self {
+            Self::Answered => (metrics.ok + metrics.fail + metrics.info > 0).then_some(metrics.answered),
+            Self::RecoveryMs => {
+                let recoveries = metrics.after.iter().filter_map(|after| after.recovery_ms);
+                median(&recoveries.collect::<Vec<_>>())
+            }
+            Self::P99Ms => Some(metrics.latency?.invocation.p99_us / 1000.0),
+        }
+    }
+
+    /// By how much `now` is worse than `before`, in the metric's unit. Negative if it is better.
+    pub(crate) fn worsening(self, before: f64, now: f64) -> f64 {
+        match self {
+            Self::Answered => before - now,
+            Self::RecoveryMs | Self::P99Ms => now - before,
+        }
+    }
+
+    /// The minimum change that is reported, given the value before. Smaller changes are ignored, even if they are
+    /// significant.
+    pub(crate) fn min_change(self, before: f64) -> f64 {
+        match self {
+            Self::Answered => 0.02,
+            Self::RecoveryMs => (before * 0.25).max(200.0),
+            Self::P99Ms => (before * 0.25).max(5.0),
+        }
+    }
+
+    /// Formats a value with its unit.
+    pub fn text(self, value: f64) -> String {
+        match self {
+            Self::Answered => Unit::Fraction.text(value),
+            Self::RecoveryMs | Self::P99Ms => Unit::Milliseconds.text(value),
+        }
+    }
+}

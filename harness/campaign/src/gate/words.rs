@@ -1,0 +1,112 @@
+//! The text of concerns.
+
+use ordalia_history::verdict::text::{many, shorten};
+
+use crate::gate::compare::Concern;
+use crate::gate::metric::Metric;
+
+/// The text of a concern.
+pub(crate) struct Words {
+    /// What is wrong, in a few words.
+    pub title: String,
+    /// The details, in a sentence.
+    pub why: String,
+    /// The command that repeats the run behind the concern, if there is one.
+    pub repeat: Option<String>,
+}
+
+impl Words {
+    pub(crate) fn new(concern: &Concern) -> Self {
+        match concern {
+            Concern::NewFinding { finding, kind, runs, .. } => {
+                let what = match finding.verdict {
+                    ordalia_history::verdict::Verdict::Invalid => "found a violation",
+                    _ => "could not decide",
+                };
+                let first = &finding.first;
+                let why = format!(
+                    "{} (seed {}, {} of {})",
+                    first.why,
+                    first.seed,
+                    finding.count,
+                    many(*runs, "run")
+                );
+                let title = match kind {
+                    Some(kind) => format!("{} {what}, of the new kind {kind}", finding.checker),
+                    None => format!("{} {what}", finding.checker),
+                };
+                Self { title, why, repeat: Some(first.repeat.clone()) }
+            }
+            Concern::MoreFrequent { finding, kind, before, now, is_significant, .. } => {
+                let name = match kind {
+                    Some(kind) => format!("the known finding {kind} of {}", finding.checker),
+                    None => format!("the known finding of {}", finding.checker),
+                };
+                let first = &finding.first;
+                let rates = format!("{before} runs had it before, and {now} have it now");
+                let example = format!("Seed {}: {}", first.seed, first.why);
+                let repeat = Some(first.repeat.clone());
+                if *is_significant {
+                    return Self {
+                        title: format!("{name} got worse"),
+                        why: format!("{rates}. {example}"),
+                        repeat,
+                    };
+                }
+                let remedy = "These are too few to exclude chance, so give the cell more seeds";
+                Self {
+                    title: format!("{name} may have got worse"),
+                    why: format!("{rates}. {remedy}. {example}"),
+                    repeat,
+                }
+            }
+            Concern::TooFewRuns { seeds, .. } => Self {
+                title: "too few runs".to_owned(),
+                why: format!(
+                    "only {seeds} seeds were run, and a pass needs half of them; allow a larger --budget"
+                ),
+                repeat: None,
+            },
+            Concern::Worse { metric, worsening, .. } => {
+                let text = |value| metric.text(value);
+                let why = format!(
+                    "{} before, {} now: worse by {}; the limit is {}",
+                    text(worsening.before),
+                    text(worsening.now),
+                    difference(*metric, (worsening.before - worsening.now).abs()),
+                    difference(*metric, worsening.allowed)
+                );
+                Self { title: format!("{} got worse", metric.name()), why, repeat: None }
+            }
+            Concern::MissingFinding { checker, reason, runs, .. } => {
+                let why = format!(
+                    "{checker} has a known finding here ({reason}), but did not find it in {}. If the defect was \
+                     fixed, run with --update. Otherwise the check does not work any more",
+                    many(*runs, "run")
+                );
+                Self { title: "a known finding is missing".to_owned(), why, repeat: None }
+            }
+            Concern::Gap(gap) => {
+                Self { title: "results are missing".to_owned(), why: gap.to_string(), repeat: None }
+            }
+            Concern::NotRun { .. } => Self {
+                title: "not run".to_owned(),
+                why: "no run was completed within the time limit".to_owned(),
+                repeat: None,
+            },
+        }
+    }
+}
+
+/// Formats a difference of a metric with its unit.
+fn difference(metric: Metric, value: f64) -> String {
+    match metric {
+        Metric::Answered => format!("{:.2} percentage points", value * 100.0),
+        Metric::RecoveryMs | Metric::P99Ms => metric.text(value),
+    }
+}
+
+/// The text on one line, with at most `most` characters.
+pub(crate) fn short(text: &str, most: usize) -> String {
+    shorten(&text.split_whitespace().collect::<Vec<_>>().join(" "), most)
+}

@@ -1,0 +1,55 @@
+//! A campaign runs a matrix of tests, which is defined in a TOML file. It can be resumed after any interruption, and
+//! its results are summarized.
+//!
+//! | part | content |
+//! |---|---|
+//! | `cell`, `plan` | the tests of a campaign |
+//! | `file/` | the TOML file |
+//! | `catalog` | the interface to the targets, workloads and faults, to check the file |
+//! | `executor` | the interface to run one test |
+//! | `work` | the order of the tests, and the threads that run them |
+//! | `directory`, `journal` | the stored campaign, from which it can be resumed |
+//! | `result`, `row`, `detection`, `summary` | the results |
+//! | `division`, `scheduled` | the shards of a campaign, and the resources that a scheduler gives them |
+//! | [`gate`] | the comparison with a baseline |
+//! | [`shard`] | the results of tests that ran on several machines, and their merge |
+//!
+//! This crate depends on no particular target, workload or fault, and does not run tests itself.
+
+mod catalog;
+mod cell;
+mod detection;
+mod directory;
+mod division;
+mod error;
+mod executor;
+#[cfg(feature = "files")]
+mod file;
+pub mod gate;
+mod journal;
+mod plan;
+mod result;
+mod row;
+mod scheduled;
+pub mod shard;
+mod summary;
+mod work;
+
+pub use catalog::PlanCatalog;
+pub use cell::{Cell, Job};
+pub use detection::Detection;
+pub use directory::{CampaignDirectory, Stored};
+pub use division::{CampaignSettings, Division};
+pub use error::CampaignError;
+pub use executor::{JobExecutor, JobOutcome};
+#[cfg(feature = "files")]
+pub use file::{FileError, parse_plan, read_plan};
+pub use journal::{JobId, Journal, Line, Past};
+pub use plan::{Plan, PlanRecord, StopEarly};
+pub use result::{CheckerVerdict, JobResult, not_valid, storable};
+pub use row::{NotReached, Row};
+pub use scheduled::{KubernetesSettings, SlurmSettings, Workers};
+pub use summary::{
+    CellSummary, Finding, First, PlanId, Results, Run, SUMMARY_VERSION, Spread, Summary, Totals,
+};
+pub use work::{Ended, Limits, Watcher, Work, Worked};

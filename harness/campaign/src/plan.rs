@@ -1,0 +1,158 @@
+//! The plan of a campaign: all cells, and how they are run.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::{Cell, Job, KubernetesSettings, SlurmSettings};
+use ordalia_store::plan::Mode;
+
+/// The estimated time of a real test beyond its load: start, heal, final phase.
+const REAL_EXTRA: Duration = Duration::from_secs(10);
+
+ordalia_node::named! {
+    /// Whether a campaign ends early after a failure.
+    #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+    #[serde(rename_all = "lowercase")]
+    pub enum StopEarly {
+        /// The campaign runs all of its jobs.
+        #[default]
+        Never = "never",
+        /// Each cell ends at its first invalid run, and the others go on.
+        Cell = "cell",
+        /// The campaign ends at the first run that is not valid.
+        Unknown = "unknown",
+        /// The campaign ends at the first run that is invalid.
+        Invalid = "invalid",
+    }
+}
+
+/// A parsed and validated matrix.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Plan {
+    /// The campaign's name: letters a to z, digits and hyphens.
+    pub name: String,
+    /// The number of simulated tests that run in parallel. Absent for the number of processors.
+    pub jobs: Option<usize>,
+    /// The number of real tests that run in parallel.
+    pub real_jobs: usize,
+    /// No test begins after this time.
+    pub budget: Option<Duration>,
+    /// Whether the campaign ends early after a failure.
+    pub stop_early: StopEarly,
+    /// Whether the campaign is valid only if its runs together reach every coverage point that the nodes declare.
+    pub demand_points: bool,
+    /// How the campaign runs on Slurm. Absent if its file does not say so.
+    pub slurm: Option<SlurmSettings>,
+    /// How the campaign runs on Kubernetes. Absent if its file does not say so.
+    pub kubernetes: Option<KubernetesSettings>,
+    /// The cells, in the order of the file's lists, at least one.
+    pub cells: Vec<Cell>,
+}
+
+impl Plan {
+    /// The maximum number of jobs of a campaign.
+    pub const MAX_JOBS: u64 = 2_000_000;
+
+    /// The maximum number of jobs of a campaign whose summary lists each run. The metrics of a run have kilobytes.
+    pub const MAX_LISTED: u64 = 50_000;
+
+    /// A plan with these cells that runs all of them, with the default limits.
+    pub fn new(name: &str, cells: Vec<Cell>) -> Self {
+        Self {
+            name: name.to_owned(),
+            jobs: None,
+            real_jobs: 1,
+            budget: None,
+            stop_early: StopEarly::Never,
+            demand_points: false,
+            slurm: None,
+            kubernetes: None,
+            cells,
+        }
+    }
+
+    /// Checks the name of a campaign, which becomes a part of paths.
+    pub(super) fn check_name(name: &str) -> Result<(), String> {
+        let fits = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
+        if (1..=64).contains(&name.len()) && name.chars().all(fits) && !name.starts_with('-') {
+            return Ok(());
+        }
+        Err(format!("name: expected letters a to z, digits and hyphens, such as \"nightly\", found {name:?}"))
+    }
+
+    /// The number of jobs of all cells.
+    pub fn job_count(&self) -> u64 {
+        self.cells.iter().map(|cell| cell.plan.seeds.len()).sum()
+    }
+
+    /// Whether the summary lists each run, which it does for up to [`Plan::MAX_LISTED`] jobs.
+    pub fn lists_runs(&self) -> bool {
+        self.job_count() <= Self::MAX_LISTED
+    }
+
+    /// A checksum over the cells, as eight hexadecimal digits. It is equal for all files that define the same tests.
+    pub fn checksum(&self) -> String {
+        // Cells can always be written as JSON.
+        let cells = serde_json::to_vec(&self.cells).unwrap_or_default();
+        format!("{:08x}", crc32fast::hash(&cells))
+    }
+
+    /// All jobs in the order in which they begin: first the simulated ones, because they are fast. In each mode, the
+    /// first seed of every cell comes first, then the second, so that early results cover all cells.
+    pub fn jobs_in_order(&self) -> Vec<Job> {
+        let mut jobs = Vec::new();
+        for mode in [Mode::Sim, Mode::Real] {
+            let cells = || self.cells.iter().enumerate().filter(move |(_, cell)| cell.plan.mode == mode);
+            let most = cells().map(|(_, cell)| cell.plan.seeds.len()).max().unwrap_or(0);
+            for turn in 0..most {
+                let seeds = cells().filter_map(|(at, cell)| Some((at, cell.plan.seeds.get(turn)?)));
+                jobs.extend(seeds.map(|(cell, seed)| Job { cell, seed }));
+            }
+        }
+        jobs
+    }
+
+    /// The part of a budget that is left for real tests: enough for one of each cell, and at most half.
+    pub fn reserve(&self, budget: Duration) -> Duration {
+        let real = self.cells.iter().filter(|cell| cell.plan.mode == Mode::Real);
+        let once: Duration = real.map(|cell| cell.plan.time_limit() + REAL_EXTRA).sum();
+        once.min(budget / 2)
+    }
+
+    /// The cell of a job, if it belongs to this plan.
+    pub fn cell(&self, job: Job) -> Option<&Cell> {
+        self.cells.get(job.cell)
+    }
+}
+
+/// The content of `plan.json`: the plan, and the program that runs it.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct PlanRecord {
+    /// The name of the campaign.
+    pub name: String,
+    /// The checksum of the plan: [`Plan::checksum`].
+    pub checksum: String,
+    /// The version of Ordalia.
+    pub version: String,
+    /// The checksum of the executable.
+    pub binary: String,
+    /// When the campaign began, RFC 3339 in UTC.
+    pub started: String,
+    /// The cells of the matrix.
+    pub cells: Vec<Cell>,
+}
+
+impl PlanRecord {
+    /// The record of a plan that this program begins now.
+    pub fn new(plan: &Plan) -> Self {
+        Self {
+            name: plan.name.clone(),
+            checksum: plan.checksum(),
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            binary: ordalia_store::record::binary_checksum(),
+            started: ordalia_store::record::time_text(),
+            cells: plan.cells.clone(),
+        }
+    }
+}

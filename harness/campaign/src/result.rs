@@ -1,0 +1,101 @@
+//! The result of a job.
+
+use std::collections::BTreeSet;
+
+use ordalia_history::verdict::{Failure, Judgement, TestVerdict, Verdict};
+use serde::{Deserialize, Serialize};
+
+use ordalia_store::metrics::Metrics;
+
+/// The verdict of one checker that did not find a run valid, with its reason.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CheckerVerdict {
+    /// The name of the checker. `harness` if the test could not be completed.
+    pub checker: String,
+    /// The verdict of the checker: unknown or invalid.
+    pub verdict: Verdict,
+    /// The kinds of the checker's findings that have this verdict, such as `stale-read`.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub kinds: BTreeSet<String>,
+    /// The first reason that the checker gave. Empty if it gave none.
+    pub why: String,
+}
+
+impl CheckerVerdict {
+    /// A verdict that no finding with a kind explains.
+    pub fn new(checker: &str, verdict: Verdict, why: String) -> Self {
+        Self { checker: checker.to_owned(), verdict, kinds: BTreeSet::new(), why }
+    }
+
+    fn from_judgement(checker: &str, judgement: &Judgement) -> Self {
+        let why = judgement.main_finding().map(ToString::to_string).unwrap_or_default();
+        let mut checked = Self::new(checker, judgement.valid, why);
+        for finding in &judgement.findings {
+            if finding.valid == judgement.valid {
+                checked.kinds.insert(finding.kind.clone());
+            }
+        }
+        if let Some(serde_json::Value::Array(kinds)) = judgement.details.get(Failure::KINDS) {
+            for kind in kinds {
+                checked.kinds.extend(kind.as_str().map(str::to_owned));
+            }
+        }
+        // This is the kind of all further failures, and of those without a simple explanation. It names no defect.
+        checked.kinds.remove(Failure::UNEXPLAINED);
+        checked
+    }
+}
+
+/// The result of a job.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct JobResult {
+    /// The verdict on the run.
+    pub verdict: Verdict,
+    /// The verdicts of the checkers that did not find the run valid, the worst first. Empty if the run is valid.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub not_valid: Vec<CheckerVerdict>,
+    /// The run's directory, relative to the directory of results. Absent if the run was not stored.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub directory: Option<String>,
+    /// The command that repeats the run.
+    pub repeat: String,
+    /// The duration of the job, in milliseconds of real time.
+    pub wall_ms: u64,
+    /// The metrics of the run. Absent if the test could not be completed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub metrics: Option<Metrics>,
+    /// The coverage points that the run did not reach. Present only if the campaign demands coverage points.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub not_reached: Option<Vec<String>>,
+}
+
+impl JobResult {
+    /// The result of a test that the harness could not complete. Its verdict is unknown.
+    pub fn failed(why: String, directory: Option<String>, repeat: String, wall_ms: u64) -> Self {
+        let checked = CheckerVerdict::new("harness", Verdict::Unknown, why);
+        Self {
+            verdict: Verdict::Unknown,
+            not_valid: vec![checked],
+            directory,
+            repeat,
+            wall_ms,
+            metrics: None,
+            not_reached: None,
+        }
+    }
+}
+
+/// The verdicts of the checkers that did not find a run valid, the worst first, then by name.
+pub fn not_valid(verdict: &TestVerdict) -> Vec<CheckerVerdict> {
+    let all = verdict.checkers.iter().filter(|(_, judgement)| judgement.valid != Verdict::Valid);
+    let mut not_valid: Vec<CheckerVerdict> =
+        all.map(|(checker, judgement)| CheckerVerdict::from_judgement(checker, judgement)).collect();
+    not_valid.sort_by(|a, b| (b.verdict, &a.checker).cmp(&(a.verdict, &b.checker)));
+    not_valid
+}
+
+/// The metrics, if they can be written to a file. JSON has no infinite numbers, and the journal must be readable.
+pub fn storable(metrics: Metrics) -> Option<Metrics> {
+    let text = serde_json::to_string(&metrics).ok()?;
+    serde_json::from_str::<Metrics>(&text).is_ok().then_some(metrics)
+}

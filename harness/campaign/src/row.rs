@@ -1,0 +1,235 @@
+//! The result of a job, reduced to what the summary needs. Shards store these, so that a million of them are merged quickly.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ordalia_history::verdict::Verdict;
+use serde::{Deserialize, Deserializer, Serialize};
+
+use crate::shard::TestResult;
+use crate::{CheckerVerdict, Job, JobResult, Plan, Worked};
+use ordalia_store::metrics::Metrics;
+use ordalia_store::plan::Mode;
+
+/// Reads one metric of a run, if it is known.
+type Take = fn(&Metrics) -> Option<f64>;
+
+/// The metrics in the summary, with their names.
+pub(super) const METRICS: [(&str, Take); 11] = [
+    ("ok_per_s", |f| Some(f.ok_per_s)),
+    ("p50_us", |f| f.latency.as_ref().map(|latency| latency.invocation.p50_us)),
+    ("p99_us", |f| f.latency.as_ref().map(|latency| latency.invocation.p99_us)),
+    ("availability", |f| Some(f.availability)),
+    ("unavailable_ms", |f| Some(f.unavailable_ms as f64)),
+    ("longest_outage_ms", |f| Some(f.longest_outage_ms as f64)),
+    ("recovery_ms", |f| slowest_recovery(f)),
+    ("messages_per_op", |f| f.messages_per_op),
+    ("bytes_per_op", |f| f.bytes_per_op),
+    ("fsyncs_per_op", |f| f.fsyncs_per_op),
+    ("elections", |f| f.elections.map(|elections| elections as f64)),
+];
+
+/// The slowest recovery of a run after a fault or a heal, in milliseconds. `None` if there was none.
+fn slowest_recovery(metrics: &Metrics) -> Option<f64> {
+    metrics.after.iter().filter_map(|after| after.recovery_ms).max_by(f64::total_cmp)
+}
+
+/// The result of a job as the summary needs it. Unless the plan [lists its runs](Plan::lists_runs), it lacks the details.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Row {
+    /// The round of a gate, from 0. Later rounds repeat real runs.
+    pub round: u8,
+    /// The cell and the seed of the run.
+    pub job: Job,
+    /// The verdict on the run.
+    pub verdict: Verdict,
+    /// The run's directory, relative to the directory of results. Absent if the run was not stored.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub directory: Option<String>,
+    pub(super) wall_ms: u64,
+    /// The values of [`METRICS`]. Those that are unknown are NaN, which needs half the memory of an `Option`.
+    #[serde(deserialize_with = "null_as_nan")]
+    pub(super) values: [f64; METRICS.len()],
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) not_valid: Vec<CheckerVerdict>,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(super) repeat: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    details: Option<Box<Details>>,
+}
+
+/// What only the list of runs needs. It has kilobytes for a run with many faults.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+struct Details {
+    metrics: Option<Metrics>,
+    not_reached: Option<Vec<String>>,
+}
+
+fn null_as_nan<'de, D: Deserializer<'de>>(deserializer: D) -> Result<[f64; METRICS.len()], D::Error> {
+    let values = <[Option<f64>; METRICS.len()]>::deserialize(deserializer)?;
+    Ok(values.map(|value| value.unwrap_or(f64::NAN)))
+}
+
+impl Row {
+    /// The rows of the jobs that are done, by cell and seed.
+    pub fn all(plan: &Plan, worked: &Worked, round: u8) -> Vec<Self> {
+        let is_listed = plan.lists_runs();
+        let mut rows = Vec::with_capacity(worked.done.len());
+        let mut findings = BTreeSet::new();
+        for (job, result) in &worked.done {
+            let known = findings.len();
+            findings.extend(result.not_valid.iter().map(|found| (job.cell, &found.checker, found.verdict)));
+            // The summary quotes only the first run with a finding. Unless that is a simulated violation, another attempt at
+            // the shard may replace it, and then a later run is the first.
+            let is_simulated = plan.cell(*job).is_some_and(|cell| cell.plan.mode == Mode::Sim);
+            let may_be_quoted = match result.verdict {
+                Verdict::Valid => false,
+                Verdict::Unknown => true,
+                Verdict::Invalid => !is_simulated || findings.len() > known,
+            };
+            let row = Self::new(round, *job, result, is_listed);
+            rows.push(if is_listed || may_be_quoted { row } else { row.without_text() });
+        }
+        rows
+    }
+
+    fn without_text(mut self) -> Self {
+        for found in self.not_valid.iter_mut() {
+            found.why = String::new();
+        }
+        Self { repeat: String::new(), ..self }
+    }
+
+    fn new(round: u8, job: Job, result: &JobResult, is_listed: bool) -> Self {
+        let details = || Details { metrics: result.metrics.clone(), not_reached: result.not_reached.clone() };
+        Self {
+            round,
+            job,
+            verdict: result.verdict,
+            directory: result.directory.clone(),
+            wall_ms: result.wall_ms,
+            values: METRICS.map(|(_, take)| result.metrics.as_ref().and_then(take).unwrap_or(f64::NAN)),
+            not_valid: result.not_valid.clone(),
+            repeat: result.repeat.clone(),
+            details: is_listed.then(|| Box::new(details())),
+        }
+    }
+
+    pub(super) fn into_result(self) -> JobResult {
+        let Self { verdict, not_valid, directory, repeat, wall_ms, details, .. } = self;
+        let Details { metrics, not_reached } = *details.unwrap_or_default();
+        JobResult { verdict, not_valid, directory, repeat, wall_ms, metrics, not_reached }
+    }
+}
+
+impl TestResult for Row {
+    type Id = (u8, Job);
+
+    fn id(&self) -> Self::Id {
+        (self.round, self.job)
+    }
+
+    fn verdict(&self) -> Verdict {
+        self.verdict
+    }
+
+    /// A gate may know the violation of one attempt, and must still see that of another.
+    fn absorb(&mut self, other: &Self) {
+        for found in other.not_valid.iter().filter(|found| found.verdict == self.verdict) {
+            match self.not_valid.iter_mut().find(|own| own.checker == found.checker) {
+                Some(own) if own.verdict == found.verdict => own.kinds.extend(found.kinds.iter().cloned()),
+                Some(own) => own.clone_from(found),
+                None => self.not_valid.push(found.clone()),
+            }
+        }
+    }
+}
+
+/// The demanded coverage points that no run has reached, by target. A target without runs is absent.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NotReached(BTreeMap<String, Vec<String>>);
+
+impl NotReached {
+    /// The points that none of the jobs that are done has reached.
+    pub fn new(plan: &Plan, worked: &Worked) -> Self {
+        let mut all = Self::default();
+        for (job, result) in &worked.done {
+            if let Some((cell, points)) = plan.cell(*job).zip(result.not_reached.as_ref()) {
+                all.add(&cell.plan.target, points);
+            }
+        }
+        all
+    }
+
+    /// Keeps the points that the runs of another shard have not reached either.
+    pub fn merge(&mut self, other: &Self) {
+        for (target, points) in other.0.iter() {
+            self.add(target, points);
+        }
+    }
+
+    fn add(&mut self, target: &str, points: &[String]) {
+        let known = self.0.entry(target.to_owned()).or_insert_with(|| points.to_vec());
+        known.retain(|point| points.contains(point));
+    }
+
+    /// Each point as `TARGET: POINT`.
+    pub(super) fn lines(&self) -> Vec<String> {
+        let of_target = |(target, points): (&String, &Vec<String>)| {
+            points.iter().map(|point| format!("{target}: {point}")).collect::<Vec<_>>()
+        };
+        self.0.iter().flat_map(of_target).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Cell, Ended, PlanRecord, Results, Summary};
+    use ordalia_store::plan::TestPlan;
+
+    #[test]
+    fn two_attempts_with_different_violations_keep_both() {
+        let row = |checkers: &[&str]| {
+            let found = |checker: &&str| CheckerVerdict::new(checker, Verdict::Invalid, String::new());
+            let failed = JobResult::failed(String::new(), None, String::new(), 1);
+            let result = JobResult {
+                verdict: Verdict::Invalid,
+                not_valid: checkers.iter().map(found).collect(),
+                ..failed
+            };
+            Row::new(0, Job { cell: 0, seed: 0 }, &result, false)
+        };
+        let mut kept = row(&["known"]);
+        kept.absorb(&row(&["known", "new"]));
+        assert_eq!(kept.not_valid, row(&["known", "new"]).not_valid);
+    }
+
+    #[test]
+    fn a_large_campaign_keeps_only_the_text_that_its_summary_quotes() {
+        let tests =
+            TestPlan { mode: Mode::Sim, seeds: (0..Plan::MAX_LISTED + 1).into(), ..TestPlan::default() };
+        let plan = Plan::new("large", vec![Cell { name: "cell".to_owned(), plan: tests }]);
+        let invalid = |(seed, checker): (u64, &str)| {
+            let found = CheckerVerdict::new(checker, Verdict::Invalid, format!("why {seed}"));
+            let metrics = Some(Metrics { ok_per_s: seed as f64, ..Metrics::default() });
+            let failed = JobResult::failed(String::new(), None, format!("again {seed}"), 1);
+            (
+                Job { cell: 0, seed },
+                JobResult { verdict: Verdict::Invalid, not_valid: vec![found], metrics, ..failed },
+            )
+        };
+        let worked = Worked { done: [(1, "a"), (2, "a"), (3, "b")].map(invalid).into(), ended: Ended::All };
+        let text = serde_json::to_string(&Row::all(&plan, &worked, 0)).unwrap();
+        assert!(!text.contains("why 2") && !text.contains("again 2") && !text.contains("details"), "{text}");
+        let rows = serde_json::from_str(&text).unwrap();
+        let results =
+            Results { rows, not_reached: NotReached::default(), ended: Ended::All, gaps: Vec::new() };
+        let summary = Summary::of_results(&plan, &PlanRecord::new(&plan), results);
+        let cell = &summary.cells[0];
+        let runs = summary.runs.len();
+        let findings =
+            cell.findings.iter().map(|found| (found.count, &*found.first.why, &*found.first.repeat));
+        assert_eq!(Vec::from_iter(findings), [(2, "why 1", "again 1"), (1, "why 3", "again 3")]);
+        assert_eq!((runs, cell.metrics["ok_per_s"].median, cell.metrics.get("p50_us")), (0, 2.0, None));
+    }
+}

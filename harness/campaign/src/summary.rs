@@ -1,0 +1,285 @@
+//! The results of a campaign: `summary.json`.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use ordalia_history::verdict::Verdict;
+use serde::{Deserialize, Serialize};
+
+use crate::row::METRICS;
+use crate::shard::Gap;
+use crate::{Cell, CheckerVerdict, Detection, Ended, JobResult, NotReached, Plan, PlanRecord, Row, Worked};
+use ordalia_store::metrics::statistics::median_with_interval;
+
+/// The version of the format of `summary.json`.
+pub const SUMMARY_VERSION: u32 = 1;
+
+/// The results of a campaign.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Summary {
+    /// The version of the file's format: [`SUMMARY_VERSION`].
+    pub version: u32,
+    /// The name of the campaign.
+    pub name: String,
+    /// The worst verdict of all runs. At least unknown if not all were run, or a demanded coverage point was not reached.
+    pub verdict: Verdict,
+    /// When the campaign began, as RFC 3339 in UTC.
+    pub started: String,
+    /// Whether the campaign has finished: all jobs are done, or `stop_early` or the time limit ended it.
+    pub finished: bool,
+    /// Whether the campaign was interrupted, and can be resumed.
+    pub interrupted: bool,
+    /// Why the campaign ended early, if it did.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stopped: Option<String>,
+    /// The demanded coverage points that no run of their target has reached, each as `TARGET: POINT`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub not_reached: Vec<String>,
+    /// Why the results of a campaign that was merged from shards are incomplete.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub gaps: Vec<Gap>,
+    /// The plan and the build.
+    pub plan: PlanId,
+    /// The numbers of runs.
+    pub totals: Totals,
+    /// The cells, in the order of the plan.
+    pub cells: Vec<CellSummary>,
+    /// The completed runs, by cell and seed. Empty if the campaign has more than [`Plan::MAX_LISTED`] jobs.
+    pub runs: Vec<Run>,
+}
+
+/// The results from which a summary is made, from one machine or from many.
+#[derive(Clone, Debug)]
+pub struct Results {
+    /// One row for each job that is done, sorted by cell and seed.
+    pub rows: Vec<Row>,
+    /// The demanded coverage points that none of the runs has reached.
+    pub not_reached: NotReached,
+    /// Why the campaign ended.
+    pub ended: Ended,
+    /// The shards that are missing or damaged.
+    pub gaps: Vec<Gap>,
+}
+
+/// Identifies a plan and a build.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PlanId {
+    /// [`Plan::checksum`](crate::Plan::checksum).
+    pub checksum: String,
+    /// The version of Ordalia.
+    pub version: String,
+    /// The checksum of the executable.
+    pub binary: String,
+}
+
+/// Numbers of runs.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Totals {
+    /// Runs in the plan.
+    pub jobs: u64,
+    /// Completed runs.
+    pub done: u64,
+    /// Valid runs.
+    pub valid: u64,
+    /// Runs with an unknown verdict.
+    pub unknown: u64,
+    /// Invalid runs.
+    pub invalid: u64,
+}
+
+/// The results of one cell.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct CellSummary {
+    /// The name and the plan of the cell.
+    #[serde(flatten)]
+    pub cell: Cell,
+    /// The number of valid runs.
+    pub valid: u64,
+    /// The number of runs with an unknown verdict.
+    pub unknown: u64,
+    /// The number of invalid runs.
+    pub invalid: u64,
+    /// The first invalid run, if there is one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub detection: Option<Detection>,
+    /// The findings, the worst first.
+    pub findings: Vec<Finding>,
+    /// The metrics over the runs of the cell, by name. The name ends with the unit.
+    pub metrics: BTreeMap<String, Spread>,
+}
+
+/// The findings of one checker with one verdict in the runs of a cell.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Finding {
+    /// The name of the checker that reported the finding.
+    pub checker: String,
+    /// The verdict of the checker: unknown or invalid.
+    pub verdict: Verdict,
+    /// The seeds of the runs with this finding, in ascending order.
+    pub seeds: Vec<u64>,
+    /// The number of seeds.
+    pub count: u64,
+    /// The first run with this finding.
+    pub first: First,
+}
+
+/// The first run with a finding.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct First {
+    /// The seed of the run.
+    pub seed: u64,
+    /// The checker's first reason.
+    pub why: String,
+    /// The command that repeats the run.
+    pub repeat: String,
+    /// The directory of the run, relative to the directory of results; `None` if it was not stored.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub directory: Option<String>,
+}
+
+/// The median of a metric over the runs of a cell, with its 95 % confidence interval.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Spread {
+    /// The median.
+    pub median: f64,
+    /// The lower end of the interval.
+    pub low: f64,
+    /// The upper end of the interval.
+    pub high: f64,
+}
+
+/// A completed run.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Run {
+    /// The name of the cell.
+    pub cell: String,
+    /// The seed of the run.
+    pub seed: u64,
+    /// The verdict, duration and metrics of the run.
+    #[serde(flatten)]
+    pub result: JobResult,
+}
+
+impl Summary {
+    /// Summarizes the results of a plan.
+    pub fn new(plan: &Plan, record: &PlanRecord, worked: &Worked) -> Self {
+        let rows = Row::all(plan, worked, 0);
+        let not_reached = NotReached::new(plan, worked);
+        Self::of_results(
+            plan,
+            record,
+            Results { rows, not_reached, ended: worked.ended.clone(), gaps: Vec::new() },
+        )
+    }
+
+    /// Summarizes results that may have been merged from shards.
+    pub fn of_results(plan: &Plan, record: &PlanRecord, results: Results) -> Self {
+        let Results { mut rows, not_reached, ended, gaps } = results;
+        let start = |cell: usize| rows.partition_point(|row| row.job.cell < cell);
+        let of_cell = |(at, cell)| CellSummary::new(cell, &rows[start(at)..start(at + 1)]);
+        let cells: Vec<CellSummary> = plan.cells.iter().enumerate().map(of_cell).collect();
+        let jobs = plan.job_count();
+        let sum = |count: fn(&CellSummary) -> u64| cells.iter().map(count).sum();
+        let valid = sum(|c| c.valid);
+        let unknown = sum(|c| c.unknown);
+        let invalid = sum(|c| c.invalid);
+        let totals = Totals { jobs, done: valid + unknown + invalid, valid, unknown, invalid };
+        if !plan.lists_runs() {
+            rows.clear();
+        }
+        let runs = rows.into_iter().filter_map(|row| {
+            let cell = plan.cell(row.job)?.name.clone();
+            Some(Run { cell, seed: row.job.seed, result: row.into_result() })
+        });
+        let not_reached = not_reached.lines();
+        let is_complete = not_reached.is_empty() && gaps.is_empty();
+        Self {
+            version: SUMMARY_VERSION,
+            name: record.name.clone(),
+            verdict: totals.verdict().max(if is_complete { Verdict::Valid } else { Verdict::Unknown }),
+            not_reached,
+            gaps,
+            started: record.started.clone(),
+            finished: ended != Ended::Interrupted,
+            interrupted: ended == Ended::Interrupted,
+            stopped: match &ended {
+                Ended::Stopped(why) => Some(why.clone()),
+                Ended::OutOfTime => Some("the time limit was reached".to_owned()),
+                Ended::All | Ended::Interrupted => None,
+            },
+            plan: PlanId {
+                checksum: record.checksum.clone(),
+                version: record.version.clone(),
+                binary: record.binary.clone(),
+            },
+            totals,
+            cells,
+            runs: runs.collect(),
+        }
+    }
+}
+
+impl Totals {
+    /// The worst verdict. Missing runs count as unknown.
+    fn verdict(&self) -> Verdict {
+        match self {
+            Totals { invalid: 1.., .. } => Verdict::Invalid,
+            Totals { unknown: 1.., .. } => Verdict::Unknown,
+            Totals { jobs, done, .. } if done < jobs => Verdict::Unknown,
+            _ => Verdict::Valid,
+        }
+    }
+}
+
+impl CellSummary {
+    fn new(cell: &Cell, rows: &[Row]) -> Self {
+        let count = |verdict| rows.iter().filter(|row| row.verdict == verdict).count() as u64;
+        Self {
+            cell: cell.clone(),
+            valid: count(Verdict::Valid),
+            unknown: count(Verdict::Unknown),
+            invalid: count(Verdict::Invalid),
+            detection: Detection::among(rows),
+            findings: findings(rows),
+            metrics: spreads(rows),
+        }
+    }
+}
+
+/// Summarizes the metrics of several runs. Equal runs have equal summaries.
+fn spreads(rows: &[Row]) -> BTreeMap<String, Spread> {
+    let spread = |(at, (name, _)): (usize, (&str, _))| {
+        let (median, interval) = median_with_interval(rows.iter().map(|row| row.values[at]).collect())?;
+        Some((name.to_owned(), Spread { median, low: interval.low, high: interval.high }))
+    };
+    METRICS.into_iter().enumerate().filter_map(spread).collect()
+}
+
+/// The findings of runs that are sorted by seed: by checker and verdict, the worst first.
+fn findings(rows: &[Row]) -> Vec<Finding> {
+    let mut found: BTreeMap<(Reverse<Verdict>, &str), Finding> = BTreeMap::new();
+    for row in rows {
+        for checked in &row.not_valid {
+            let key = (Reverse(checked.verdict), checked.checker.as_str());
+            let finding = found.entry(key).or_insert_with(|| Finding::first(checked, row));
+            finding.seeds.push(row.job.seed);
+            finding.count += 1;
+        }
+    }
+    found.into_values().collect()
+}
+
+impl Finding {
+    /// A finding without seeds, with this first run.
+    fn first(checked: &CheckerVerdict, row: &Row) -> Self {
+        let first = First {
+            seed: row.job.seed,
+            why: checked.why.clone(),
+            repeat: row.repeat.clone(),
+            directory: row.directory.clone(),
+        };
+        let checker = checked.checker.clone();
+        let verdict = checked.verdict;
+        Self { checker, verdict, seeds: Vec::new(), count: 0, first }
+    }
+}

@@ -1,0 +1,240 @@
+//! Tests of the order, interruption and resumption of campaigns, with a fake executor.
+
+#![allow(clippy::unwrap_used, reason = "a test may fail by panicking")]
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use ordalia_campaign::{
+    CampaignDirectory, Cell, CheckerVerdict, Detection, Ended, Job, JobExecutor, JobOutcome, JobResult,
+    Journal, Limits, Plan, PlanRecord, StopEarly, Stored, Summary, Watcher, Work, Worked,
+};
+use ordalia_history::verdict::Verdict;
+use ordalia_store::plan::{Mode, TestPlan};
+use ordalia_store::record::ConfinedPath;
+
+fn cell(name: &str, mode: Mode, seeds: std::ops::Range<u64>) -> Cell {
+    let plan = TestPlan { mode, target: "t".to_owned(), seeds: seeds.into(), ..TestPlan::default() };
+    Cell { name: name.to_owned(), plan }
+}
+
+/// 20 simulated jobs in two cells, and 4 real ones.
+fn plan() -> Plan {
+    let cells = vec![cell("r", Mode::Real, 0..4), cell("a", Mode::Sim, 0..10), cell("b", Mode::Sim, 0..10)];
+    Plan::new("p", cells)
+}
+
+fn record(plan: &Plan, binary: &str) -> PlanRecord {
+    PlanRecord {
+        name: plan.name.clone(),
+        checksum: plan.checksum(),
+        version: "1".to_owned(),
+        binary: binary.to_owned(),
+        started: "now".to_owned(),
+        cells: plan.cells.clone(),
+    }
+}
+
+/// An executor that only records its jobs. `interrupt_at` is the job at which it is interrupted.
+#[derive(Default)]
+struct Fake {
+    executed: Mutex<Vec<Job>>,
+    abandoned: Mutex<Vec<String>>,
+    interrupt_at: Option<Job>,
+    stop: AtomicBool,
+    panics_at: Option<u64>,
+    invalid: Option<(usize, u64)>,
+}
+
+impl JobExecutor for Fake {
+    fn execute(&self, cell: &Cell, job: Job, recording: &(dyn Fn(&str) + Sync)) -> JobOutcome {
+        recording(&format!("t.w/{}-{}", cell.name, job.seed));
+        assert_ne!(self.panics_at, Some(job.seed), "asked for");
+        if self.interrupt_at == Some(job) {
+            self.stop.store(true, Ordering::Relaxed);
+            return JobOutcome::Interrupted(Some("t.w/left".to_owned()));
+        }
+        self.executed.lock().unwrap().push(job);
+        let mut result = JobResult::failed("why".to_owned(), None, self.repeat(cell, job), 1);
+        result.verdict = Verdict::Valid;
+        result.not_valid.clear();
+        if self.invalid == Some((job.cell, job.seed)) {
+            result.verdict = Verdict::Invalid;
+            let checker = "linearizable".to_owned();
+            let why = "stale".to_owned();
+            result.not_valid.push(CheckerVerdict::new(&checker, Verdict::Invalid, why));
+        }
+        JobOutcome::Done(Box::new(result))
+    }
+
+    fn repeat(&self, cell: &Cell, job: Job) -> String {
+        format!("again {} {}", cell.name, job.seed)
+    }
+
+    fn abandon(&self, directory: &str) -> Result<(), String> {
+        self.abandoned.lock().unwrap().push(directory.to_owned());
+        Ok(())
+    }
+}
+
+impl Watcher for Fake {
+    fn begun(&self, _: &Cell, _: Job) {}
+    fn done(&self, _: &Cell, _: Job, _: &JobResult) {}
+    fn interrupted(&self, _: &Cell, _: Job) {}
+}
+
+fn limits(jobs: usize, stop_early: StopEarly) -> Limits {
+    Limits { jobs, real_jobs: 1, stop_early, deadline: None, reserve: Duration::ZERO }
+}
+
+fn run_campaign(fake: &Fake, plan: &Plan, journal: &Path, limits: Limits) -> Worked {
+    let (journal, past) = Journal::open(&ConfinedPath::new(journal)).unwrap();
+    let stop = || fake.stop.load(Ordering::Relaxed);
+    let work = Work { plan, executor: fake, watcher: fake, stop: &stop };
+    work.run(&plan.jobs_in_order(), journal, &past, limits).unwrap()
+}
+
+/// How often each job has a line of that kind.
+fn lines(journal: &Path, kind: &str) -> BTreeMap<(String, u64), u32> {
+    let mut count = BTreeMap::new();
+    for line in std::fs::read_to_string(journal).unwrap().lines() {
+        let line: serde_json::Value = serde_json::from_str(line).unwrap();
+        if line["line"] == kind {
+            let id = (line["cell"].as_str().unwrap().to_owned(), line["seed"].as_u64().unwrap());
+            *count.entry(id).or_default() += 1;
+        }
+    }
+    count
+}
+
+#[test]
+fn each_job_runs_once_and_simulated_jobs_come_first() {
+    let directory = tempfile::tempdir().unwrap();
+    let fake = Fake::default();
+    let plan = plan();
+    let journal = directory.path().join("j");
+    let worked = run_campaign(&fake, &plan, &journal, limits(1, StopEarly::Never));
+    assert_eq!((worked.ended, worked.done.len()), (Ended::All, 24));
+    let executed = fake.executed.lock().unwrap();
+    let expected = [(1, 0), (2, 0), (1, 1), (2, 1)].map(|(cell, seed)| Job { cell, seed });
+    assert_eq!(executed[..4], expected);
+    assert_eq!(executed[20..].iter().map(|job| job.cell).collect::<Vec<_>>(), [0; 4]);
+}
+
+#[test]
+fn a_campaign_is_resumed_without_repeating_or_losing_a_job() {
+    let directory = tempfile::tempdir().unwrap();
+    let plan = plan();
+    let whole = directory.path().join("whole");
+    run_campaign(&Fake::default(), &plan, &whole, limits(3, StopEarly::Never));
+    let text = std::fs::read(&whole).unwrap();
+    // The process dies at many positions in the journal.
+    for cut in (0..text.len()).step_by(397).chain([1, text.len() - 1, text.len()]) {
+        let journal = directory.path().join("cut");
+        std::fs::write(&journal, &text[..cut]).unwrap();
+        let (_, before) = Journal::open(&ConfinedPath::new(&journal)).unwrap();
+        let fake = Fake::default();
+        let worked = run_campaign(&fake, &plan, &journal, limits(2, StopEarly::Never));
+        assert_eq!((worked.ended, worked.done.len()), (Ended::All, 24), "cut at {cut}");
+        assert_eq!(fake.executed.lock().unwrap().len(), 24 - before.done.len(), "cut at {cut}");
+        let begun = before.begun.values().flatten().cloned().collect::<Vec<_>>();
+        assert_eq!(*fake.abandoned.lock().unwrap(), begun, "cut at {cut}");
+        let done = lines(&journal, "done");
+        assert!(done.len() == 24 && done.values().all(|times| *times == 1), "cut at {cut}: {done:?}");
+    }
+}
+
+#[test]
+fn an_interrupted_job_is_run_again() {
+    let directory = tempfile::tempdir().unwrap();
+    let plan = plan();
+    let journal = directory.path().join("j");
+    let fake = Fake { interrupt_at: Some(Job { cell: 2, seed: 4 }), ..Fake::default() };
+    let worked = run_campaign(&fake, &plan, &journal, limits(1, StopEarly::Never));
+    assert_eq!((&worked.ended, worked.done.len()), (&Ended::Interrupted, 9));
+    let summary = Summary::new(&plan, &record(&plan, "x"), &worked);
+    assert!(summary.interrupted && !summary.finished);
+    assert_eq!(summary.verdict, Verdict::Unknown);
+    let fake = Fake::default();
+    let worked = run_campaign(&fake, &plan, &journal, limits(1, StopEarly::Never));
+    assert_eq!((worked.ended, worked.done.len()), (Ended::All, 24));
+    assert_eq!(fake.executed.lock().unwrap()[0], Job { cell: 2, seed: 4 });
+    assert!(fake.abandoned.lock().unwrap().is_empty(), "the interrupted job was marked already");
+}
+
+#[test]
+fn a_panic_is_a_finding_and_the_campaign_continues() {
+    let directory = tempfile::tempdir().unwrap();
+    let plan = plan();
+    let journal = directory.path().join("j");
+    let fake = Fake { panics_at: Some(7), ..Fake::default() };
+    let worked = run_campaign(&fake, &plan, &journal, limits(2, StopEarly::Never));
+    let summary = Summary::new(&plan, &record(&plan, "x"), &worked);
+    assert_eq!((summary.verdict, summary.totals.unknown, summary.totals.valid), (Verdict::Unknown, 2, 22));
+    let finding = &summary.cells[1].findings[0];
+    assert_eq!((finding.checker.as_str(), &finding.seeds[..]), ("harness", &[7][..]));
+    assert!(finding.first.why.contains("asked for") && finding.first.repeat == "again a 7", "{finding:?}");
+}
+
+#[test]
+fn a_campaign_stops_early_and_has_the_worst_verdict() {
+    let directory = tempfile::tempdir().unwrap();
+    let plan = plan();
+    let journal = directory.path().join("j");
+    let fake = Fake { invalid: Some((1, 3)), ..Fake::default() };
+    let worked = run_campaign(&fake, &plan, &journal, limits(1, StopEarly::Invalid));
+    assert_eq!(worked.done.len(), 7);
+    let summary = Summary::new(&plan, &record(&plan, "x"), &worked);
+    assert_eq!((summary.verdict, summary.finished), (Verdict::Invalid, true));
+    assert!(summary.stopped.as_ref().is_some_and(|why| why.contains("a seed 3 is invalid")), "{summary:?}");
+    let read: Summary = serde_json::from_str(&serde_json::to_string(&summary).unwrap()).unwrap();
+    assert_eq!(read, summary);
+    let text = serde_json::to_value(&summary).unwrap();
+    assert_eq!(text["cells"][1]["findings"][0]["first"]["seed"], 3);
+    assert_eq!(text["cells"][1]["name"], "a");
+    assert_eq!(text["runs"][3]["verdict"], false);
+}
+
+#[test]
+fn a_cell_ends_at_its_first_invalid_run_and_the_others_go_on() {
+    let directory = tempfile::tempdir().unwrap();
+    let plan = plan();
+    let journal = directory.path().join("j");
+    let fake = Fake { invalid: Some((1, 3)), ..Fake::default() };
+    // The second time it is resumed, and nothing is left.
+    for _ in 0..2 {
+        let worked = run_campaign(&fake, &plan, &journal, limits(1, StopEarly::Cell));
+        assert_eq!((worked.done.len(), fake.executed.lock().unwrap().len()), (18, 18));
+        assert!(matches!(worked.ended, Ended::Stopped(_)), "{:?}", worked.ended);
+        let summary = Summary::new(&plan, &record(&plan, "x"), &worked);
+        let found = Detection { checkers: vec!["linearizable".to_owned()], runs: 4, wall_ms: 4 };
+        assert_eq!((&summary.cells[0].detection, &summary.cells[1].detection), (&None, &Some(found)));
+    }
+}
+
+#[test]
+fn the_newest_unfinished_campaign_of_the_same_plan_and_build_is_found() {
+    let results = tempfile::tempdir().unwrap();
+    let plan = plan();
+    let mine = record(&plan, "mine");
+    let find = || CampaignDirectory::find(results.path(), &mine).unwrap();
+    assert_eq!(find(), Stored::Nothing);
+    let make = |stamp: &str, record: &PlanRecord| {
+        CampaignDirectory::create(results.path(), stamp, record, "text").unwrap()
+    };
+    let other = make("20260101T000000Z", &record(&plan, "other"));
+    assert_eq!(find(), Stored::OtherBuild(other, "other".to_owned()));
+    let first = make("20260102T000000Z", &mine);
+    make("20260103T000000Z", &PlanRecord { checksum: "another".to_owned(), ..mine.clone() });
+    assert_eq!(find(), Stored::Unfinished(first.clone()));
+    let second = make("20260102T000000Z", &mine);
+    assert_eq!(find(), Stored::Unfinished(second.clone()));
+    let worked = Worked { done: BTreeMap::new(), ended: Ended::All };
+    for directory in [first, second] {
+        directory.write_summary(&Summary::new(&plan, &mine, &worked)).unwrap();
+    }
+    assert!(matches!(find(), Stored::OtherBuild(..)));
+}
