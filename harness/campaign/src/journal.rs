@@ -5,14 +5,11 @@
 //! file is locked while the campaign runs, so that no two processes run the same campaign.
 
 use std::collections::BTreeMap;
-use std::fs::{File, TryLockError};
-use std::io::{self, BufRead, BufReader, Write};
-use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
 use crate::{CampaignError, JobResult};
-use ordalia_store::record::{ConfinedPath, RecordError, each_json_line};
+use ordalia_store::record::{self, ConfinedPath, RecordError, each_json_line};
 
 /// A line of the journal.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -68,6 +65,16 @@ pub struct Past {
 }
 
 impl Past {
+    /// Reads a journal whose campaign may still be running.
+    ///
+    /// # Errors
+    /// Fails if the journal cannot be read, or if a line is invalid.
+    pub fn read(path: &ConfinedPath) -> Result<Self, CampaignError> {
+        let mut past = Self::default();
+        each_json_line(path, "a line of a campaign's journal", |line| past.add(line))?;
+        Ok(past)
+    }
+
     fn add(&mut self, line: Line) {
         match line {
             Line::Begun { cell, seed } => {
@@ -87,72 +94,18 @@ impl Past {
     }
 }
 
-/// An open journal, locked for writing.
-#[derive(Debug)]
-pub struct Journal {
-    file: File,
-    path: PathBuf,
-}
+/// The journal of a campaign, locked for writing.
+pub type Journal = record::Journal<Line>;
 
-impl Journal {
-    /// Opens a journal, or creates it, and reads its content.
-    ///
-    /// # Errors
-    /// Fails if another process has the journal open, if it cannot be read, or if a line is invalid.
-    pub fn open(journal: &ConfinedPath) -> Result<(Self, Past), CampaignError> {
-        let path = journal.path();
-        let io_error = RecordError::at(journal);
-        let file = journal.open_to_append().map_err(io_error)?;
-        match file.try_lock() {
-            Ok(()) => {}
-            Err(TryLockError::WouldBlock) => return Err(CampaignError::UnderWay { path: path.to_owned() }),
-            Err(TryLockError::Error(source)) => return Err(io_error(source).into()),
-        }
-        let whole = whole_lines(&file).map_err(io_error)?;
-        file.set_len(whole).map_err(io_error)?;
-        Ok((Self { file, path: path.to_owned() }, Self::read(journal)?))
-    }
-
-    /// Reads a journal whose campaign may still be running.
-    ///
-    /// # Errors
-    /// Fails if the journal cannot be read, or if a line is invalid.
-    pub fn read(path: &ConfinedPath) -> Result<Past, CampaignError> {
-        let mut past = Past::default();
-        each_json_line(path, "a line of a campaign's journal", |line| past.add(line))?;
-        Ok(past)
-    }
-
-    /// Adds a line. It is durable when this returns.
-    ///
-    /// # Errors
-    /// Fails if the journal cannot be written.
-    pub fn add(&mut self, line: &Line) -> Result<(), CampaignError> {
-        let written = serde_json::to_vec(line).map_err(io::Error::from).and_then(|mut text| {
-            text.push(b'\n');
-            self.file.write_all(&text)?;
-            self.file.sync_data()
-        });
-        Ok(written.map_err(|source| RecordError::Io { path: self.path.clone(), source })?)
-    }
-}
-
-/// The length of all complete lines, in bytes.
-fn whole_lines(file: &File) -> io::Result<u64> {
-    let mut reader = BufReader::new(file);
-    let mut read = 0;
-    let mut whole = 0;
-    loop {
-        let chunk = reader.fill_buf()?;
-        if chunk.is_empty() {
-            return Ok(whole);
-        }
-        let length = chunk.len();
-        if let Some(newline) = chunk.iter().rposition(|byte| *byte == b'\n') {
-            whole = read + newline as u64 + 1;
-        }
-        read += length as u64;
-        reader.consume(length);
+/// Opens the journal of a campaign, or creates it, and reads its content.
+///
+/// # Errors
+/// Fails if another process has the journal open, if it cannot be read, or if a line is invalid.
+pub fn open_journal(path: &ConfinedPath) -> Result<(Journal, Past), CampaignError> {
+    match Journal::open(path) {
+        Ok(journal) => Ok((journal, Past::read(path)?)),
+        Err(RecordError::UnderWay { path }) => Err(CampaignError::UnderWay { path }),
+        Err(error) => Err(error.into()),
     }
 }
 
@@ -175,7 +128,7 @@ mod tests {
     fn what_was_begun_and_not_done_is_told_and_a_torn_line_is_dropped() {
         let directory = tempfile::tempdir().unwrap();
         let path = ConfinedPath::new(directory.path()).join("journal.jsonl");
-        let (mut journal, past) = Journal::open(&path).unwrap();
+        let (mut journal, past) = open_journal(&path).unwrap();
         assert_eq!(past, Past::default());
         for line in [begun(1), done(1), begun(2), begun(3)] {
             journal.add(&line).unwrap();
@@ -186,23 +139,23 @@ mod tests {
         let whole = fs::read(&path).unwrap();
         let torn = serde_json::to_vec(&done(2)).unwrap();
         fs::write(&path, [whole.as_slice(), &torn[..torn.len() / 2]].concat()).unwrap();
-        let (mut journal, past) = Journal::open(&path).unwrap();
+        let (mut journal, past) = open_journal(&path).unwrap();
         assert_eq!(past.done.keys().map(|(_, seed)| *seed).collect::<Vec<_>>(), [1]);
         let left = [(("c".to_owned(), 2), None), (("c".to_owned(), 3), Some("t.w/x-3".to_owned()))];
         assert_eq!(past.begun, BTreeMap::from(left));
         journal.add(&done(2)).unwrap();
-        assert_eq!(Journal::read(&path).unwrap().done.len(), 2);
+        assert_eq!(Past::read(&path).unwrap().done.len(), 2);
     }
 
     #[test]
     fn a_journal_is_locked_and_errors_name_the_line() {
         let directory = tempfile::tempdir().unwrap();
         let path = ConfinedPath::new(directory.path()).join("journal.jsonl");
-        let (open, _) = Journal::open(&path).unwrap();
-        assert!(matches!(Journal::open(&path), Err(CampaignError::UnderWay { .. })));
+        let (open, _) = open_journal(&path).unwrap();
+        assert!(matches!(open_journal(&path), Err(CampaignError::UnderWay { .. })));
         drop(open);
         fs::write(&path, "{}\n").unwrap();
-        let error = Journal::open(&path).unwrap_err().to_string();
+        let error = open_journal(&path).unwrap_err().to_string();
         assert!(error.contains("journal.jsonl:1"), "{error}");
     }
 }

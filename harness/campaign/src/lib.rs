@@ -44,7 +44,7 @@ pub use error::CampaignError;
 pub use executor::{JobExecutor, JobOutcome};
 #[cfg(feature = "files")]
 pub use file::{FileError, parse_plan, read_plan};
-pub use journal::{JobId, Journal, Line, Past};
+pub use journal::{JobId, Journal, Line, Past, open_journal};
 pub use plan::{Plan, PlanRecord, StopEarly};
 pub use result::{CheckerVerdict, JobResult, not_valid, storable};
 pub use row::{NotReached, Row};

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use ordalia_campaign::{
     CampaignDirectory, Cell, CheckerVerdict, Detection, Ended, Job, JobExecutor, JobOutcome, JobResult,
-    Journal, Limits, Plan, PlanRecord, StopEarly, Stored, Summary, Watcher, Work, Worked,
+    Limits, Plan, PlanRecord, StopEarly, Stored, Summary, Watcher, Work, Worked, open_journal,
 };
 use ordalia_history::verdict::Verdict;
 use ordalia_store::plan::{Mode, TestPlan};
@@ -91,7 +91,7 @@ fn limits(jobs: usize, stop_early: StopEarly) -> Limits {
 }
 
 fn run_campaign(fake: &Fake, plan: &Plan, journal: &Path, limits: Limits) -> Worked {
-    let (journal, past) = Journal::open(&ConfinedPath::new(journal)).unwrap();
+    let (journal, past) = open_journal(&ConfinedPath::new(journal)).unwrap();
     let stop = || fake.stop.load(Ordering::Relaxed);
     let work = Work { plan, executor: fake, watcher: fake, stop: &stop };
     work.run(&plan.jobs_in_order(), journal, &past, limits).unwrap()
@@ -135,7 +135,7 @@ fn a_campaign_is_resumed_without_repeating_or_losing_a_job() {
     for cut in (0..text.len()).step_by(397).chain([1, text.len() - 1, text.len()]) {
         let journal = directory.path().join("cut");
         std::fs::write(&journal, &text[..cut]).unwrap();
-        let (_, before) = Journal::open(&ConfinedPath::new(&journal)).unwrap();
+        let (_, before) = open_journal(&ConfinedPath::new(&journal)).unwrap();
         let fake = Fake::default();
         let worked = run_campaign(&fake, &plan, &journal, limits(2, StopEarly::Never));
         assert_eq!((worked.ended, worked.done.len()), (Ended::All, 24), "cut at {cut}");

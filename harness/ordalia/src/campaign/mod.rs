@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use executor::LocalExecutor;
 use ordalia_campaign::{
-    CampaignDirectory, CampaignError, FileError, Job, Journal, Limits, Plan, PlanRecord, Stored, Summary,
-    Watcher, Work, read_plan,
+    CampaignDirectory, CampaignError, FileError, Job, Limits, Plan, PlanRecord, Stored, Summary, Watcher,
+    Work, open_journal, read_plan,
 };
 use ordalia_history::verdict::text::many;
 use ordalia_store::record::DirectoryLock;
@@ -67,7 +67,7 @@ impl Campaign<'_> {
         interrupted: &watch::Receiver<bool>,
     ) -> Result<(CampaignDirectory, Summary), Failure> {
         let (directory, record) = self.directory(watcher)?;
-        let (journal, past) = Journal::open(&directory.journal()).map_err(as_usage)?;
+        let (journal, past) = open_journal(&directory.journal()).map_err(as_usage)?;
         let _lock = DirectoryLock::new(directory.root())?;
         if !past.done.is_empty() || !past.begun.is_empty() {
             let done = many(past.done.len(), "run");

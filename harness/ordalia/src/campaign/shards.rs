@@ -6,8 +6,8 @@ use std::path::Path;
 use ordalia_campaign::gate::Baseline;
 use ordalia_campaign::shard::{Attempt, Merged, Shards};
 use ordalia_campaign::{
-    CampaignDirectory, CampaignSettings, Division, Ended, Journal, NotReached, Plan, PlanRecord, Results,
-    Row, Summary, Watcher, Work, Worked,
+    CampaignDirectory, CampaignSettings, Division, Ended, NotReached, Plan, PlanRecord, Results, Row,
+    Summary, Watcher, Work, Worked, open_journal,
 };
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::many;
@@ -79,7 +79,7 @@ impl Campaign<'_> {
     ) -> Result<Worked, Failure> {
         let directory = worker.directory();
         let journal = ConfinedPath::new(&directory).join(format!("journal-{}.jsonl", round + 1));
-        let (journal, past) = Journal::open(&journal).map_err(as_usage)?;
+        let (journal, past) = open_journal(&journal).map_err(as_usage)?;
         let runs = many(self.order.len(), "run");
         let done = past.done.len();
         watcher.note(&format!(

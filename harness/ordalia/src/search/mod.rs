@@ -4,7 +4,7 @@
 //! tests made the system write a new kind of log line, or brought its cluster into a new state.
 
 mod features;
-mod journal;
+mod state;
 mod summary;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,8 +15,6 @@ use std::thread::Builder;
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
-use journal::Journal;
-pub use journal::Tested;
 use ordalia_campaign::not_valid;
 use ordalia_checker::{TestVerdict, Verdict};
 use ordalia_nemesis::FaultKind;
@@ -24,6 +22,8 @@ use ordalia_runner::{Observer, TestSettings};
 use ordalia_store::plan::{TestPlan, span};
 use ordalia_store::record::{LEFT_OUT, NEVER_FIRED, STATUS, link_latest};
 use serde::Deserialize;
+use state::SearchState;
+pub use state::Tested;
 use summary::Expected;
 pub use summary::Searched;
 use tokio::sync::watch;
@@ -48,7 +48,7 @@ pub struct Search<'a> {
     /// Its first test. [Consent to its hazards](RealTest::allow_hazards) applies to all tests.
     pub first: RealTest,
     jobs: usize,
-    journal: Journal,
+    state: SearchState,
     /// The profiles that the cluster of some test has allowed.
     profiles: BTreeSet<&'static str>,
 }
@@ -101,14 +101,14 @@ impl<'a> Search<'a> {
         let seed = plan.seeds.get(0).unwrap_or_else(|| rand::random::<u32>().into());
         let first = RealTest::new(catalog, &plan.with_seed(seed), results)?;
         let jobs = first.jobs(jobs)?;
-        let journal = Journal::open(results, &plan, fresh)?;
+        let state = SearchState::open(results, &plan, fresh)?;
         let profiles = first.allowed_profiles().iter().copied().collect();
-        Ok(Self { catalog, plan, results, first, jobs, journal, profiles })
+        Ok(Self { catalog, plan, results, first, jobs, state, profiles })
     }
 
     /// The tests that an earlier call has run.
     pub fn resumed(&self) -> &[Tested] {
-        &self.journal.tests
+        &self.state.tests
     }
 
     /// How many tests run at a time.
@@ -127,12 +127,12 @@ impl<'a> Search<'a> {
         interrupted: &watch::Receiver<bool>,
         on_test: &dyn Fn(&[Tested]),
     ) -> Result<Searched, Failure> {
-        let earlier = Duration::from_millis(self.journal.tests.last().map_or(0, |last| last.after_ms));
+        let earlier = Duration::from_millis(self.state.tests.last().map_or(0, |last| last.after_ms));
         let begun = Instant::now();
         let (stop, stopped) = watch::channel(false);
         let (sender, receiver) = mpsc::channel();
         let elapsed = || earlier.saturating_add(begun.elapsed());
-        let last_seed = self.journal.tests.iter().map(|tested| tested.seed.wrapping_add(1)).max();
+        let last_seed = self.state.tests.iter().map(|tested| tested.seed.wrapping_add(1)).max();
         let mut seed = last_seed.unwrap_or(self.first.settings().seed());
         let mut running = 0;
         let mut error = None;
@@ -140,7 +140,7 @@ impl<'a> Search<'a> {
             loop {
                 if *interrupted.borrow()
                     || error.is_some()
-                    || self.journal.tests.iter().any(|tested| tested.verdict == Verdict::Invalid)
+                    || self.state.tests.iter().any(|tested| tested.verdict == Verdict::Invalid)
                 {
                     stop.send_replace(true);
                 }
@@ -170,7 +170,7 @@ impl<'a> Search<'a> {
                     Ok(ended) => {
                         error = self
                             .record(ended, elapsed())
-                            .inspect(|()| on_test(&self.journal.tests))
+                            .inspect(|()| on_test(&self.state.tests))
                             .err()
                             .or(error.take())
                     }
@@ -191,9 +191,7 @@ impl<'a> Search<'a> {
             if self.first.settings().allows_hazards {
                 test.allow_hazards();
             }
-            if rand::random::<f64>()
-                < journal::weight(&self.journal.tests, test.profile().unwrap_or_default())
-            {
+            if rand::random::<f64>() < state::weight(&self.state.tests, test.profile().unwrap_or_default()) {
                 return Ok(test);
             }
         }
@@ -218,10 +216,10 @@ impl<'a> Search<'a> {
         };
         match std::mem::replace(&mut ended.result, Err(Failure::usage(""))) {
             // Until one test has a verdict, the cause is more likely in the description than in the faults.
-            Err(failure) if self.journal.tests.is_empty() => return Err(failure),
+            Err(failure) if self.state.tests.is_empty() => return Err(failure),
             Err(failure) => tested.why = Some(failure.to_string()),
             Ok((verdict, mut features)) => {
-                for known in self.journal.tests.iter().flat_map(|earlier| &earlier.new) {
+                for known in self.state.tests.iter().flat_map(|earlier| &earlier.new) {
                     features.remove(known);
                 }
                 tested.why =
@@ -236,12 +234,12 @@ impl<'a> Search<'a> {
                 tested.new = features;
             }
         }
-        let unknown = self.journal.tests.iter().filter(|earlier| earlier.verdict == Verdict::Unknown).count();
+        let unknown = self.state.tests.iter().filter(|earlier| earlier.verdict == Verdict::Unknown).count();
         if tested.verdict == Verdict::Valid || tested.verdict == Verdict::Unknown && unknown >= KEPT_UNKNOWN {
             self.discard(&ended, Some(tested.verdict))?;
             tested.run = None;
         }
-        self.journal.add(tested)
+        self.state.add(tested)
     }
 
     /// Removes the run of a test.
@@ -264,13 +262,13 @@ impl<'a> Search<'a> {
     }
 
     fn conclude(&self, is_interrupted: bool) -> Result<Searched, Failure> {
-        let searched = Searched::new(&self.journal.tests, &self.expected(), is_interrupted);
+        let searched = Searched::new(&self.state.tests, &self.expected(), is_interrupted);
         let kept = searched.finding.iter().chain(&searched.unknown).find_map(|tested| tested.run.as_ref());
         if let Some(name) = kept.and_then(|run| run.strip_prefix(self.results).ok()) {
             link_latest(self.results, name)?;
         }
         if !searched.is_interrupted {
-            self.journal.finish()?;
+            self.state.finish()?;
         }
         Ok(searched)
     }

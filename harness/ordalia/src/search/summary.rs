@@ -110,7 +110,7 @@ fn not_tested(tests: &[Tested], effective: &BTreeMap<String, u64>, expected: &Ex
 
 #[cfg(test)]
 mod tests {
-    use super::super::journal::weight;
+    use super::super::state::weight;
     use super::*;
 
     fn valid(kills: u64, has_fired: bool) -> Tested {

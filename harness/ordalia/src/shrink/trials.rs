@@ -16,7 +16,7 @@ use ordalia_nemesis::{ClusterView, Schedule};
 use ordalia_runner::Silent;
 use ordalia_store::plan::{Concurrency, TestPlan};
 use ordalia_store::record::{
-    ConfinedPath, RecordError, RunDirectory, StatusSample, append_line, each_json_line, inside,
+    ConfinedPath, Journal, RecordError, RunDirectory, StatusSample, each_json_line, inside,
     read_fault_records, read_json, read_json_lines,
 };
 use serde::{Deserialize, Serialize};
@@ -45,6 +45,7 @@ struct Line {
 pub(super) struct RealTrials<'a> {
     shrink: &'a Shrink<'a>,
     directory: PathBuf,
+    journal: Journal<Line>,
     system: String,
     known: BTreeMap<(String, u8), Outcome>,
     /// No trial begins after this time.
@@ -54,25 +55,23 @@ pub(super) struct RealTrials<'a> {
 }
 
 impl<'a> RealTrials<'a> {
-    /// Reads the journal, if there is one.
+    /// Opens the journal, and reads the trials of earlier calls.
     pub(super) fn open(
         shrink: &'a Shrink<'a>,
         directory: PathBuf,
         interrupted: watch::Receiver<bool>,
         on_progress: &'a dyn Fn(Progress<'_>),
     ) -> Result<Self, Failure> {
-        let journal = ConfinedPath::new(&directory).join(JOURNAL);
-        let mut lines: Vec<Line> = match journal.exists() {
-            true => read_json_lines(&journal, "a trial; --fresh begins anew")?,
-            false => Vec::new(),
-        };
+        let path = ConfinedPath::new(&directory).join(JOURNAL);
+        let journal = Journal::open(&path)?;
+        let mut lines: Vec<Line> = read_json_lines(&path, "a trial; --fresh begins anew")?;
         let system = fingerprint(&shrink.plan)?;
         lines.retain(|line| line.system == system);
         if !lines.is_empty() {
             on_progress(Progress::Resumed(lines.len()));
         }
         let known = lines.into_iter().map(|line| ((line.test, line.number), line.outcome)).collect();
-        Ok(Self { shrink, directory, system, known, deadline: None, interrupted, on_progress })
+        Ok(Self { shrink, directory, journal, system, known, deadline: None, interrupted, on_progress })
     }
 
     /// Removes the failing runs of all calls, except for the smallest, and repairs the link to the latest run.
@@ -147,7 +146,7 @@ impl<'a> RealTrials<'a> {
                 undecided: why,
             });
             let line = Line { system: self.system.clone(), test: key(test), number, outcome };
-            append_line(&ConfinedPath::new(&self.directory).join(JOURNAL), &line)?;
+            self.journal.add(&line)?;
             self.known.insert((line.test, number), line.outcome);
         }
         Ok(())

@@ -36,6 +36,7 @@ mod fault_records;
 mod fits;
 mod history;
 mod info;
+mod journal;
 mod judge;
 mod latest;
 mod lock;
@@ -69,6 +70,7 @@ pub use fits::{
 };
 pub use history::{history_file, read_history, type_processes};
 pub use info::{HealInfo, NodeDeath, Phase, Placed, PlacementKind, RunInfo, TargetSettings};
+pub use journal::Journal;
 pub use judge::{
     ASSERTIONS, CLIENTS, EXCEPTIONS, JUDGEMENTS, JudgeError, LEFT_OUT, LIVENESS, NOT_COMPARED,
     REQUIRED_AVAILABILITY, Recorded, STATUS, judge, judge_directory,

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use ordalia_campaign::shard::checksum;
 use ordalia_checker::Verdict;
 use ordalia_store::plan::TestPlan;
-use ordalia_store::record::{ConfinedPath, DirectoryLock, RecordError, append_line, read_json_lines};
+use ordalia_store::record::{ConfinedPath, DirectoryLock, Journal, RecordError, read_json_lines};
 use serde::{Deserialize, Serialize};
 
 use crate::Failure;
@@ -41,46 +41,40 @@ pub struct Tested {
     pub has_compared_states: Option<bool>,
 }
 
-/// The file `searches/CHECKSUM/tests.jsonl`, which exists only while its search is unfinished.
-pub(super) struct Journal {
-    file: ConfinedPath,
+/// The tests so far, with their journal `searches/CHECKSUM/tests.jsonl`, which exists only while the search is unfinished.
+pub(super) struct SearchState {
+    journal: Journal<Tested>,
     _lock: DirectoryLock,
     pub tests: Vec<Tested>,
 }
 
-impl Journal {
+impl SearchState {
     /// Opens the journal of the search with this plan. With `fresh` it is emptied.
     pub(super) fn open(results: &Path, plan: &TestPlan, fresh: bool) -> Result<Self, Failure> {
-        let directory = ConfinedPath::new(results)
-            .join(SEARCHES)
-            .join(checksum(&serde_json::to_vec(&(plan, fingerprint(plan)?))?));
-        std::fs::create_dir_all(results)
-            .and_then(|()| directory.create_dir_all())
-            .map_err(RecordError::at(&directory))?;
-        let mut journal = Self {
-            _lock: DirectoryLock::new(directory.path())?,
-            file: directory.join("tests.jsonl"),
-            tests: Vec::new(),
-        };
-        match journal.file.exists() {
-            true if fresh => journal.finish()?,
-            true => {
-                journal.tests = read_json_lines(&journal.file, "a test of a search; --fresh begins anew")?
-            }
-            false => {}
+        let name = checksum(&serde_json::to_vec(&(plan, fingerprint(plan)?))?);
+        let directory = ConfinedPath::new(results).join(SEARCHES).join(name);
+        std::fs::create_dir_all(results).map_err(RecordError::at(&directory))?;
+        directory.create_dir_all().map_err(RecordError::at(&directory))?;
+        let lock = DirectoryLock::new(directory.path())?;
+
+        let path = directory.join("tests.jsonl");
+        if fresh && path.exists() {
+            path.remove().map_err(RecordError::at(&path))?;
         }
-        Ok(journal)
+        let journal = Journal::open(&path)?;
+        let tests = read_json_lines(&path, "a test of a search; --fresh begins anew")?;
+        Ok(Self { journal, _lock: lock, tests })
     }
 
     pub(super) fn add(&mut self, tested: Tested) -> Result<(), Failure> {
-        append_line(&self.file, &tested)?;
+        self.journal.add(&tested)?;
         self.tests.push(tested);
         Ok(())
     }
 
     /// Ends the search. `removed.jsonl` still has the command of each test whose run was not kept.
     pub(super) fn finish(&self) -> Result<(), Failure> {
-        Ok(self.file.remove().map_err(RecordError::at(&self.file))?)
+        Ok(self.journal.remove()?)
     }
 }
 
