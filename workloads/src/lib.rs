@@ -1,5 +1,11 @@
 //! The workloads: what clients invoke on a target, and how the results are checked. Each workload is a module
 //! with its requests, its generator, its own checkers and its section of the report.
+//!
+//! # Workloads have their own checkers and report sections
+//! The entry of a workload lists its checkers (`WorkloadInfo::checkers`), so `ordalia check` and `list` find them in the
+//! catalog, like the general ones. A `Section` of the report is a function that turns the data of a run into a part of the
+//! page, or into nothing. Checkers pass the locations of their findings to the section in the details of the verdict, and can
+//! write files to the directory of the run (`Checker::check_with_evidence`).
 
 mod coordination;
 mod detection;

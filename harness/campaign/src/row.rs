@@ -1,4 +1,8 @@
 //! The result of a job, reduced to what the summary needs. Shards store these, so that a million of them are merged quickly.
+//!
+//! # A summary is made from rows
+//! The metrics of a run have kilobytes. A `Row` has only the values that the summary needs, and the rest only if the campaign
+//! is small enough to list its runs. One machine and a merge make the summary from the same rows.
 
 use std::collections::{BTreeMap, BTreeSet};
 

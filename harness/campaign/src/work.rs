@@ -1,4 +1,8 @@
 //! Runs the jobs of a campaign: in which order, on how many threads, and until when.
+//!
+//! # Campaigns run in the process of the controller
+//! The nodes of a real run must end with the controller, and with a controller process for each run this would be needed at
+//! two levels. A panic in a job is a finding of that job.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::panic::{AssertUnwindSafe, catch_unwind};

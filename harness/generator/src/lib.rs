@@ -2,6 +2,10 @@
 //!
 //! This crate uses no clock, no global random numbers and no network. So the runner with real processes and the
 //! simulator in virtual time use the same workloads. It does not depend on any target.
+//!
+//! # Operations do not depend on replies
+//! The kind, key and value of the n-th operation of a load depend only on the seed and n. So the same seed gives the same
+//! operations, whatever the cluster replies. Only the client and the time of an operation can differ.
 
 mod aimed_reads;
 mod generator;

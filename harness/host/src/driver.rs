@@ -3,6 +3,11 @@
 //! The core takes inputs from an inbox in batches. Effects before the first persisted record of a batch are carried out
 //! at once. Then all records of the batch are written and synced together (group commit). Then the other effects are
 //! carried out, in order.
+//!
+//! # A node has one thread
+//! With two threads, for the network and for the core, every batch needed a futex call in each direction, and this was most
+//! of the work of a busy cluster. Now a slow disk also stops a node from reading, but then it could not reply anyway.
+//! `harness/docs/benchmarks.md` has the measurements.
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;

@@ -2,6 +2,10 @@
 //!
 //! Most faults name nodes, but matter because of the roles that these had. Another real run elects another leader, so the same
 //! names would be another test.
+//!
+//! # A shrunk schedule names its leader
+//! A fault matters because of the roles of its nodes, and without the earlier faults another node leads. So the runner lets
+//! that node and the real leader change places (`Schedule::led_by`). One exchange for all faults keeps them related.
 
 use ordalia_node::NodeId;
 use serde_json::Value;

@@ -1,4 +1,14 @@
 //! The effects of a node: what the driver does for it.
+//!
+//! # A record is durable without a call to fsync
+//! All effects after `Effects::persist` wait for its record. Nothing waits for the record of `Effects::write_behind`. So a
+//! node cannot forget an fsync by accident, and planting that bug changes a single word.
+//!
+//! # A core writes the same effects as a node
+//! Any type that names its messages, records, timers and replies (`Emits`) can write `Effects`. So a consensus algorithm, and
+//! the service that embeds it, need no effects of their own. The embedding node takes them over with `Effects::embed`, which
+//! keeps their order and the rule about durable records. Options and bugs work in the same way: a core reads its part of the
+//! configuration, and the node adds the options and bugs of the core to its own.
 
 use std::fmt::Debug;
 use std::time::Duration;

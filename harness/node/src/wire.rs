@@ -9,6 +9,10 @@
 //!
 //! The driver itself answers three requests, for every node: `status` with a [`StatusBody`], `inspect` with an
 //! [`InspectBody`], and `ping`. Peers also send each other pings that get no reply, so that there is traffic on idle links.
+//!
+//! # The status includes the number of fsyncs
+//! A killed process cannot report it at its end. So each status has the number so far, and the total of a killed node is a
+//! lower bound.
 
 use serde::{Deserialize, Serialize};
 

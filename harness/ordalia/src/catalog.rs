@@ -1,4 +1,8 @@
 //! The targets and workloads of a program.
+//!
+//! # A catalog owns its names
+//! Compiled nodes and workloads describe themselves with constants (`NodeInfo`, `WorkloadInfo`). The catalog converts them to
+//! a `Declaration` and a `WorkloadEntry`, which can also be made at run time, as from a target file.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

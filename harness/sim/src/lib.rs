@@ -16,6 +16,10 @@
 //! | `store`, `verdict` | the run as a directory, and its verdict |
 //! | `sweep`, `shrink` | many tests, and a smaller test that still fails |
 //! | `testing` | tools for tests of nodes |
+//!
+//! # The simulator and the runner share their decisions
+//! There is only one implementation of the choice of a node by clients (`generator::Routing`), of finding the leader (in
+//! `nemesis`), and of what a run proves (`record::judge`).
 
 mod choices;
 mod clock;

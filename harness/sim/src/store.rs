@@ -1,4 +1,8 @@
 //! A simulated run as a directory, with the files of a real one.
+//!
+//! # A simulated run has the files of a real one
+//! `sim` fills the same records, so `judge` and `report` read the same directory. In addition there are `sim.json`, which
+//! repeats the run exactly, and `trace.jsonl`.
 
 use ordalia_nemesis::Schedule;
 use ordalia_store::record::{RecordError, RunDirectory, write_history, write_json, write_json_lines};

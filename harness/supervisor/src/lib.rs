@@ -15,6 +15,10 @@
 //! | `data`, `damage` | the directory of a node, and changes to it while the node is down |
 //!
 //! Nothing outside of the [`DataDirectory`] is ever changed.
+//!
+//! # The supervisor is a thread of the placement
+//! As a wrapper it would be killed with its node in the middle of an update, and would stand between the node and its
+//! signals. As a thread it also remembers unsynced data over a kill, as the kernel does.
 
 mod call;
 mod caller;

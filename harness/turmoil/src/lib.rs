@@ -19,6 +19,13 @@
 //! | `process` | a new process for each run, because a second run in the same process would differ |
 //! | `sandbox` | the clock and the random numbers of that process, and what it must not do |
 //! | `cluster` | one run: nodes, links, clients and faults, between the steps of turmoil |
+//!
+//! # Async code runs in turmoil, and each run has a process of its own
+//! A catalog knows only the trait `Engine`, which turns `SimSettings` into a `SimRun`; sweeps, shrinking and reports are the
+//! same for both simulators. `ordalia-turmoil` drives the one nemesis and the one interpreter between the steps of turmoil.
+//! It replaces the clocks and `getrandom` of the C library, and tokio and `rand` keep seeds in globals, so a second run in
+//! one process would differ. The crate is outside the workspace, because turmoil turns on `test-util` in tokio for every
+//! crate that is built with it.
 
 mod cluster;
 mod engine;

@@ -1,4 +1,9 @@
 //! What the earlier rounds of the searches for one key have left.
+//!
+//! # Searches are limited by steps, not by time
+//! Each search for a linearization is hopeless on some histories that another decides at once, so they take turns with
+//! growing limits, and so do the keys. With time slices, the algorithm that decides, the keys that are found invalid and the
+//! explanation would depend on the machine, and a simulated run would not repeat exactly.
 
 use super::{Allowance, BudgetTracker, Effort, Finding, Limit, Reached};
 

@@ -3,6 +3,12 @@
 //! Each connection and the core has its own task. All tasks share one thread, so shared state needs no lock. Outgoing
 //! lines are collected in the [`outbox`] of the connection, and one system call writes all of them. The core flushes
 //! the outboxes before it writes to the disk.
+//!
+//! # Each connection has one direction
+//! A node sends on the connections that it opened, and receives on those that it accepted. So a rule for the link n1→n2
+//! affects exactly the messages from n1 to n2. An idle link has a ping every 200 ms, so a counter that does not change proves
+//! the cut. Each message has the token of the run, which the controller gives to its nodes, so no other process can speak as
+//! a node.
 
 mod connection;
 mod inbound;

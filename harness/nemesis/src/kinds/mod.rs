@@ -1,4 +1,7 @@
 //! The kinds of fault. A new kind is one file here, one `mod` line and one line in `kinds!`.
+//!
+//! # Faults declare their effects
+//! The history records them, and an injector supports the kinds whose effects it can produce.
 
 mod bandwidth;
 mod byzantine;

@@ -1,4 +1,8 @@
 //! The bodies of requests and replies between clients and nodes.
+//!
+//! # Requests are open
+//! On the wire a request is a type name and fields, as in Maelstrom. Each node defines its own types, and the driver parses
+//! them once. A workload requires only type names. So a new request affects no other crate.
 
 mod fields;
 

@@ -1,4 +1,8 @@
 //! Runs with real processes as a test.
+//!
+//! # A test program is its own node
+//! `cargo test` builds no other program that contains the user's node. So a real run from a test starts the test program
+//! again with only that test function, and passes the settings of the node in the environment.
 
 use std::{env, process};
 

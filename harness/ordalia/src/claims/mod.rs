@@ -1,4 +1,8 @@
 //! Tests what the targets claim, within their assumptions and beyond them, and stores the results in `claims.json`.
+//!
+//! # A claim is tested on both sides of its assumptions
+//! Each target declares its claims with the faults that must break them. If such a test passes, the checker or the faults are
+//! too weak, and `list claims --run` is unknown, not valid.
 
 mod markdown;
 mod testing;

@@ -5,6 +5,11 @@
 //!
 //! One failure does not show that the removed faults were innocent: the finding may have a second, rarer cause. So if the smallest
 //! test fails only now and then, the rates of larger tests are compared with its rate.
+//!
+//! # A real run is shrunk by replaying a journal
+//! The strategy (`shrink/strategy.rs`) does no I/O, and depends only on the outcomes of its trials. These are in a journal,
+//! so resuming is running it again, and its tests need no processes. A rate is measured on new runs, because the run by which
+//! a test was chosen has failed for certain.
 
 use ordalia_store::record::Repeats;
 use serde::{Deserialize, Serialize};

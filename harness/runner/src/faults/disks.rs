@@ -1,4 +1,8 @@
 //! Disk faults: calls that are slow or fail while a node runs, and damage to its files while it is down.
+//!
+//! # Damage is undone when a node refuses it
+//! Such a node is right, but without it the run could not show that the cluster recovers. Only the damage itself is undone,
+//! because an older copy of the files would take away what the node has written since.
 
 use std::path::PathBuf;
 use std::time::Duration;

@@ -1,4 +1,7 @@
 //! What a person asks of a running test: faults, operations, the state of the nodes, or its end.
+//!
+//! # An interactive cluster is a test
+//! Keys, `ctl` and HTTP all send `Order`s to the runner. So what a person does is recorded, judged and drawn like any run.
 
 mod calls;
 mod faults;

@@ -2,6 +2,10 @@
 //!
 //! On this machine, [`ProxyNetwork`] has a TCP proxy on each link, and [`NamespaceNetwork`] a packet filter between network
 //! namespaces. Nodes on hosts and in containers each get a [`filter`].
+//!
+//! # Link faults go through a `Network`
+//! It changes links, cuts off clients, heals, and gives the evidence. Only `world/wires.rs` chooses between proxies,
+//! namespaces and the network of a placement. A test without link faults has a network of proxies that has no proxy.
 
 mod client_cuts;
 pub mod filter;

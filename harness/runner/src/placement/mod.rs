@@ -22,6 +22,12 @@
 //! # Ports
 //! [`reserve_port`] reserves a port for all incarnations of a node. Programs that cannot bind a reserved port listen
 //! on an [address of their own](own_address) instead, or get a [`PortBlock`].
+//!
+//! # The runner controls processes only through a `Placement`
+//! It reserves the addresses of the nodes, starts and signals their processes, runs commands beside them, and fetches their
+//! logs for errors. `Local` runs them as children of the controller. A `LaunchSpec` is plain data that is handed over at each
+//! start, so it can be sent to another machine. Before that, the injectors (`faults::amendments`) and the network amend it
+//! with variables, a wrapper command or a namespace.
 
 mod containers;
 mod error;

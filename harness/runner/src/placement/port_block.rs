@@ -1,4 +1,9 @@
 //! Ports for programs that bind without `SO_REUSEPORT`, and so cannot share a [reserved](crate::placement::reserve_port) port.
+//!
+//! # Other programs get a block of ports
+//! They bind without `SO_REUSEPORT`, so they cannot use a reserved port. Their ports are below those of outgoing connections,
+//! and an abstract socket locks them against other runs. A program with fixed ports gets an address instead: the number of a
+//! reserved port gives 127.HIGH.LOW.1.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddrV4};

@@ -1,4 +1,9 @@
 //! Checks the invariants of the nodes after every step that changed a node, and takes over what nodes assert.
+//!
+//! # Invariants are checked on durable state
+//! The simulator checks the invariants of a target (`Node::invariants`) over all nodes after every step. While a node writes
+//! to its disk, its memory is ahead of the disk, so it is checked when the write is done. A crashed node counts with the
+//! state that it would recover. A violation ends the run, because later events would only hide the cause.
 
 use std::time::Duration;
 

@@ -220,6 +220,9 @@ pub fn write_history(path: &ConfinedPath, events: &[Event]) -> Result<(), Record
 }
 
 /// Writes a file under a temporary name, syncs it, and renames it.
+///
+/// # Errors
+/// Fails if the file cannot be written, or if `write` fails.
 pub fn write_whole(
     path: &ConfinedPath,
     write: impl FnOnce(&mut BufWriter<&File>) -> io::Result<()>,

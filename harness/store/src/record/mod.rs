@@ -23,6 +23,13 @@
 //!
 //! Runners write these files, reports and comparisons read them, and [`judge`] computes the verdict from them. This
 //! crate does not run anything. A stored run is not trusted, so its files are opened only through [`ConfinedPath`].
+//!
+//! # Stored files are not trusted
+//! They can be damaged, or come from elsewhere. One reader (`record::reading`) limits how much is read. Values from files
+//! pass the same check as those from the command line (`TestPlan::check`, `SimSettings::check`), and a path in a file must
+//! lead into the results. Below a run, `record::ConfinedPath` follows no link, opens only regular files with one name, and
+//! writes by rename. `run --repeat` asks before it starts the programs of a run that was not made here; the proof of origin
+//! is an HMAC whose key is outside of all results, so no archive can bring it along.
 
 mod assertions;
 mod compress;

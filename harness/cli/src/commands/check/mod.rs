@@ -1,4 +1,9 @@
 //! `ordalia check`: checks a recorded history.
+//!
+//! # `check` ignores nothing in silence
+//! The reader counts a field as used only when it takes its value, and refuses a file in which an unused field looks like an
+//! outcome or a key. Each checker declares what it uses (`Checker::inputs`), and a flag that nothing claims is an error. So a
+//! new flag or checker is refused until it says what it does.
 
 mod account;
 mod alternatives;

@@ -2,6 +2,11 @@
 //!
 //! The searches see only numbers: [`Table`] numbers the states and operations, and keeps each transition that the program has
 //! computed. A round trip to the program costs as much as a hundred steps, so [`prefetch`] asks for most of them ahead.
+//!
+//! # A model that is a program is a table to the search
+//! States and operations are numbered, and each transition is asked for once, mostly ahead and in batches. A step cannot
+//! fail, so after a failure of the program every step is illegal, and the result of the search is discarded
+//! (`Checker::failure`).
 
 mod prefetch;
 mod table;

@@ -5,6 +5,10 @@
 //!
 //! A filter has two tables of nftables, and touches no other. Both belong to their netlink sockets, so the kernel removes them
 //! when the filter ends, however that happens. It ends with its standard input.
+//!
+//! # Only disturbed packets leave the kernel
+//! A rule of nft marks the packets of a link with a delay, and only those go through the queue of the controller. A full
+//! queue lets packets pass, because a loss that no schedule has would accuse a correct system.
 
 mod network;
 mod nft;

@@ -11,6 +11,11 @@
 //! process.
 //!
 //! Nothing is mounted and nothing has a name. A namespace ends with its last process or file, so none is left behind.
+//!
+//! # The test moves into the network, not the network out to the test
+//! Without root, no interface can lead from a namespace to the machine. So the process enters a user namespace before it has
+//! threads, and the thread of each test enters a network namespace that routes between the nodes. Clients then use ordinary
+//! sockets.
 
 pub(super) mod faults;
 mod nfqueue;

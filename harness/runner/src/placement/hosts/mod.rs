@@ -12,6 +12,13 @@
 //! The agent holds a [`LEASE`], which each message renews. When that expires or its input ends, it kills its node and ends.
 //! Its rules end with it, and the shell that has started it removes the directory. If the agent itself is killed, the guard of
 //! its node and the kernel do the same.
+//!
+//! # An agent is a `Local` placement behind a pipe
+//! A target says where its nodes are as plain data (`Site`), so a dry run can print it. Whatever a fault does to a supervisor
+//! or a file is an `Order`, which is plain data too. So no injector knows whether its node is on a host.
+//!
+//! # A lost host ends the run without a verdict
+//! `Placement::failure` is asked ten times a second. Otherwise the silence of its node would be blamed on the system.
 
 mod agent;
 mod bootstrap;

@@ -2,6 +2,11 @@
 //!
 //! [`compare`] takes new or stored runs, and refuses those that cannot be compared. The result is written to
 //! `compare.json`. All other sides are compared with the first one.
+//!
+//! # Differences are computed within pairs
+//! The seed and its faults usually affect a metric more than the difference between two sides, and the noise of the machine
+//! comes in phases. So all sides run each seed one after the other with one schedule. The interval is that of the median of
+//! the differences. With fewer than five pairs, no difference is called significant.
 
 mod alike;
 mod table;

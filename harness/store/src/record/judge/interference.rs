@@ -1,4 +1,9 @@
 //! A node that its supervisor has treated as no real machine does is not blamed for what follows.
+//!
+//! # What a supervisor cannot avoid, it reports
+//! A signal can end a call with `EINTR` before the supervisor has received it, and some timers follow only the true clock.
+//! The runner records that as `interference`, and `record::judge` then makes each violation unknown. Unlike `blame`, this
+//! includes safety, because a failed write can be a lost one.
 
 use ordalia_history::verdict::wording::node;
 use ordalia_history::verdict::{TestVerdict, Verdict, message};
