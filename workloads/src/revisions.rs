@@ -138,7 +138,7 @@ impl Client {
 
 impl ClientGenerator for Client {
     fn next(&mut self, last: Option<&Event>) -> Option<Op> {
-        for last in last {
+        if let Some(last) = last {
             self.observe(last);
         }
         if let Some(op) = last.and_then(|last| self.compaction(last)) {

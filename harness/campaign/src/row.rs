@@ -97,7 +97,7 @@ impl Row {
     }
 
     fn without_text(mut self) -> Self {
-        for found in self.not_valid.iter_mut() {
+        for found in &mut self.not_valid {
             found.why = String::new();
         }
         Self { repeat: String::new(), ..self }
@@ -166,7 +166,7 @@ impl NotReached {
 
     /// Keeps the points that the runs of another shard have not reached either.
     pub fn merge(&mut self, other: &Self) {
-        for (target, points) in other.0.iter() {
+        for (target, points) in &other.0 {
             self.add(target, points);
         }
     }

@@ -287,7 +287,7 @@ impl State {
     /// Adds a line to the journal. False if writing has failed. Then no more jobs begin.
     fn note(&mut self, line: &Line) -> bool {
         if self.broken.is_none() {
-            self.broken = self.journal.add(line).err();
+            self.broken = self.journal.add(line).err().map(CampaignError::from);
         }
         self.broken.is_none()
     }

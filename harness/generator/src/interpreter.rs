@@ -202,7 +202,7 @@ impl<'g> Interpreter<'g> {
         }
         let at = self.free.partition_point(|free| *free < thread);
         self.free.insert(at, thread);
-        for aim in self.aim.iter_mut() {
+        if let Some(aim) = &mut self.aim {
             aim.note_end(thread);
         }
         self.was_answered |= event.is_answer();

@@ -40,7 +40,7 @@ impl Routing {
     /// Lets all threads prefer one node from now on. With `None`, or a node that takes no clients, each prefers its own again.
     pub fn prefer(&mut self, node: Option<NodeId>) {
         self.common = self.nodes.iter().position(|other| Some(*other) == node);
-        for route in self.threads.iter_mut() {
+        for route in &mut self.threads {
             route.offset = 0;
         }
     }

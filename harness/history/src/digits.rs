@@ -11,7 +11,7 @@ pub(crate) fn leading_integer(text: &[u8]) -> Option<(u64, usize)> {
     let mut length = 0;
     while let Some(digit @ 0..=9) = text.get(length).map(|byte| byte.wrapping_sub(b'0')) {
         number = number.wrapping_mul(10).wrapping_add(digit.into());
-        length = length + 1;
+        length += 1;
     }
     (length == 1 || (2..=MAX_DIGITS).contains(&length) && text[0] != b'0').then_some((number, length))
 }

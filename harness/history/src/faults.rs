@@ -96,7 +96,7 @@ struct Mark {
 /// event has this shape, they are read as those of Jepsen's nemesis.
 pub fn fault_windows(events: &[Event]) -> Vec<FaultWindow> {
     let mut windows = FaultWindows::default();
-    for event in events.iter() {
+    for event in events {
         windows.add(event);
     }
     windows.finish()

@@ -193,7 +193,7 @@ impl<const IS_EDN: bool> Parser<'_, IS_EDN> {
         let mut integer = 0_i64;
         while let Some(digit @ b'0'..=b'9') = text.get(length) {
             integer = integer.wrapping_mul(10).wrapping_add((digit - b'0').into());
-            length = length + 1;
+            length += 1;
         }
         if !(1..=MAX_DIGITS).contains(&length) || text[0] == b'0' && (length > 1 || is_negative) {
             return None;

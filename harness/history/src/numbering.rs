@@ -97,8 +97,8 @@ impl Numbers {
                 self.indices.note(event, index);
             }
         }
-        self.events = self.events + events;
-        self.records = self.records + 1;
+        self.events += events;
+        self.records += 1;
     }
 
     /// The first numbering that tells all records apart.

@@ -95,7 +95,7 @@ impl Preset {
             };
         }
         let mut faults = script.faults;
-        for timed in faults.iter_mut() {
+        for timed in &mut faults {
             timed.scale(&|time_ms| scaled(time_ms, election_ms, ELECTION_MS));
         }
         faults

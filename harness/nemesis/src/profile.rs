@@ -154,7 +154,7 @@ impl Profile {
             scope.check(kind)?;
         }
         for (kind, variants) in &profile.kinds {
-            for variant in variants.iter() {
+            for variant in variants {
                 scope.check_variant(*kind, variant)?;
             }
         }

@@ -62,7 +62,7 @@ impl FaultRecord {
     /// The faults of these records with their nodes, effects and times, as a history shows them.
     pub fn windows(records: &[Self]) -> Vec<FaultWindow> {
         let mut windows = FaultWindows::default();
-        for record in records.iter() {
+        for record in records {
             windows.add(&record.event());
         }
         windows.finish()

@@ -131,7 +131,7 @@ impl TimedFault {
         self.at_ms = scaled(self.at_ms);
         self.for_ms = scaled(self.for_ms).max(1);
         self.trigger_delay_ms = scaled(self.trigger_delay_ms).min(self.for_ms - 1);
-        for until in self.until.iter_mut() {
+        if let Some(until) = &mut self.until {
             until.delay_ms = scaled(until.delay_ms);
         }
         self.fault.definition_mut().scale(scaled);

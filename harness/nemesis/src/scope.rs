@@ -173,7 +173,7 @@ impl Scope {
     /// possible form.
     pub fn fit(&self, mut schedule: Schedule) -> Schedule {
         if self.support.is_coarse {
-            for timed in schedule.faults.iter_mut() {
+            for timed in &mut schedule.faults {
                 coarse::fit(&mut timed.fault);
             }
         }
@@ -188,7 +188,7 @@ impl Scope {
     /// # Errors
     /// Fails with the first fault that may not be used, and the reason.
     pub fn check_schedule<'a>(&self, schedule: &'a Schedule) -> Result<(), (&'a TimedFault, ScopeError)> {
-        for timed in schedule.faults.iter() {
+        for timed in &schedule.faults {
             self.check_fault(timed).map_err(|why| (timed, why))?;
         }
         let damaged = check_damage(schedule, self.support.damaged_nodes);
@@ -328,7 +328,8 @@ mod tests {
         let all = |scope: &Scope| Profile::parse_for("all", scope).unwrap().kinds;
         let left_out =
             |scope| Vec::from_iter(FaultKind::ALL.iter().filter(|kind| !all(scope).contains_key(kind)));
-        let (real, simulated) = (real(), real().supporting(Support::of_simulator()));
+        let simulated = real().supporting(Support::of_simulator());
+        let real = real();
         use FaultKind::{Byzantine, ClientCut, Custom, Membership, PowerLoss, Upgrade};
         assert_eq!(left_out(&real), [&Byzantine, &ClientCut, &Membership, &Upgrade, &Custom]);
         assert_eq!(

@@ -269,7 +269,7 @@ mod tests {
         env.record_assertions();
         pass(&mut env);
         let mut all = Assertions::declared(&["declared", "elected"]);
-        for one in env.take_asserted().iter() {
+        for one in &env.take_asserted() {
             all.add(&one.message, one.assertion());
         }
         all.missing().map(|(message, what)| (message.to_owned(), what)).collect()

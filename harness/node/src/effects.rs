@@ -133,7 +133,7 @@ impl<E: Emits> Effects<E> {
     where
         E::Message: Clone,
     {
-        for peer in peers.iter() {
+        for peer in peers {
             self.send(*peer, message.clone());
         }
     }

@@ -154,7 +154,8 @@ impl Sweep<'_> {
             return Ok((result, Assertions::default()));
         }
         let (verdict, run) = self.tests.check(seed, &self.tests.plan().budget())?;
-        let (verdict, not_valid) = (verdict.valid, not_valid(&verdict));
+        let not_valid = not_valid(&verdict);
+        let verdict = verdict.valid;
         let virtual_ns = run.effort.virtual_ns;
         let messages = run.effort.messages;
         Ok((SeedResult { seed, verdict, not_valid, virtual_ns, messages }, run.info.assertions))

@@ -71,7 +71,7 @@ impl Tally {
             *self.errors.entry((error.kind.clone(), crate::format::outcome(one.outcome))).or_default() += 1;
         }
         for (latencies, basis) in self.latencies.iter_mut().zip(Basis::ALL) {
-            for sample in ok_sample(one, basis) {
+            if let Some(sample) = ok_sample(one, basis) {
                 latencies.add(sample.latency_ns);
             }
         }
@@ -141,7 +141,7 @@ impl Statistics {
     fn add_of_client(&mut self, one: &Operation) {
         self.first_request_ns.get_or_insert(one.invoked_ns);
         self.clients.add(one);
-        for windows in self.windows.iter_mut() {
+        for windows in &mut self.windows {
             windows.add(one);
         }
         self.completions.add(one);

@@ -90,7 +90,7 @@ mod tests {
             completed(100 * second, Outcome::Info),
         ];
         let mut completions = Completions::new(100 * second + second / 2);
-        for one in operations.iter() {
+        for one in &operations {
             completions.add(one);
         }
         let rates = completions.rates();

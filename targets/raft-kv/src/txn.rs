@@ -91,7 +91,7 @@ impl Proposer {
     pub fn begin(&mut self, steps: Vec<MicroOp>, state: &Values) -> Result<Proposal, Response> {
         let mut snapshot = current(&steps, state);
         if steps.iter().any(MicroOp::writes) {
-            for dirty in self.dirty.iter_mut() {
+            if let Some(dirty) = &mut self.dirty {
                 *dirty = steps.iter().filter(|step| step.writes()).cloned().collect();
             }
             return Ok(Proposal { steps, snapshot, validation: self.validation, dirty: Vec::new() });

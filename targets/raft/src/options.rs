@@ -148,17 +148,17 @@ mod tests {
     fn all_drawn_values_are_accepted() {
         let parsed = |name, value: &str| assert!(parse_with(&[(name, value)]).is_ok(), "{name} {value}");
         for OptionInfo { name, draw, extremes, .. } in INFO {
-            for value in extremes.iter() {
+            for value in *extremes {
                 parsed(*name, value);
             }
             match draw {
                 Some(Draw::OneOf(values)) => {
-                    for value in values.iter() {
+                    for value in *values {
                         parsed(*name, value);
                     }
                 }
                 Some(Draw::Uniform(least, most) | Draw::LogUniform(least, most)) => {
-                    for value in [least, most].iter() {
+                    for value in &[least, most] {
                         parsed(*name, &value.to_string());
                     }
                 }

@@ -45,7 +45,7 @@ impl Containers {
             .then(|| project.address(SINK.0).ok_or_else(|| wrong("a service named redis")))
             .transpose()?;
         // Each server has an endpoint of the bridge in front of it.
-        for node in project.settings.nodes.iter_mut() {
+        for node in &mut project.settings.nodes {
             node.port = None;
         }
         Ok(Self { project, servers, sink: sink.map(|address| (address, SINK.1).into()) })

@@ -18,7 +18,7 @@ impl Outages {
         let mut crashes: BTreeMap<String, Vec<FaultWindow>> = BTreeMap::new();
         for fault in all.iter().filter(|fault| fault.has(FaultEffect::EndsProcess)) {
             let alone = FaultWindow { nodes: Vec::new(), ..fault.clone() };
-            for node in fault.nodes.iter() {
+            for node in &fault.nodes {
                 crashes.entry(node.clone()).or_default().push(alone.clone());
             }
         }

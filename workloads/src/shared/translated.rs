@@ -64,7 +64,7 @@ struct Online<'a> {
 
 impl OnlineChecker for Online<'_> {
     fn invoked(&mut self, operation: &Operation) {
-        for one in (self.translate)(operation).iter() {
+        for one in &(self.translate)(operation) {
             self.inner.invoked(one);
         }
     }
@@ -77,7 +77,7 @@ impl OnlineChecker for Online<'_> {
         // What the operation may have done, and has not, must be ended too.
         let undone = (self.translate)(&open).into_iter().skip(ended.len());
         ended.extend(undone.map(|one| Operation { outcome: Outcome::Fail, ..one }));
-        for one in ended.iter() {
+        for one in &ended {
             self.inner.completed(one);
         }
         self.surplus += ended.len() as i64 - 1;
@@ -86,7 +86,7 @@ impl OnlineChecker for Online<'_> {
     fn status(&mut self) -> OnlineStatus {
         let mut status = self.inner.status();
         status.checked = status.checked.saturating_add_signed(-self.surplus);
-        for finding in status.violation.iter_mut() {
+        if let Some(finding) = &mut status.violation {
             self.name.clone_into(&mut finding.property);
         }
         status

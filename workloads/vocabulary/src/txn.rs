@@ -60,7 +60,8 @@ impl MicroOp {
 
     /// Executes the step on the value of its key.
     pub fn apply(&mut self, stored: &mut Value) {
-        let (Self(verb, _, value), number) = (self, |value: &Value| value.as_i64().unwrap_or(0));
+        let Self(verb, _, value) = self;
+        let number = |value: &Value| value.as_i64().unwrap_or(0);
         match (verb, stored) {
             (Verb::R, stored) => value.clone_from(stored),
             (Verb::W, stored) => stored.clone_from(value),

@@ -62,7 +62,7 @@ fn make(
     let mut all = defaults.clone();
     all.extend(given.clone());
     let mut plan = TestPlan::default();
-    for (key, choice) in all.iter() {
+    for (key, choice) in &all {
         choice.setting.clone().apply(*key, &mut plan);
     }
     let missing = |what: &str, example: &str| {

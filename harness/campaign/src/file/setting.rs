@@ -239,7 +239,7 @@ impl Reader<'_> {
 
     fn listed_seeds(&self, list: &Value<'_>, values: &DeArray<'_>) -> Result<BTreeSet<u64>, FileError> {
         let mut all = BTreeSet::new();
-        for value in values.iter() {
+        for value in values {
             all.extend(self.some_seeds(value)?);
         }
         match all.len() as u64 {

@@ -74,7 +74,7 @@ pub(super) fn encode(
     }
     let mut content = Vec::new();
     add(&mut content, header)?;
-    for test in tests.iter() {
+    for test in tests {
         add(&mut content, test)?;
     }
     let mut content = hide(content, secrets);

@@ -86,7 +86,7 @@ impl<'a> Queue<'a> {
                 let taken = operation.output.as_array();
                 let taken =
                     taken.ok_or_else(|| message!("drain with a list, found {}", show(&operation.output)))?;
-                for value in taken.iter() {
+                for value in taken {
                     self.history(value).taken.push(operation);
                 }
                 self.last_empty = Some(operation);

@@ -210,7 +210,7 @@ impl Cases {
         let needs_current = self.level.0 == Base::SnapshotIsolation || self.level.0 == Base::Serializable;
         let mut suspects = Vec::new();
         if outdated.is_none() || !needs_current {
-            for guess in guesses.iter() {
+            for guess in &guesses {
                 self.choose(guess.read, Some(guess.version));
             }
             let analysis = allowance.analyse(&self.history, self.level)?;
@@ -218,7 +218,7 @@ impl Cases {
                 return Ok(Outcome::Holds(self.reads.iter().map(|read| self.op(*read).version).collect()));
             };
             suspects = analysis.involved(finding);
-            for guess in guesses.iter() {
+            for guess in &guesses {
                 self.choose(guess.read, None);
             }
         }
@@ -240,7 +240,7 @@ impl Cases {
         let mut guesses = Vec::new();
         for &txn in execution {
             if std::mem::replace(&mut has_started[txn as usize], true) {
-                for (key, version) in analysis.facts.writes.get(txn).iter() {
+                for (key, version) in analysis.facts.writes.get(txn) {
                     committed[*key as usize].push(*version);
                 }
                 continue;
@@ -331,7 +331,7 @@ impl Refutation {
         refutations.sort_by_key(|(version, _)| *version);
         let mut all = Self { nodes: vec![Node::Split(read.txn, read.at)], leaves: Vec::new() };
         for (version, Self { nodes, mut leaves }) in refutations {
-            for leaf in leaves.iter_mut() {
+            for leaf in &mut leaves {
                 leaf.choices.push((read, version));
             }
             all.nodes.extend(nodes);

@@ -144,10 +144,10 @@ impl Analysis<'_> {
             let txn = history.txn(txn);
             let invocation = txn.events[0].into();
             facts.operations.extend((!facts.operations.contains(&invocation)).then_some(invocation));
-            for node in history.nodes[usize::from(txn.node)].iter() {
+            if let Some(node) = &history.nodes[usize::from(txn.node)] {
                 facts.add_node(node);
             }
-            if let Some(ns) = txn.times {
+            for ns in txn.times {
                 facts.add_time(ns);
             }
         }

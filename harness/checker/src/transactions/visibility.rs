@@ -160,7 +160,7 @@ impl<'a> Visibility<'a> {
             );
             by_key.sort_unstable();
             for pair in by_key.windows(2).filter(|pair| pair[0].0 == pair[1].0 && pair[0].2 != pair[1].2) {
-                for other in facts.installer(pair[0].2) {
+                if let Some(other) = facts.installer(pair[0].2) {
                     visit(Sight { reader, version: pair[1].2, other });
                 }
             }
@@ -177,7 +177,7 @@ impl<'a> Visibility<'a> {
                     if self.level.0 == Base::ReadAtomic { 0 } else { next_step(facts.kinds(reader), at) };
                 let look = |key: Id| {
                     let first = by_key.get(by_key.partition_point(|read| (read.0, read.1) < (key, since)));
-                    for read in first.filter(|read| read.0 == key) {
+                    if let Some(read) = first.filter(|read| read.0 == key) {
                         visit(Sight { reader, version: read.2, other });
                     }
                 };
@@ -201,7 +201,7 @@ impl<'a> Visibility<'a> {
             (0..).zip(&self.facts.history.txns).filter(|(_, txn)| txn.outcome == ordalia_history::Outcome::Ok)
         {
             for &(key, version) in self.facts.reads.get(reader) {
-                for &other in last.get(&(txn.process, key)) {
+                if let Some(&other) = last.get(&(txn.process, key)) {
                     visit(Sight { reader, version, other });
                 }
             }
@@ -343,7 +343,7 @@ impl Clocks {
                 {
                     *visible = gallop(writers, *visible, past[*session]);
                     let last = writers[..*visible].last().filter(|(_, other)| *other >= known[*session]);
-                    for &(_, other) in last {
+                    if let Some(&(_, other)) = last {
                         visit(Sight { reader, version, other });
                     }
                 }

@@ -316,7 +316,8 @@ fn all_small_histories_of_leaders() {
 #[second_tier]
 #[test]
 fn all_small_histories_of_the_other_models() {
-    let (null, read) = (|| json!(null), |value| letter("read", json!(null), Ok(value)));
+    let null = || json!(null);
+    let read = |value| letter("read", json!(null), Ok(value));
     let write = |f: &str, value: Value| letter(f, value, Ok(null()));
     let registers = [read(json!(1)), read(json!(2)), write("write", json!(1)), write("write", json!(2))];
     exhaust(&Register::new(json!(1)), &registers, 3);

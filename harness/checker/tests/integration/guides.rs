@@ -198,7 +198,7 @@ fn a_search_that_forgets_old_crashed_calls_orders_what_the_others_cannot() {
 
 /// An object after some operations.
 fn with(mut object: Box<dyn Object>, f: &str, inputs: &[i64]) -> Box<dyn Object> {
-    for input in inputs.iter() {
+    for input in inputs {
         _ = object.answer(f, &json!(input));
     }
     object

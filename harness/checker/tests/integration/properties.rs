@@ -140,7 +140,7 @@ fn correct_histories_are_valid_and_an_injected_loss_is_found() {
             let process = rng.random_range(0..4);
             if rng.random_bool(0.5) {
                 held = json!(number);
-                sum = sum + number;
+                sum += number;
                 set.push(number);
                 script.done(process, "add", "k", json!(number), Value::Null);
                 registers.done(process, "write", "k", json!(number), Value::Null);

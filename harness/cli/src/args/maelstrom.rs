@@ -47,7 +47,7 @@ fn subcommand<'a>(mut command: &'a clap::Command, words: &[OsString]) -> (&'a cl
     let mut depth = 1;
     while let Some(inner) = words.get(depth).and_then(|word| command.find_subcommand(word)) {
         command = inner;
-        depth = depth + 1;
+        depth += 1;
     }
     (command, depth)
 }

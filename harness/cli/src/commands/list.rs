@@ -18,7 +18,7 @@ use crate::streams::stdout;
 
 /// Prints a list.
 pub fn list(catalog: &Catalog, args: &ListArgs) -> Outcome {
-    for name in args.targets.iter() {
+    for name in &args.targets {
         catalog.startable(name).map(drop)?;
     }
     let rows = match args.what {

@@ -46,7 +46,7 @@ pub fn merge(catalog: &Catalog, args: &MergeArgs) -> Outcome {
                     compare::conclude(&comparison, &directory, args.json)
                 }
                 MergedComparison::Nothing { verdict, gaps } => {
-                    for gap in gaps.iter() {
+                    for gap in &gaps {
                         note!("incomplete: {gap}");
                     }
                     match args.json {

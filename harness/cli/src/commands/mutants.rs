@@ -53,7 +53,7 @@ fn print(rows: &[Row], json: bool) -> anyhow::Result<()> {
     let header = ["bug", "seeds", "median", "seconds", "found", "by"].map(ToOwned::to_owned);
     write!(out, "{}", table([header].into_iter().chain(rows.iter().map(cells)), &[2, 3]))?;
     for row in rows {
-        for telling in row.telling.iter() {
+        for telling in &row.telling {
             writeln!(out, "{}: found with {telling}", row.bug)?;
         }
     }
@@ -66,7 +66,7 @@ fn print(rows: &[Row], json: bool) -> anyhow::Result<()> {
             many(operations, "operation"),
             many(faults.len(), "fault")
         )?;
-        for fault in faults.iter() {
+        for fault in faults {
             writeln!(out, "  {fault}")?;
         }
     }

@@ -3,7 +3,7 @@
 use std::io::Write;
 use std::process::{Command, Stdio};
 
-use ordalia::{Catalog, store};
+use ordalia::{Catalog, results};
 use ordalia_store::record::{ConfinedPath, RunDirectory};
 
 use crate::args::OpenArgs;
@@ -12,7 +12,7 @@ use crate::streams::{note, stdout};
 
 /// Prints the path of the page, and starts `$BROWSER` or the desktop's browser with it.
 pub fn open(catalog: &Catalog, args: &OpenArgs) -> Outcome {
-    let directory = store::resolve(&args.results, &args.run)?;
+    let directory = results::resolve(&args.results, &args.run)?;
     let page = match ["report/index.html", "index.html"]
         .into_iter()
         .map(|name| ConfinedPath::new(&directory).join(name))

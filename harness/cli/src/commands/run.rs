@@ -73,7 +73,7 @@ fn print_dry_run(test: &RealTest) -> Outcome {
     let mut out = stdout();
     for Section { heading, lines } in sections {
         writeln!(out, "{heading}:{}", if lines.is_empty() { " none" } else { "" })?;
-        for line in lines.iter() {
+        for line in &lines {
             writeln!(out, "  {line}")?;
         }
     }

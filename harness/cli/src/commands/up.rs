@@ -112,7 +112,7 @@ impl Observer for Console {
 
     fn progress(&self, now: &Progress) {
         let before = std::mem::replace(&mut *lock(&self.last), now.clone());
-        for change in crate::view::changes(&before, now).iter() {
+        for change in &crate::view::changes(&before, now) {
             note!("{:6.1} s  {change}", now.elapsed.as_secs_f64());
         }
     }

@@ -192,7 +192,7 @@ impl Operator {
             states.retain(|state| state.health == Health::Up && !lock(&self.cut_off).contains(&state.node));
             let voters: Vec<&NodeState> =
                 states.iter().filter(|state| self.electing.contains(&state.node)).collect();
-            for state in voters.iter() {
+            for state in &voters {
                 view.update(state.node, state.status.clone());
             }
             let leader = view.leader().map(|(node, _)| node);

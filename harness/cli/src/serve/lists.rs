@@ -21,7 +21,7 @@ fn paged<T>(asked: &Asked, from: usize, all: impl Iterator<Item = T>) -> (Vec<T>
 }
 
 pub(super) fn runs(site: &Site, asked: &Asked) -> Page {
-    let all = store::runs(&site.results)?;
+    let all = results::runs(&site.results)?;
     let [words, verdict, mode] = ["q", "verdict", "mode"].map(|name| asked.text(name));
     let row_of = |run: &StoredRun| site.is_safe(&run.root).then(|| run.row()).flatten();
     let fitting = all
@@ -60,7 +60,7 @@ fn choice(label: &str, name: &str, chosen: &str, values: &[&str]) -> Markup {
     }
 }
 
-fn row(site: &Site, run: &StoredRun, row: Option<store::Row>) -> Markup {
+fn row(site: &Site, run: &StoredRun, row: Option<results::Row>) -> Markup {
     let link = |text: &str| html! { a href={ "/run?name=" (encoded(&run.name)) } { (shorten(text, 90)) } };
     html! {
         td { (pill(state(site, run))) }

@@ -197,7 +197,7 @@ impl Storage for S3 {
             let mut action = self.bucket.list_objects_v2(Some(&self.credentials));
             action.with_prefix(prefix.clone());
             action.with_delimiter("/");
-            for token in token {
+            if let Some(token) = token {
                 action.with_continuation_token(token);
             }
             let body = self.send(key, || self.agent.get(action.sign(SIGNED_FOR).as_str()).call())?;

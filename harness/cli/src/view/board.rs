@@ -89,7 +89,7 @@ impl Board {
         let before = self.progress.replace(now.clone()).unwrap_or_default();
         self.readings.push_front([now.ops_per_s as u64, now.slowest.as_nanos() as u64]);
         self.readings.truncate(KEPT);
-        for change in changes(&before, now).iter() {
+        for change in &changes(&before, now) {
             self.event(change);
         }
     }

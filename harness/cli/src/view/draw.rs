@@ -52,10 +52,10 @@ fn parts(frame: &mut Frame<'_>, board: &Board) {
     let title = shorten(&board.title, usize::from(head.width).saturating_sub(phase.width() + 2));
     frame.render_widget(Line::from(title).bold(), head);
     frame.render_widget(phase.right_aligned(), head);
-    for counted in board.tally.iter() {
+    if let Some(counted) = &board.tally {
         tally(frame, many, counted);
     }
-    for now in board.progress.iter() {
+    if let Some(now) = &board.progress {
         run(frame, one, board, now);
     }
     if !board.events.is_empty() {

@@ -133,12 +133,12 @@ fn stored_runs_with_the_same_faults_are_compared() {
 fn shape(value: &Value, path: &str, into: &mut BTreeSet<String>) {
     match value {
         Value::Object(members) => {
-            for (name, member) in members.iter() {
+            for (name, member) in members {
                 shape(member, &format!("{path}.{name}"), into);
             }
         }
         Value::Array(elements) => {
-            for one in elements.iter() {
+            for one in elements {
                 shape(one, &format!("{path}[]"), into);
             }
         }

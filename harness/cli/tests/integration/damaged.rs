@@ -53,7 +53,7 @@ fn pointers(value: &Value, pointer: String, items: usize, found: &mut Vec<String
     let inner = |name: &str| format!("{pointer}/{}", name.replace('~', "~0").replace('/', "~1"));
     match value {
         Value::Object(members) => {
-            for (name, value) in members.iter() {
+            for (name, value) in members {
                 pointers(value, inner(name), items, found);
             }
         }

@@ -10,7 +10,7 @@ use ordalia::Catalog;
 use ordalia::mutants::Mutant;
 use ordalia::run::{SimTest, SimTests};
 use ordalia_history::verdict::{Budget, Checker, EvidenceFile, History, MINIMAL, Verdict};
-use ordalia_history::{Operation, Paired, Pairing, Process};
+use ordalia_history::{Paired, Pairing, Process};
 use ordalia_store::plan::TestPlan;
 use ordalia_tiers::second_tier;
 
@@ -70,7 +70,9 @@ fn compare(checker: &dyn Checker, history: &History, command: &str) -> Option<(V
         }
     }
     let status = online.status();
-    pairing.finish().iter().for_each(|(_, operation): &(_, Operation)| online.completed(operation));
+    for (_, operation) in &pairing.finish() {
+        online.completed(operation);
+    }
     let (live, live_files) = online.finish(&|keys| {
         let events =
             history.events.iter().filter(|one| one.process == Process::Nemesis || keys.contains(&one.key));

@@ -77,7 +77,7 @@ impl Client for OwnKeys {
             };
             let mut fields: Map<String, Value> = answer.read().unwrap_or_default();
             for key in keys(&mut fields) {
-                for (_, chosen) in renamed.iter().find(|(sent, _)| sent == key) {
+                if let Some((_, chosen)) = renamed.iter().find(|(sent, _)| sent == key) {
                     key.clone_from(chosen);
                 }
             }

@@ -28,7 +28,7 @@ struct Check<'a> {
 /// Checks a description, and notes which placeholders its nodes are given.
 pub(super) fn all(file: &mut Description, root: &DeTable<'_>) -> Result<(), Mistake> {
     let mut entries = Vec::new();
-    for (key, value) in root.iter() {
+    for (key, value) in root {
         gather(&[key.get_ref()], value, &mut entries);
     }
     let given = entries
@@ -55,7 +55,7 @@ pub(super) fn all(file: &mut Description, root: &DeTable<'_>) -> Result<(), Mist
     check.credentials()?;
     check.requests()?;
     check.versions()?;
-    for entry in check.entries.iter() {
+    for entry in &check.entries {
         check.placeholders(entry)?;
     }
     check.faults()?;
@@ -77,12 +77,12 @@ fn gather<'a>(keys: &[&'a str], value: &'a toml::Spanned<DeValue<'_>>, entries: 
     });
     match value.get_ref() {
         DeValue::Table(table) => {
-            for (key, value) in table.iter() {
+            for (key, value) in table {
                 gather(&[keys, &[key.get_ref()]].concat(), value, entries);
             }
         }
         DeValue::Array(array) => {
-            for value in array.iter() {
+            for value in array {
                 gather(keys, value, entries);
             }
         }

@@ -76,7 +76,7 @@ impl Channel {
         let channel = Self { name, child, stream, errors: Arc::default(), errors_ended, line };
         let errors = Arc::clone(&channel.errors);
         std::thread::Builder::new().spawn(move || {
-            for stderr in stderr {
+            if let Some(stderr) = stderr {
                 keep_tail(stderr, &errors);
             }
             drop::<std::sync::mpsc::Sender<()>>(ended);

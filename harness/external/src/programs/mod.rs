@@ -19,7 +19,7 @@ pub use checker::OwnChecker;
 pub use model::OwnModel;
 use ordalia_checker::{Checker, Judgement, Verdict};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload};
-use ordalia_node::Body;
+use ordalia_node::{Body, Status};
 use ordalia_store::record::{Program, Programs};
 pub(crate) use protocol::check_version;
 pub use workload::OwnWorkload;
@@ -108,6 +108,10 @@ impl Workload for Judged {
 
     fn usual_rate(&self) -> Option<f64> {
         self.workload.usual_rate()
+    }
+
+    fn headline(&self, statuses: &[&Status]) -> Option<String> {
+        self.workload.headline(statuses)
     }
 
     fn converges(&self) -> bool {

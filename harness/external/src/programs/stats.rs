@@ -28,7 +28,7 @@ impl Checker for OwnStats {
         let mut counts: BTreeMap<&str, (usize, bool)> = BTreeMap::new();
         for operation in seen.operations.iter() {
             let (invoked, is_answered) = counts.entry(&operation.f).or_default();
-            *invoked = *invoked + 1;
+            *invoked += 1;
             *is_answered = *is_answered || operation.is_answered();
         }
         let has_frequent = counts.iter().any(|(f, (invoked, _))| *invoked >= FEW && self.requires(f));

@@ -88,8 +88,8 @@ impl Meter {
         if self.since.elapsed() > FLOOD_TIME {
             *self = Self::new(calls);
         }
-        self.lines = self.lines + 1;
-        self.bytes = self.bytes + text.len();
+        self.lines += 1;
+        self.bytes += text.len();
         let lines = self.lines;
         let requests = calls - self.calls;
         match lines >= FLOOD_LINES && lines > 100 * requests || self.bytes > FLOOD_BYTES {
@@ -145,7 +145,7 @@ impl Switch {
         let names: Vec<String> = (0..self.slots.len()).map(|number| format!("n{number}")).collect();
         let slot = &mut self.slots[node.index()];
         slot.input = Some(input);
-        slot.starts = slot.starts + 1;
+        slot.starts += 1;
         slot.has_topology = false;
         let init = Body::new(&json!({"type": "init", "node_id": slot.name, "node_ids": names}));
         self.trace.add(|| Happened::Up { node });

@@ -68,7 +68,7 @@ impl Drop for Keeper {
             drop(member.keep_log());
         }
         self.0.remove_data_with_secrets();
-        for hub in self.1.iter() {
+        if let Some(hub) = &self.1 {
             hub.close();
         }
     }

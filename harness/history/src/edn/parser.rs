@@ -81,8 +81,8 @@ impl<'a> Parser<'a> {
     #[inline]
     pub(super) fn take(&mut self) -> Option<u8> {
         let byte = self.peek(0)?;
-        self.at = self.at + 1;
-        self.line = self.line + u64::from(byte == b'\n');
+        self.at += 1;
+        self.line += u64::from(byte == b'\n');
         Some(byte)
     }
 

@@ -39,7 +39,7 @@ fn cells(reader: &mut Reader, mut line: &[u8]) -> Vec<String> {
     loop {
         let (result, read, written) = reader.read_field(line, &mut cell[filled..]);
         line = &line[read..];
-        filled = filled + written;
+        filled += written;
         match result {
             ReadFieldResult::InputEmpty => {}
             ReadFieldResult::Field { .. } => {

@@ -133,7 +133,7 @@ impl Import {
                 let time = time
                     .map_or(Some(index.max(last)), |time| time.nanoseconds_like(event.time))
                     .filter(|time| *time >= last);
-                index = index + 1;
+                index += 1;
                 last = time
                     .ok_or_else(|| ParseError::form(line, "times that are integers and rise", "another"))?;
                 let event = Event { index: index - 1, time: last, ..event.take() };

@@ -131,7 +131,7 @@ fn describe_disorder(times: &[Time], order: &[u64], scale: &Scale) -> String {
     let mut most = 0;
     for Time(time) in times.iter().filter(|time| **time != NO_TIME) {
         latest = latest.max(*time);
-        late = late + u64::from(*time < latest);
+        late += u64::from(*time < latest);
         most = most.max(latest - time);
     }
     let positions = (0..).zip(order).map(|(now, before)| before.abs_diff(now)).max().unwrap_or(0);

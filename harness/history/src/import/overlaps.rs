@@ -41,7 +41,7 @@ pub(super) fn separate(events: &mut [Head], times: &[Time], recorded: &mut Recor
             let free = if is_free { busy.pop().map(|Reverse((_, process))| process) } else { unused.next() };
             let process = free.unwrap_or(client);
             busy.push(Reverse((time(at + 1), process)));
-            for event in events[at..at + 2].iter_mut() {
+            for event in &mut events[at..at + 2] {
                 event.process = Process::Client(process);
             }
             recorded.numbering.names.entry(process).or_insert_with(|| name.clone());

@@ -55,7 +55,7 @@ impl Processes {
             }
             None if origin.kind != EventType::Invoke => {
                 self.open = None;
-                self.unnamed = self.unnamed + 1;
+                self.unnamed += 1;
                 Ok(Process::Client(self.unnamed - 1))
             }
             None => match self.open.replace(line) {

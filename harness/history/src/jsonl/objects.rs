@@ -58,7 +58,7 @@ impl Objects<'_> {
             match byte {
                 b'{' => {
                     let Some(length) = self.object(&text[at..], entries)? else { break };
-                    at = at + length;
+                    at += length;
                     self.has_objects = true;
                     continue;
                 }

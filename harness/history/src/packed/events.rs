@@ -302,7 +302,7 @@ fn pack(event: &Event, f: usize, node: Option<usize>, bytes: &mut Vec<u8>) -> us
     if let Some(OpError { kind, text }) = &event.error {
         put_text(bytes, kind);
         bytes.push(text.is_some().into());
-        for text in text.iter() {
+        if let Some(text) = text {
             put_text(bytes, text);
         }
     }
@@ -354,7 +354,7 @@ mod tests {
     fn events_are_found_beyond_four_gibibytes() {
         let starts = [0, 7, 1 << 32, (1 << 32) + 5, (3 << 32) + 1];
         let mut block = Block::default();
-        for start in starts.iter() {
+        for start in &starts {
             block.begin_event(*start);
         }
         assert_eq!([0, 1, 2, 3, 4].map(|event| block.start(event)), starts);

@@ -57,7 +57,7 @@ fn events() -> impl Strategy<Value = Vec<Event>> {
 
 fn packed(events: &[Event]) -> PackedEvents {
     let mut packed = PackedEvents::default();
-    for event in events.iter() {
+    for event in events {
         packed.push(event);
     }
     packed

@@ -22,11 +22,11 @@ fn operation(text: &[u8]) -> Option<(bool, [i64; 4], usize)> {
         let mut value = 0_u64;
         while let digit @ b'0'..=b'9' = *text.get(at)? {
             value = value.checked_mul(10)?.checked_add((digit - b'0').into())?;
-            at = at + 1;
+            at += 1;
         }
         (at > start && text[at] == end).then_some(())?;
         *number = if is_negative { value.wrapping_neg() } else { value } as i64;
-        at = at + 1;
+        at += 1;
     }
     (*text.get(at)? == b'\n').then_some((*verb == b'w', numbers, at + 1))
 }

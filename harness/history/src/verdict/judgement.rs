@@ -62,7 +62,7 @@ impl Judgement {
     /// Names the property in all findings.
     #[must_use]
     pub fn of_property(mut self, name: &str) -> Self {
-        for finding in self.findings.iter_mut() {
+        for finding in &mut self.findings {
             name.clone_into(&mut finding.property);
         }
         self
@@ -187,7 +187,7 @@ mod tests {
     fn failures_with_a_common_kind_are_similar() {
         let failure = |kinds: &[&str]| {
             let mut judgement = Judgement::new(Verdict::Invalid);
-            for kind in kinds.iter() {
+            for kind in kinds {
                 judgement.broken(kind, "why");
             }
             judgement

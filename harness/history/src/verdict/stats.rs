@@ -211,7 +211,7 @@ impl Stats {
         for reason in judged.filter_map(|(kind, count)| self.too_few(kind, count)) {
             judgement.unknown("too-few", reason);
         }
-        for evidence in evidence.iter() {
+        if let Some(evidence) = &evidence {
             evidence.judge(source, &mut judgement);
         }
         judgement.detail("count", source.operation_count());

@@ -90,7 +90,7 @@ fn through(
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join(name);
     let mut sink = Sink::create(&path).unwrap();
-    for event in events.iter() {
+    for event in events {
         write(&mut sink, event).unwrap();
     }
     sink.finish().unwrap();

@@ -226,7 +226,7 @@ struct Fragile {
 impl Fragile {
     fn names(&self) -> Names {
         let mut names = self.synced_names.clone();
-        for made in self.changes.iter() {
+        for made in &self.changes {
             change(&mut names, made);
         }
         names

@@ -104,7 +104,7 @@ impl MemoryDisk {
         state.failure = Failure::None;
         if power {
             state.names = state.durable_names.clone();
-            for inode in state.inodes.iter_mut() {
+            for inode in &mut state.inodes {
                 inode.written = inode.synced.clone();
             }
         }
@@ -114,7 +114,7 @@ impl MemoryDisk {
     pub(super) fn open(&self) {
         let state = &mut *lock(&self.state);
         state.durable_names = state.names.clone();
-        for inode in state.inodes.iter_mut() {
+        for inode in &mut state.inodes {
             inode.synced = inode.written.clone();
         }
     }

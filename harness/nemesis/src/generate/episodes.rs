@@ -36,7 +36,7 @@ pub(super) struct Episodes<'a> {
 impl<'a> Episodes<'a> {
     pub(super) fn new(seed: u64, subject: &'a Subject, duration_ms: u64, profile: &'a Profile) -> Self {
         let mut draw = Draw::new(subject, Rng::new(seed, 1));
-        for nodes in profile.damaged_nodes {
+        if let Some(nodes) = profile.damaged_nodes {
             draw.limit_damage(nodes);
         }
         draw.custom.extend(profile.custom.iter().cloned());

@@ -197,7 +197,7 @@ fn summaries(plan: &Plan, record: &PlanRecord, merged: Merged<Totals, Row>) -> (
     };
     let again = later.chunk_by(|a, b| a.round == b.round).map(of_round).collect();
     let mut not_reached = NotReached::default();
-    for attempt in attempts.iter() {
+    for attempt in &attempts {
         not_reached.merge(&attempt.header.totals.not_reached);
     }
     // An interrupted shard is a gap. The merged campaign itself cannot be resumed.

@@ -35,7 +35,7 @@ impl Conditions {
         let own = sides.iter().map(|side| side.entry.nodes()).min().unwrap_or(1);
         let nodes = plan.nodes.or(given.as_ref().map(|schedule| schedule.nodes)).unwrap_or(own);
         plan.nodes = Some(nodes);
-        for side in sides.iter() {
+        for side in sides {
             resolve(catalog, &side.plan(&plan)).map(|_| ())?;
         }
         let groups = common_groups(sides, nodes, &mut notes);

@@ -82,7 +82,7 @@ impl Directory {
         runs: &[((usize, u64), RunDirectory)],
     ) -> Result<(), Failure> {
         write_json(&self.json(), comparison)?;
-        for ((side, seed), run) in runs.iter() {
+        for ((side, seed), run) in runs {
             self.link(*side, *seed, run)?;
         }
         Ok(ordalia_report::draw_comparison(comparison, runs, &self.page())?)

@@ -83,7 +83,7 @@ impl Sides<'_> {
     ) -> Result<(Comparison, Directory), Failure> {
         let (sides, notes) = side::sides(self, 2)?;
         let conditions = Conditions::new(self.catalog, self.plan.clone(), &sides, notes)?;
-        for note in conditions.notes.iter() {
+        for note in &conditions.notes {
             observer.note(note);
         }
         let directory = Directory::create(self.results)?;
@@ -99,7 +99,7 @@ impl Sides<'_> {
         let directories: Vec<RunDirectory> = runs.entries.iter().map(|(_, run)| run.clone()).collect();
         let comparison = runs.compare(&directory, self.results, Verdict::Valid)?;
         // All commands can read compressed histories.
-        for run in directories.iter() {
+        for run in &directories {
             run.compress().map(drop)?;
         }
         Ok((comparison, directory))
@@ -148,7 +148,7 @@ impl Sides<'_> {
                 break;
             }
             if prefix.is_empty() {
-                for (entry, run) in of_seed.iter() {
+                for (entry, run) in &of_seed {
                     directory.link(entry.side, seed, run)?;
                 }
             }
@@ -163,7 +163,7 @@ impl Sides<'_> {
     /// The command that repeats the comparison.
     fn command(&self) -> Command {
         let mut command = Command::new([self.catalog.program(), "compare"]);
-        for side in self.sides.iter() {
+        for side in self.sides {
             command.word(side);
         }
         let seeds = self.plan.seeds.range().unwrap_or_default();

@@ -73,7 +73,7 @@ impl Sides<'_> {
     ) -> Result<Published, Failure> {
         let (sides, notes) = side::sides(self, 2)?;
         let conditions = Conditions::new(self.catalog, self.plan.clone(), &sides, notes)?;
-        for note in conditions.notes.iter() {
+        for note in &conditions.notes {
             observer.note(note);
         }
         let settings = ComparisonSettings {
@@ -100,7 +100,7 @@ impl Sides<'_> {
             observer,
             interrupted,
         )?;
-        for (_, run) in runs.entries.iter() {
+        for (_, run) in &runs.entries {
             run.compress().map(drop)?;
         }
         let pairs = pairs(runs.entries, &work);

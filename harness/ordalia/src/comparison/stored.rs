@@ -23,7 +23,7 @@ pub fn stored(
     results: &Path,
 ) -> Result<(Comparison, Directory), Failure> {
     let mut command = Command::new([catalog.program(), "compare", "--runs"]);
-    for run in runs.iter() {
+    for run in runs {
         command.word(run.display());
     }
     let runs = read(runs, command.to_string())?;

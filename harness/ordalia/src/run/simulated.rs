@@ -305,7 +305,7 @@ impl SimTests {
     #[cfg(feature = "real")]
     pub(super) fn with_at_most(mut self, nodes: u16) -> Self {
         if self.target.check_size(nodes, &self.swarm.plan.options).is_ok() {
-            for size in self.swarm.sizes.iter_mut() {
+            for size in &mut self.swarm.sizes {
                 *size = nodes.min(*size);
             }
         }
@@ -407,7 +407,7 @@ fn sizes(
     let fitting: Vec<u16> = usual.iter().copied().filter(fit).collect();
     if fitting.is_empty() {
         // Returns the error that says which sizes are possible.
-        for size in usual.iter() {
+        for size in usual {
             entry.check_size(*size, options)?;
         }
     }

@@ -54,7 +54,7 @@ impl Searched {
                 let sum = effective.entry(kind.clone()).or_default();
                 *sum = sum.saturating_add(*count);
             }
-            for (name, has_fired) in tested.triggers.iter() {
+            for (name, has_fired) in &tested.triggers {
                 *triggers.entry(name).or_insert(false) |= has_fired;
             }
         }

@@ -104,7 +104,7 @@ impl Definition {
     /// # Errors
     /// Fails if the storage cannot be reached, is full, or refuses the files.
     pub fn write(&self, set: &ShardSet) -> Result<(), RecordError> {
-        for text in self.campaign_file.iter() {
+        if let Some(text) = &self.campaign_file {
             set.put(Self::CAMPAIGN_FILE, text.as_bytes())?;
         }
         set.put(SETTINGS, &self.content)

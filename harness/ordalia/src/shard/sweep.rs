@@ -119,7 +119,7 @@ pub fn merge_sweep(
         .map_err(as_failure)?;
     note_attempts(&merged, note);
     let mut swept = settings.sweep(&tests, settings.seeds.clone(), 1).empty();
-    for (_, result) in merged.tests.iter() {
+    for (_, result) in &merged.tests {
         swept.add(result);
     }
     for Totals { wall_s, assertions } in merged.attempts.iter().map(|attempt| &attempt.header.totals) {

@@ -86,7 +86,7 @@ impl Worker {
     /// Fails if the worker differs from its submitter, or if the storage or the work directory cannot be written.
     pub fn begin(assignment: &Assignment, definition: Definition, resumes: bool) -> Result<Self, Failure> {
         let Assignment { shard, destination, submission } = assignment;
-        for submission in submission.iter() {
+        if let Some(submission) = &submission {
             definition.check(submission)?;
         }
         let name = definition.directory(submission.as_ref());
@@ -143,7 +143,7 @@ impl Worker {
                 self.set.address()
             ));
         }
-        for error in left_out.iter() {
+        for error in &left_out {
             note(&format!("not uploaded, and kept in the work directory: {error}"));
         }
         if !(outcome.interrupted && outcome.is_resumable) {
@@ -238,7 +238,7 @@ impl Worker {
             )
             .map(drop);
         }
-        for failure in finished.err().iter() {
+        if let Some(failure) = &finished.err() {
             note(&format!("the work directory is left: {failure}"));
         }
     }

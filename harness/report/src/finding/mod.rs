@@ -80,7 +80,7 @@ impl<'a> Explanation<'a> {
         let finding = judgement.main_finding()?;
         let core = core(loaded, finding);
         let mut facts = finding.facts.clone();
-        for one in core.iter() {
+        for one in &core {
             facts.add_operation(one);
         }
         let Interval { start_ns, end_ns } =

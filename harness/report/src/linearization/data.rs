@@ -101,7 +101,7 @@ impl Data {
         let mut texts = Texts::default();
         let drawn = drawn(page.visualization, page.operations);
         let mut counts: HashMap<&Option<Value>, usize> = HashMap::new();
-        for operation in page.operations.iter() {
+        for operation in page.operations {
             *counts.entry(&operation.key).or_default() += 1;
         }
         let count = |key: &KeyVisualization| counts.get(&key.key).copied().unwrap_or(0);

@@ -13,7 +13,7 @@ pub(super) fn recorded(loaded: &Loaded) -> Option<&Assertions> {
 
 /// The section with every assertion; nothing if there is none.
 pub(super) fn section(loaded: &Loaded) -> Markup {
-    let Some(assertions) = of(loaded) else { return Markup::default() };
+    let Some(assertions) = recorded(loaded) else { return Markup::default() };
     let table = html! {
         table.narrow {
             thead { tr { th { "coverage point" } th { "in this run" } } }

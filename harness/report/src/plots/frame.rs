@@ -141,7 +141,8 @@ impl Frame {
 
     /// A frame with a plotting area of `height` pixels and the faults that overlap its time.
     pub fn new(start_ns: u64, end_ns: u64, height: f64, faults: &[FaultWindow]) -> Self {
-        let (start_ns, end_ns) = (start_ns as f64, (end_ns as f64).max(start_ns as f64 + 1.0));
+        let start_ns = start_ns as f64;
+        let end_ns = (end_ns as f64).max(start_ns + 1.0);
         let end_of = |fault: &FaultWindow| fault.end_ns.map_or(f64::MAX, |end| end as f64);
         let shown =
             faults.iter().filter(|fault| fault.start_ns as f64 <= end_ns && end_of(fault) >= start_ns);
@@ -299,7 +300,7 @@ pub fn legend(entries: &[(String, Ink, Mark)]) -> Markup {
     for (text, ink, mark) in entries {
         if x + 15.0 + text_width(text, 12.0) > WIDTH {
             x = LEFT;
-            y = y + 16.0;
+            y += 16.0;
         }
         placed.push((x, y, text, ink, *mark));
         x += 16.0 + text_width(text, 12.0) + 6.0;

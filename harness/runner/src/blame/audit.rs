@@ -67,7 +67,7 @@ impl<'a> Audit<'a> {
     pub(crate) fn end_load(&mut self) {
         self.is_load_over = true;
         let suspect = self.suspects.iter().find(|one| self.doubt(one).is_some());
-        for one in suspect {
+        if let Some(one) = suspect {
             self.abort(one);
         }
     }
@@ -75,7 +75,7 @@ impl<'a> Audit<'a> {
     /// Ends the run if a kind of request has never worked. Lesser doubts are left to the verdict.
     pub(crate) fn end_final_phase(&self) {
         let never_worked = self.suspects.iter().find(|one| self.doubt(one) == Some(Doubt::NeverFitted));
-        for one in never_worked {
+        if let Some(one) = never_worked {
             self.abort(one);
         }
     }
@@ -92,10 +92,11 @@ impl<'a> Audit<'a> {
         suspects.retain(|one| self.doubt(one).is_some());
         // Some systems deny requests until they have elected a leader.
         let is_hopeless = suspects.len() >= MAX_SUSPECTS && error.kind != ACCESS_DENIED;
-        if is_hopeless && !self.is_load_over {
-            for last in suspects.last() {
-                self.abort(last);
-            }
+        if is_hopeless
+            && !self.is_load_over
+            && let Some(last) = suspects.last()
+        {
+            self.abort(last);
         }
         suspects.truncate(MAX_SUSPECTS);
         self.suspects = suspects;

@@ -138,7 +138,7 @@ impl<'a> Load<'a> {
             self.routing.node_for(thread, self.recorder.now_ns(), self.workload.keeps_node(&op))
         });
         let invoked_ns = self.recorder.record(Event { node: Some(node.to_string().into()), ..event })?;
-        for aim in self.interpreter.aimed_reads() {
+        if let Some(aim) = self.interpreter.aimed_reads() {
             aim.note_request(thread, node);
         }
         let request = self.workload.request(&op, process);
@@ -186,7 +186,7 @@ impl<'a> Load<'a> {
         let is_aimed = self.interpreter.aimed_reads().is_some();
         let Some(read) = is_aimed.then(|| self.workload.read_back(op)).flatten() else { return };
         let leader = self.leader();
-        for aim in self.interpreter.aimed_reads() {
+        if let Some(aim) = self.interpreter.aimed_reads() {
             aim.note_write(thread, &read, leader);
         }
     }

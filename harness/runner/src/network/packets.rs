@@ -98,8 +98,8 @@ impl Change {
         for ((path, before), after) in self.paths.iter().zip(&self.before).zip(after) {
             let passed = after.passed.saturating_sub(before.passed);
             let dropped = after.dropped.saturating_sub(before.dropped);
-            all_passed = all_passed + passed;
-            all_dropped = all_dropped + dropped;
+            all_passed += passed;
+            all_dropped += dropped;
             links.push(json!({"link": path.to_string(), "passed": passed, "dropped": dropped}));
         }
         let mut evidence =

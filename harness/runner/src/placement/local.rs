@@ -247,7 +247,7 @@ impl Placement for Local {
 impl Drop for Local {
     fn drop(&mut self) {
         // Signal all of them first, so that they end at the same time. Dropping a process waits for its end.
-        for process in self.processes().iter() {
+        for process in &self.processes() {
             process.begin_kill();
         }
     }

@@ -126,7 +126,7 @@ impl Order {
             (Self::CheckData { data, foreign }, _) => check_data(&data, &foreign),
             (Self::ClearData { data, files }, _) => {
                 DataDirectory::open(&data).map_err(io::Error::other)?.remove(|_| true)?;
-                for (name, text) in files.iter() {
+                for (name, text) in &files {
                     fs::write(data.join(name), text)?;
                 }
                 supervised.inspect(|it| lock(&it.damages).clear());

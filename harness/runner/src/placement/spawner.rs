@@ -78,7 +78,7 @@ fn serve(inbox: &mpsc::Receiver<Request>) {
     loop {
         let request = inbox.recv_timeout(TRIM_INTERVAL);
         // A log that cannot be capped is still a log.
-        for (path, cap) in caps.iter_mut() {
+        for (path, cap) in &mut caps {
             drop(cap.trim(path));
         }
         match request {

@@ -63,7 +63,7 @@ impl Test<'_> {
         let mut told = 0;
         while receiver.changed().await.is_ok() {
             let LiveCheck { violation, notes, .. } = receiver.borrow_and_update().clone();
-            for note in notes[told..].iter() {
+            for note in &notes[told..] {
                 self.observer.note(note);
             }
             told = notes.len();

@@ -82,7 +82,7 @@ pub async fn run_test(
     let test = format!("{}.{}", info.target.name, info.workload);
     let directory = RunDirectory::create(&settings.results, &test, &time_stamp(), settings.seed())?;
     observer.directory(directory.root());
-    for placed in info.placed.iter() {
+    if let Some(placed) = &info.placed {
         observer.note(&placed.to_string());
     }
     for note in target.info().site.notes() {

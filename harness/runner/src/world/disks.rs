@@ -32,7 +32,7 @@ impl DiskCounts {
         for ((node, _), fsyncs) in known.iter() {
             let (total, incarnations) = nodes.entry(*node).or_default();
             *total = total.saturating_add(*fsyncs);
-            *incarnations = *incarnations + 1;
+            *incarnations += 1;
         }
         let total = |(node, (fsyncs, incarnations)): (NodeId, (u64, usize))| DiskTotals {
             node: node.to_string(),

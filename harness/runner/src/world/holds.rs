@@ -40,13 +40,13 @@ impl Holds {
 
     /// Lets nodes end by themselves until [`Self::end_excuse`]. Before that, the fault must start those that it has ended.
     pub(crate) fn excuse(&self, fault: u64, nodes: &[NodeId]) {
-        for node in nodes.iter() {
+        for node in nodes {
             _ = self.change(*node, |hold| hold.excused_by.insert(fault));
         }
     }
 
     pub(crate) fn end_excuse(&self, fault: u64, nodes: &[NodeId]) {
-        for node in nodes.iter() {
+        for node in nodes {
             _ = self.change(*node, |hold| hold.excused_by.remove(&fault));
         }
     }

@@ -222,7 +222,7 @@ impl<'t> World<'t> {
     pub(crate) async fn start_node(&self, node: NodeId) -> Result<StartEvidence, PlacementError> {
         self.note_death(node).await;
         let mut launch = self.launch(node);
-        for amend in self.amendments.iter() {
+        for amend in &self.amendments {
             amend(node, &mut launch);
         }
         self.network.amend(node, &mut launch);

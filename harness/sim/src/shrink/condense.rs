@@ -70,7 +70,7 @@ fn earlier(test: &SimSettings, at: usize, percent: u64) -> Option<SimSettings> {
     let before_ms = at.checked_sub(1).map_or(0, |before| faults[before].at_ms);
     let gap_ms = faults[at].at_ms.checked_sub(before_ms).filter(|gap_ms| *gap_ms > SHORT_GAP_MS)?;
     let by_ms = gap_ms * percent / 100;
-    for fault in faults[at..].iter_mut() {
+    for fault in &mut faults[at..] {
         fault.at_ms -= by_ms;
     }
     let time_limit = test.time_limit.checked_sub(Duration::from_millis(by_ms))?;

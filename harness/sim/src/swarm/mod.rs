@@ -253,7 +253,7 @@ mod tests {
     fn different_seeds_select_different_tests_and_the_same_seed_the_same() {
         let tests: Vec<SimSettings> = (0..50).map(|seed| free().test(seed)).collect();
         assert_eq!(tests, (0..50).map(|seed| free().test(seed)).collect::<Vec<_>>());
-        for test in tests.iter() {
+        for test in &tests {
             assert_eq!(test.check(), Ok(()));
         }
         let sizes: BTreeSet<u16> = tests.iter().map(|test| test.nodes).collect();

@@ -188,7 +188,7 @@ mod tests {
     #[test]
     fn most_seeds_have_a_profile_and_only_light_loads_have_extremes() {
         let tests = tests(&electing(TestPlan::default()));
-        for test in tests.iter() {
+        for test in &tests {
             assert_eq!(test.check(), Ok(()));
         }
         let count = |holds: fn(&SimSettings) -> bool| tests.iter().filter(|test| holds(test)).count();

@@ -98,7 +98,7 @@ impl<'a> World<'a> {
         let is_aimed = self.clients.interpreter.aimed_reads().is_some();
         let Some(read) = is_aimed.then(|| self.workload.read_back(op)).flatten() else { return };
         let leader = self.leader();
-        for aim in self.clients.interpreter.aimed_reads() {
+        if let Some(aim) = self.clients.interpreter.aimed_reads() {
             aim.note_write(thread, &read, leader);
         }
     }
@@ -151,7 +151,7 @@ impl<'a> World<'a> {
             node.unwrap_or_else(|| self.clients.routing.node_for(thread, now, self.workload.keeps_node(&op)));
         self.record(Event { node: Some(self.nodes[id.index()].name.clone()), ..event });
         self.clients.invoked += u64::from(node.is_none());
-        for aim in self.clients.interpreter.aimed_reads() {
+        if let Some(aim) = self.clients.interpreter.aimed_reads() {
             aim.note_request(thread, id);
         }
         let request = self.workload.request(&op, process);

@@ -110,7 +110,7 @@ impl<'a> World<'a> {
     fn begin_load(&mut self) {
         self.load_start_ns = self.now_ns;
         self.sent = MessageCounts::default();
-        for event in self.history.iter_mut() {
+        for event in &mut self.history {
             event.time = 0;
         }
     }

@@ -48,12 +48,12 @@ impl World<'_> {
     /// Until there is a new leader, cuts all links but those between `hub` and the other followers.
     fn replace(&mut self, leader: NodeId, hub: NodeId, limit_ns: u64) {
         let links = Link::for_succession(&Vec::from_iter(self.electing.iter().copied()), leader, hub);
-        for link in links.iter() {
+        for link in &links {
             self.network.change(*link, CUT, LinkChange::Cut(CutMode::Reject));
         }
         self.wait_until(limit_ns, |world| world.leader().is_some_and(|now| now != leader));
         // A link that resets its connections holds no messages.
-        for link in links.iter() {
+        for link in &links {
             drop(self.network.restore(*link, CUT));
         }
         self.wait_until(nanos(self.settings.liveness), |world| world.is_ready());

@@ -58,7 +58,7 @@ impl Load {
             Outcome::Ok => {
                 self.ok += 1;
                 self.from_invocation.add(last_ns.saturating_sub(one.invoked_ns));
-                for at_ns in one.intended_ns {
+                if let Some(at_ns) = one.intended_ns {
                     self.from_intended.add(last_ns.saturating_sub(at_ns));
                 }
             }

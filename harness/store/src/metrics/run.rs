@@ -102,7 +102,7 @@ pub fn metrics(run: &RunRecord<'_>) -> Metrics {
         all_ok += u64::from(one.outcome == Outcome::Ok);
     });
     let mut elections = Elections::new(run.info);
-    for sample in run.status.iter() {
+    for sample in run.status {
         elections.add(sample);
     }
 

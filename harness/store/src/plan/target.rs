@@ -93,10 +93,10 @@ impl TestPlan {
 
     /// Adds the options and bugs of the target, its executable and its hosts.
     pub(crate) fn write_target(&self, command: &mut crate::plan::Command) {
-        for (name, value) in self.options.iter() {
+        for (name, value) in &self.options {
             command.flag(&format!("--{name}"), value);
         }
-        for bug in self.bugs.iter() {
+        for bug in &self.bugs {
             command.flag(&format!("--{BUG}"), bug);
         }
         let executable = self.executable.as_ref().map(|path| path.display());

@@ -50,7 +50,7 @@ fn a_file_keeps_a_durable_name_or_the_one_that_it_has() {
     for (script, expected) in CASES {
         let machine = Machine::new();
         fs::create_dir(machine.path("d")).unwrap();
-        for (name, text) in [("a", "a"), ("d/b", "b")].iter() {
+        for (name, text) in &[("a", "a"), ("d/b", "b")] {
             fs::write(machine.path(name), text).unwrap();
         }
         machine.supervisor.declare_durable();

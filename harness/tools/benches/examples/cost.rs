@@ -98,7 +98,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         ("check", [file]) => return check(count.parse()?, file.as_ref()),
         _ => {}
     }
-    let mut events = events(verb, count.parse()?);
+    let events = events(verb, count.parse()?);
     let mut builder = Builder::default();
     if let [file] = file {
         let mut sink = Sink::create(file.as_ref())?;

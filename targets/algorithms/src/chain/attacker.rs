@@ -50,7 +50,7 @@ impl Attacker {
 
     pub fn mine(&mut self, env: &mut Env, out: &mut Out) {
         self.draw_lottery(env, out);
-        for behind in self.races.iter_mut() {
+        for behind in &mut self.races {
             *behind -= 1;
         }
         self.end_races(out);
@@ -58,7 +58,7 @@ impl Attacker {
 
     pub fn on_height(&mut self, height: u64, out: &mut Out) {
         for _ in self.height.replace(height).unwrap_or(height)..height {
-            for behind in self.races.iter_mut() {
+            for behind in &mut self.races {
                 *behind += 1;
             }
             self.races.push(self.deficit);

@@ -67,7 +67,10 @@ impl Dht {
             }
             Replication::Taken(mut names) => {
                 names.retain(|(position, _)| !self.keeps(*position));
-                return names.iter().for_each(|name| drop(self.store.remove(name)));
+                for name in &names {
+                    self.store.remove(name);
+                }
+                return;
             }
         };
         out.send(from, Message::Replication(answer));

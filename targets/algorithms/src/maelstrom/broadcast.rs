@@ -147,7 +147,7 @@ impl Node for Broadcast {
         match input {
             Input::Request { ticket, request } => self.on_request(ticket, request, out),
             Input::Message { from, message: Message::Gossip { messages } } => {
-                for message in messages.iter() {
+                for message in &messages {
                     self.learn(message, Some(from), out);
                 }
                 out.send(from, Message::GossipOk { messages });

@@ -158,7 +158,7 @@ impl Pbft {
     pub(crate) fn execute(&mut self, out: &mut Out) {
         while let Some(Slot { committed: Some(proof), .. }) = self.log.get(&(self.machine.applied + 1)) {
             let result = self.machine.apply(proof.request.as_ref().map(|request| &*request.0));
-            for (id, outcome) in result {
+            if let Some((id, outcome)) = result {
                 self.reply(id, outcome, out);
             }
             self.forget_done();

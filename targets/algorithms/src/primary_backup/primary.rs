@@ -29,7 +29,7 @@ pub(crate) struct Primary {
 
 impl Primary {
     pub fn new(view: &View, machine: &Machine, out: &mut Out) -> Self {
-        for backup in view.backups.iter() {
+        for backup in &view.backups {
             out.send(*backup, Message::Checkpoint(view.clone(), machine.clone()));
         }
         let backups = view.backups.iter().map(|backup| (*backup, Backup::default())).collect();

@@ -114,7 +114,7 @@ impl Replica {
                 out.send(from, Message::Stored(self.position()));
             }
             Message::Append(after, commands) if after == self.position() && after.0 == self.view.number => {
-                for command in commands.iter() {
+                for command in &commands {
                     drop(self.execute(command, out));
                 }
                 out.send(from, Message::Stored(self.position()));

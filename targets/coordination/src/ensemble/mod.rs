@@ -432,7 +432,7 @@ impl Ensemble {
             }
         };
         if changes.replaced {
-            for (session, target) in self.push_targets.iter_mut() {
+            for (session, target) in &mut self.push_targets {
                 push(*session, target);
             }
         }

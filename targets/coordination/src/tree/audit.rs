@@ -45,7 +45,7 @@ impl Tree {
         for (path, node) in self.nodes.iter() {
             self.audit_node(path, node)?;
         }
-        for (number, session) in self.sessions.iter() {
+        for (number, session) in &self.sessions {
             audit_events(*number, session)?;
         }
         for (number, session) in &self.sessions {

@@ -80,7 +80,7 @@ pub(super) fn restore(snapshot: Snapshot) -> Tree {
     tree.changes.replaced = true;
     for stored in snapshot.sessions {
         for (path, watches) in &stored.watches {
-            for (view, mode) in watches.iter() {
+            for (view, mode) in watches {
                 tree.watches.set(stored.session, path, *view, *mode);
             }
         }

@@ -294,7 +294,7 @@ impl<A: Actor> World<A> {
                 let session = self.open(id);
                 let client = &mut self.clients[index];
                 client.session = session;
-                client.sessions = client.sessions + 1;
+                client.sessions += 1;
                 client.last_event = 0;
                 client.session.on_tick(now);
                 client.actor.begin(&mut client.session);

@@ -34,7 +34,7 @@ impl Disk {
                 Effect::Persist(record) => self.store(record),
                 Effect::Snapshot { records, .. } => {
                     *self = Self { snapshot: step.after.snapshot, ..Self::default() };
-                    for record in records.iter() {
+                    for record in records {
                         self.store(record);
                     }
                 }

@@ -127,7 +127,7 @@ impl Session {
         while let Ok(request) = requests.try_recv() {
             waiting.push_back(request);
         }
-        for request in waiting.iter() {
+        for request in &waiting {
             request.requester.answer(Err(unknown(self.number)));
         }
     }

@@ -75,7 +75,7 @@ impl Checker for Events {
         let mut judged = 0;
         for one in seen.operations.iter() {
             let events = events(one, &mut findings);
-            for event in events.iter() {
+            for event in &events {
                 compare(one, event, &writes, &mut findings);
             }
             let Some(session) = one.input.get(0).and_then(Value::as_u64) else { continue };
@@ -83,7 +83,7 @@ impl Checker for Events {
             match path(one) {
                 Some(path) => session.set(one, path),
                 None if one.f == "poll" && one.outcome == Outcome::Ok => {
-                    for event in events.iter() {
+                    for event in &events {
                         session.tell(one, event, &writes, &mut findings);
                     }
                     judged += session.check_complete(one, &writes, &mut findings);

@@ -56,7 +56,7 @@ impl<'a> OneShots<'a> {
     pub fn unset(&mut self, unwatch: &Operation) {
         self.has_unwatch = true;
         self.has_stray_unwatch |= unwatch.outcome == Outcome::Info;
-        for armed in self.armed.iter_mut() {
+        for armed in &mut self.armed {
             armed.until = armed.until.min(unwatch.invoke_index);
         }
     }

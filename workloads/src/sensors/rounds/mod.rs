@@ -195,11 +195,11 @@ impl Rounds {
                 let end = if bar.ending == Ending::Done { bar.end_ns } else { bar.start_ns };
                 widen(bar.round, bar.start_ns, end, 1);
             }
-            for pass in sensor.passes.iter() {
+            for pass in &sensor.passes {
                 widen(pass.round, pass.at_ns, pass.at_ns, 1);
             }
         }
-        for release in self.releases.iter() {
+        for release in &self.releases {
             widen(release.round, release.start_ns, release.start_ns, 0);
         }
         self.spans = spans;

@@ -21,7 +21,7 @@ const MOST: f64 = 1e12;
 /// The rounds of a history. `operations` are in order of invocation.
 pub(super) fn read(operations: &[Operation], verdict: Option<&TestVerdict>, end_ns: u64) -> Rounds {
     let mut reader = Reader::new(operations, end_ns);
-    for operation in operations.iter() {
+    for operation in operations {
         reader.take(operation);
     }
     reader.finish(verdict)

@@ -88,12 +88,12 @@ fn about(rounds: &Rounds, numbers: &[u64], focus: u64) -> (usize, usize) {
         let before = from.checked_sub(1).filter(|at| sum + shapes(*at) <= MAX_SHAPES);
         if let Some(at) = before {
             from = at;
-            sum = sum + shapes(at);
+            sum += shapes(at);
         }
         let after = Some(to + 1).filter(|at| *at < numbers.len() && sum + shapes(*at) <= MAX_SHAPES);
         if let Some(at) = after {
             to = at;
-            sum = sum + shapes(at);
+            sum += shapes(at);
         }
         if before.is_none() && after.is_none() {
             return (from, to);

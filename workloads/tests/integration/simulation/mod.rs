@@ -222,7 +222,7 @@ impl Simulation {
         let Attendance { values, waiting, mut again } = attendance;
         if values.is_empty() {
             // All sensors failed, including the leader. The round is released only when they are back.
-            for at in again.iter() {
+            for at in &again {
                 self.sensors[*at].up = false;
             }
         }

@@ -70,7 +70,7 @@ impl<'a> Online<'a> {
         if is_unread {
             judgement.unknown("unread", "some keys could not be read again, to be checked as a whole");
         }
-        for violation in self.status.violation.iter() {
+        if let Some(violation) = &self.status.violation {
             judgement.reconcile(violation);
         }
     }

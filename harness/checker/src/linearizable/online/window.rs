@@ -276,7 +276,7 @@ impl<'a> Window<'a> {
         let required = &self.required;
         let older_than = |latest: usize| &required[..required.len().saturating_sub(latest)];
         let overdue = older_than(PATIENCE * size).last().map_or(0, completion);
-        for one in self.uncertain.iter_mut() {
+        for one in &mut self.uncertain {
             one.is_awaited &= one.operation.invoke_index >= overdue;
         }
         let awaited = self.uncertain.iter().filter(|one| one.is_awaited);

@@ -88,7 +88,7 @@ impl Groups {
     /// The pieces of some groups, and the observations that name no value of the other groups.
     fn assemble(&self, links: &[Link<'_>], few: &[usize]) -> Vec<usize> {
         let mut stays = vec![false; self.members.len()];
-        for group in few.iter() {
+        for group in few {
             stays[*group] = true;
         }
         let stays = |value: &ValueId| self.of_value.get(value).is_none_or(|group| stays[*group]);

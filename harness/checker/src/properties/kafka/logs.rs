@@ -58,7 +58,7 @@ impl<'a> Logs<'a> {
     pub fn new(history: &'a Transactions<'a>, anomalies: &mut Anomalies) -> Self {
         let mut traces = vec![Trace::default(); history.messages.len()];
         for (at, txn) in history.all.iter().enumerate() {
-            for send in txn.sends.iter() {
+            for send in &txn.sends {
                 traces[send.message].senders.push(at);
             }
             for record in txn.polled().filter(|_| txn.is_ok()) {
@@ -75,7 +75,7 @@ impl<'a> Logs<'a> {
             Self { history, entries: vec![BTreeMap::new(); history.keys.len()], traces, is_committed };
         for (at, txn) in history.all.iter().enumerate() {
             let sends = if logs.is_committed[at] { txn.sends.as_slice() } else { &[] };
-            for send in sends.iter() {
+            for send in sends {
                 logs.place(txn.operation, send, anomalies);
             }
         }

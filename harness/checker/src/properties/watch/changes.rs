@@ -69,7 +69,7 @@ impl<'a> Changes<'a> {
     /// Collects the changes, and reports events that no write explains.
     pub fn new(input: &Input<'a>, violations: &mut Violations) -> Self {
         let mut changes = Self::default();
-        for write in input.writes.iter() {
+        for write in &input.writes {
             changes.add_write(write, violations);
         }
         // The watch that ends first has the fewest writes to choose from.

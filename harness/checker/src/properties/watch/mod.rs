@@ -69,11 +69,11 @@ impl Checker for Watch {
 
 fn check(input: &Input<'_>, violations: &mut Violations) {
     if !input.streams.is_empty() {
-        for stream in input.streams.iter() {
+        for stream in &input.streams {
             stream::check(stream, violations);
         }
         let changes = Changes::new(input, violations);
-        for stream in input.streams.iter() {
+        for stream in &input.streams {
             replay::check(stream, &changes, violations);
         }
     }

@@ -55,7 +55,7 @@ pub(super) fn check(input: &Input<'_>, violations: &mut Violations) {
         by_key.entry(log.key).or_default().0.push(log);
     }
     for write in &input.writes {
-        for (_, writes) in by_key.get_mut(write.key) {
+        if let Some((_, writes)) = by_key.get_mut(write.key) {
             writes.push(write);
         }
     }

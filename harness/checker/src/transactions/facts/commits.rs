@@ -40,7 +40,7 @@ impl Facts<'_> {
         all.sort_by_key(|(key, timestamp, _)| (*key, *timestamp));
         let mut ties = Groups::new();
         for tie in all.chunk_by(|one, other| (one.0, one.1) == (other.0, other.1)) {
-            for (.., version) in tie.iter() {
+            for (.., version) in tie {
                 ties.push(*version);
             }
             ties.close();

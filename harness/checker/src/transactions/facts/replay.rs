@@ -70,7 +70,7 @@ impl Facts<'_> {
             self.check_own_order(op.key, touched.last_write, op.version);
         }
         touched.last_write = op.version;
-        touched.writes = touched.writes + 1;
+        touched.writes += 1;
     }
 
     fn read(&mut self, op: &Op, touched: &mut Touched) {

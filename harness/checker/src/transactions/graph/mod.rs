@@ -42,7 +42,7 @@ impl<'a> Edges<'a> {
             for writer in history.key(key).longest.iter().filter_map(|version| facts.installer(*version)) {
                 edges.add(std::mem::replace(&mut last, writer), Kind::Ww, writer);
             }
-            for version in unplaced(key).iter() {
+            for version in unplaced(key) {
                 edges.add(last, Kind::Ww, history.writer(*version));
             }
         }
@@ -88,7 +88,7 @@ impl<'a> Edges<'a> {
             self.miss(readers.get(last), unplaced.get(id));
         }
         for [earlier, later] in facts.successions() {
-            for version in earlier.iter() {
+            for version in earlier {
                 self.miss(readers.get(*version), later);
             }
         }
@@ -107,7 +107,7 @@ impl<'a> Edges<'a> {
         let history = self.facts.history;
         let writers = versions.iter().map(|version| history.writer(*version));
         let junction = (versions.len() > 1 && readers.len() > 1).then(|| self.junction());
-        for junction in junction {
+        if let Some(junction) = junction {
             for writer in writers.clone() {
                 self.add(junction, Kind::Onward, writer);
             }

@@ -68,7 +68,7 @@ pub(super) fn infer(tables: &mut Tables, writes: &BTreeMap<Id, Vec<Op>>, results
                 Step::Query(query, _) => {
                     let start = ops.unclosed();
                     let rows = &results[query as usize];
-                    for op in rows.iter() {
+                    for op in rows {
                         ops.push(inference.merged(*op));
                     }
                     for op in inference.absent(query, rows, &own, &mut summaries) {
@@ -116,7 +116,7 @@ fn registers(history: &Transactions) -> HashMap<Atom, Vec<Id>> {
     let mut registers: HashMap<Atom, Vec<Id>> = HashMap::default();
     for key in (0..history.keys.len() as Id).filter(|key| is_register(history, *key)) {
         let object = history.atoms.find(&history.scoped(key).0.unwrap_or_default());
-        for object in object {
+        if let Some(object) = object {
             registers.entry(object).or_default().push(key);
         }
     }

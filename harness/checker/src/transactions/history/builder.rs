@@ -65,7 +65,7 @@ impl Invocation {
 }
 
 fn with_value(mut event: Event, ops: Option<&MicroOps>) -> Event {
-    for ops in ops {
+    if let Some(ops) = ops {
         event.value = ops.to_value();
     }
     event
@@ -99,7 +99,7 @@ impl Builder {
     /// # Errors
     /// Fails with the index of the first event that [`push`](Self::push) refuses, and the reason.
     pub fn finish_with(mut self, events: &[Event]) -> Result<Transactions, (u64, EventError)> {
-        for event in events.iter() {
+        for event in events {
             self.push(event.clone()).map_err(|why| (event.index, why))?;
         }
         Ok(self.finish())
@@ -293,7 +293,7 @@ impl Builder {
         if is_init {
             self.rows.init(&mut self.tables.history, object, [&invocation.value, &completion.value]);
         } else {
-            let mut ops = completion.value.as_array().into_iter().flatten();
+            let ops = completion.value.as_array().into_iter().flatten();
             for op in ops {
                 self.add(op, outcome, object)?;
             }

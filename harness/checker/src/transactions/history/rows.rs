@@ -154,11 +154,11 @@ impl Rows {
         let uses = FirstUses::new(&tables.history, inits.iter().map(|init| init.txn).zip(&ops));
         for (init, ops) in inits.iter().zip(ops) {
             if uses.all_follow(&tables.history, init, &ops) {
-                for op in ops.iter() {
+                for op in &ops {
                     make_initial(tables, op);
                 }
             } else {
-                for op in ops.iter() {
+                for op in &ops {
                     tables.write(init.txn, op.key, op.version);
                 }
                 writes.insert(init.txn, ops);

@@ -120,7 +120,7 @@ pub(crate) fn search(
 fn ranks(facts: &Facts<'_>) -> Vec<u32> {
     let history = facts.history;
     let mut sessions = vec![(0, 0); history.processes.len()];
-    for txn in history.txns.iter() {
+    for txn in &history.txns {
         sessions[txn.process as usize].1 += 1;
     }
     let is_by_session = !history.has_invocations && history.txns.is_sorted_by_key(|txn| txn.process);

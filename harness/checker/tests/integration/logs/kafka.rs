@@ -45,7 +45,7 @@ fn correct(rng: &mut ChaCha8Rng) -> Vec<Txn> {
         let polled: Vec<Record> =
             log.iter().copied().filter(|(key, offset, _)| *offset >= from[*key]).take(most).collect();
         if operation.process == Process::Client(9) && outcome == Outcome::Ok {
-            for (key, offset, _) in polled.iter() {
+            for (key, offset, _) in &polled {
                 positions[*key] = offset + 1;
             }
         }

@@ -126,8 +126,8 @@ fn compare(model: &str, procedure: &str, object: Object) {
             "seed {seed}: {auto} {wgl} {operations:#?}"
         );
         assert!(alone == auto || alone == Verdict::Unknown, "seed {seed}: {alone} {operations:#?}");
-        legal = legal + u32::from(expected);
-        decided = decided + u32::from(alone == auto);
+        legal += u32::from(expected);
+        decided += u32::from(alone == auto);
     }
     assert!((250..465).contains(&legal) && decided > 450, "{legal} {decided}");
 }

@@ -33,7 +33,7 @@ fn flat_micro_ops_mean_what_values_mean() {
             1 => events[at].value[0][2] = json!([1]),
             2 => events[at].value[0][1] = json!(10),
             3 => {
-                for event in events.iter_mut() {
+                for event in &mut events {
                     event.key = Some(json!(event.index % 2));
                 }
             }

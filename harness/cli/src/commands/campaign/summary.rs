@@ -32,7 +32,7 @@ pub fn print(directory: &CampaignDirectory, summary: &Summary, json: bool) -> an
     if summary.interrupted {
         writeln!(out, "interrupted: {} left; run the same command to resume", many(jobs - done, "run"))?;
     }
-    for gap in summary.gaps.iter() {
+    for gap in &summary.gaps {
         writeln!(out, "incomplete: {gap}")?;
     }
     for cell in &summary.cells {
@@ -40,7 +40,7 @@ pub fn print(directory: &CampaignDirectory, summary: &Summary, json: bool) -> an
             write!(out, "{}", text(cell, finding))?;
         }
     }
-    for point in summary.not_reached.iter() {
+    for point in &summary.not_reached {
         writeln!(out, "  not reached in {point}")?;
     }
     write!(out, "{}", planted(summary))?;

@@ -146,11 +146,11 @@ fn prepend(history: &mut History, process: u64, writes: Vec<(Option<Value>, Valu
     // Equal times would not order the writes before the first operation.
     let delay = u64::from(history.events.first().is_some_and(|first| first.time == 0));
     for event in &mut history.events {
-        event.index = event.index + added;
+        event.index += added;
         event.time = event.time.saturating_add(delay);
     }
     for one in &mut history.operations {
-        one.invoke_index = one.invoke_index + added;
+        one.invoke_index += added;
         one.invoked_ns = one.invoked_ns.saturating_add(delay);
         one.complete_index = one.complete_index.map(|index| index + added);
         one.completed_ns = one.completed_ns.map(|time| time.saturating_add(delay));

@@ -44,7 +44,7 @@ fn failure(error: ReadError) -> Failure {
 }
 
 fn tell(file: &Path, recorded: &Recorded) {
-    for notice in recorded.notices.iter() {
+    for notice in &recorded.notices {
         note!("ordalia: {notice}");
     }
     if recorded.torn_tail {

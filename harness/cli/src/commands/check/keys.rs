@@ -58,7 +58,7 @@ pub fn keep_steps(source: &mut Recorded, keys: &[String]) -> Result<(), Failure>
         let is_kept = |step: &Value| {
             is_commit(step) || keys.iter().any(|key| is(Some(key_of(event.key.as_ref(), step)), key))
         };
-        for steps in event.value.as_array_mut() {
+        if let Some(steps) = event.value.as_array_mut() {
             steps.retain(is_kept);
         }
     }

@@ -66,7 +66,7 @@ fn read_and_check(catalog: &Catalog, args: &mut CheckArgs) -> Outcome {
     any_initial::check_flags(args, as_transactions)?;
     let others = properties::named(catalog, args, initial)?;
     if as_transactions == Some(false) {
-        for model in args.model.iter() {
+        for model in &args.model {
             make(model, initial, args.algorithm()).map(drop)?;
         }
         flags::for_objects(args, args.model.as_deref(), &others, initial)?;
@@ -95,7 +95,7 @@ fn read_and_check(catalog: &Catalog, args: &mut CheckArgs) -> Outcome {
                 loaded::unpack(args, &events, &mut source)?;
                 args.checkers.extend(recognition::checker(catalog, &mut source, test.as_ref()));
             }
-            for test in test.iter() {
+            if let Some(test) = &test {
                 test.configure_bank(args, &mut source);
             }
             let of_test = test.as_ref().filter(|_| args.initial.is_none() && args.checkers.is_empty());

@@ -294,7 +294,7 @@ impl<'a> Checks<'a> {
         } else {
             Vec::new()
         };
-        for hint in hints.iter() {
+        for hint in &hints {
             note!("ordalia: {hint}");
         }
         if !hints.is_empty() {
@@ -325,7 +325,7 @@ impl<'a> Checks<'a> {
         {
             let why =
                 "the operations have no sessions; if that field has another name, use --map process=NAME";
-            for judgement in verdict.checkers.get_mut(checker.name()) {
+            if let Some(judgement) = verdict.checkers.get_mut(checker.name()) {
                 judgement.unknown("no-sessions", why);
             }
         }

@@ -6,7 +6,7 @@ use serde_json::Map;
 
 /// Replaces the indices of events and adds the names of processes, in the findings, and in the details of linearizability.
 pub fn renumber(judgement: &mut Judgement, numbering: &Numbering) {
-    for finding in judgement.findings.iter_mut() {
+    for finding in &mut judgement.findings {
         finding.renumber(numbering);
     }
     let renumber = |index: &mut Value| *index = index.as_u64().map(|index| numbering.number(index)).into();

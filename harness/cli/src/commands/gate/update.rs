@@ -54,7 +54,7 @@ pub fn update(catalog: &Catalog, args: &GateArgs) -> Outcome {
     }
     if !unexplained.is_empty() {
         note!("the baseline was not changed, because these findings are new or more frequent:");
-        for finding in unexplained.iter() {
+        for finding in &unexplained {
             note!("  {finding}");
         }
         note!("add --accept REASON to accept them");

@@ -21,7 +21,7 @@ pub fn diff(results: &Path, args: &DiffArgs) -> Outcome {
     writeln!(out, "first   {first}\nsecond  {second}")?;
     for (what, rows) in differences.tables() {
         writeln!(out, "{what}:{}", if rows.is_empty() { " none" } else { "" })?;
-        for [what, first, second] in rows.iter() {
+        for [what, first, second] in &rows {
             writeln!(out, "  {what:26} {first:>22} {second:>22}")?;
         }
     }

@@ -30,7 +30,7 @@ pub fn rm(results: &Path, args: &RmArgs) -> Outcome {
             all.push(found);
         }
     }
-    for one in all.iter() {
+    for one in &all {
         DirectoryLock::new(&results.join(&one.directory)).map(drop)?;
     }
     let references = references(results)?;

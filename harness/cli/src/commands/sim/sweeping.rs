@@ -129,7 +129,7 @@ pub(super) fn shrink_and_store(
     catalog.draw(&kept.directory)?;
     print_shrunk(&shrunk, kept.operations);
     let reasons = kept.verdict.checkers.get(checker).map(|judgement| judgement.reasons());
-    for reason in reasons.unwrap_or_default().iter() {
+    for reason in &reasons.unwrap_or_default() {
         note!("  {reason}");
     }
     if let Ok(story) = read_json::<Story>(&kept.directory.file(Story::FILE), "a finding") {
@@ -156,7 +156,7 @@ fn print_shrunk(shrunk: &Shrunk, operations: u64) {
     let parts = parts.join(", ");
     let tried = many(*tried, "test");
     note!("shrunk to {parts} within a load of {} ({tried}{more}):", span::text(settings.time_limit));
-    for fault in fault_lines(settings).iter() {
+    for fault in &fault_lines(settings) {
         note!("  planned {fault}");
     }
     note!("  with {}", settings.described());
@@ -189,7 +189,7 @@ fn print(tests: &SimTests, swept: &Swept, json: bool) -> anyhow::Result<()> {
         count((*messages as f64 / wall_s) as u64)
     )?;
     crate::commands::note_if_unoptimised();
-    for gap in swept.gaps.iter() {
+    for gap in &swept.gaps {
         writeln!(out, "incomplete: {gap}")?;
     }
     if swept.interrupted && swept.gaps.is_empty() {

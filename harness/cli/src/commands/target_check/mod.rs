@@ -273,7 +273,7 @@ impl Check<'_> {
                 "the nodes sent each other nothing through the proxies, so partitions would change nothing",
             );
         }
-        for advice in samples.advice.iter() {
+        for advice in &samples.advice {
             line("note", advice);
         }
     }

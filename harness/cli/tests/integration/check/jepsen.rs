@@ -19,7 +19,7 @@ fn store(files: &[(&str, &str)]) -> TempDir {
     let root = results();
     fs::create_dir_all(root.path().join(TEST)).unwrap();
     symlink(Path::new(TEST).strip_prefix("store").unwrap(), root.path().join("store/latest")).unwrap();
-    for (name, text) in files.iter() {
+    for (name, text) in files {
         fs::write(root.path().join(TEST).join(name), text).unwrap();
     }
     root

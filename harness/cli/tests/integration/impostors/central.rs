@@ -125,10 +125,10 @@ impl Node for Central {
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
         let mut node = Self { has_data: config.id == NodeId::new(1), ..Self::default() };
-        for request in disk.records.iter() {
+        for request in &disk.records {
             drop(node.apply(request));
         }
-        for (lease, ttl) in node.leases.iter() {
+        for (lease, ttl) in &node.leases {
             out.set_timer(*lease, *ttl);
         }
         Ok(node)

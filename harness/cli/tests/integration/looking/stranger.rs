@@ -100,7 +100,7 @@ fn a_report_replaces_what_it_writes_and_leaves_out_what_it_cannot_trust() {
     ];
     let paths = [files(&scene.run.join("report")), others.map(|name| scene.run.join(name)).to_vec()].concat();
     for trap in TRAPS {
-        for path in paths.iter() {
+        for path in &paths {
             scene.set(trap, path);
         }
         let (_server, url) = start(scene.directory.path(), "serve --port 0");

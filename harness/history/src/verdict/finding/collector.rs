@@ -100,7 +100,7 @@ impl Findings {
         for mut kind in self.kinds {
             self.judgement.detail(&format!("{}_count", kind.name.replace('-', "_")), kind.count);
             let omitted = kind.count - kind.described.len();
-            for last in kind.described.last_mut() {
+            if let Some(last) = kind.described.last_mut() {
                 last.omitted = omitted;
             }
             for finding in kind.described {

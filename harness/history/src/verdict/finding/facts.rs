@@ -45,11 +45,11 @@ impl Facts {
     /// Adds an operation, with its node and its times.
     pub fn add_operation(&mut self, operation: &Operation) {
         add_once(&mut self.operations, operation.invoke_index);
-        for node in operation.node.iter() {
+        if let Some(node) = &operation.node {
             self.add_node(node);
         }
         self.add_time(operation.invoked_ns);
-        for ns in operation.completed_ns {
+        if let Some(ns) = operation.completed_ns {
             self.add_time(ns);
         }
     }

@@ -271,7 +271,7 @@ mod tests {
     fn in_passes(operations: Vec<Operation>) -> Judgement {
         let mut evidence = LateEvidence::default();
         let mut judgement = Judgement::new(Verdict::Valid);
-        for one in operations.iter() {
+        for one in &operations {
             evidence.add(one);
         }
         evidence.judge(&History { events: Vec::new(), operations }, &mut judgement);

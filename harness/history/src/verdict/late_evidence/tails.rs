@@ -113,10 +113,10 @@ impl LateEvidence {
         if let Some(place) = last.among_overwrites {
             self.overwrites.mark_shown(place);
         }
-        if let Some((name, place)) = &last.at_node {
-            for writes in self.by_node.get_mut(name) {
-                writes.mark_shown(*place);
-            }
+        if let Some((name, place)) = &last.at_node
+            && let Some(writes) = self.by_node.get_mut(name)
+        {
+            writes.mark_shown(*place);
         }
         if is_read_only(read.operation) {
             self.for_read_only.mark_shown(last.among_all);

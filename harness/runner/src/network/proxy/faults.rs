@@ -54,7 +54,7 @@ impl ProxyNetwork {
         let counted = || (change, links.iter().map(|link| (*link, self.counters(*link))).collect());
         let mut changes = lock(&self.changes);
         changes.insert(fault, counted());
-        for link in links.iter() {
+        for link in &links {
             self.apply(*link, &changes)?;
         }
         // Messages that were delivered before the rule do not count.
@@ -72,7 +72,7 @@ impl ProxyNetwork {
         };
         let seen: Vec<_> =
             links.into_iter().map(|(link, before)| (link, before, self.counters(link))).collect();
-        for (link, ..) in seen.iter() {
+        for (link, ..) in &seen {
             self.apply(*link, &changes)?;
         }
         Ok(evaluate(change, self.wiring.transport, &seen))

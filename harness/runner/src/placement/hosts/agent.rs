@@ -89,7 +89,7 @@ impl Agent {
                     under_way.insert(id, tasks.spawn(Arc::clone(&self).answer(id, *request)));
                 }
                 Ok(Some(Call::Cancel(id))) => {
-                    for task in under_way.get(&id) {
+                    if let Some(task) = under_way.get(&id) {
                         task.abort();
                     }
                 }

@@ -230,7 +230,7 @@ impl Shared {
         if process.pid.is_some() && process.pid != before.pid {
             mirror.note_start();
         }
-        for chunk in chunks.iter() {
+        for chunk in &chunks {
             mirror.write(chunk)?;
         }
         if let Some(caller) = lock(&self.waiting).remove(&id) {

@@ -97,7 +97,7 @@ impl Mirror {
     /// Keeps the lines around the present end of the log.
     pub(super) fn note_start(&mut self) {
         let length = fs::metadata(self.directory.join(LOG)).map_or(0, |log| log.len());
-        for cap in self.caps.get_mut(LOG) {
+        if let Some(cap) = self.caps.get_mut(LOG) {
             cap.keep_restart(length);
         }
     }

@@ -119,7 +119,7 @@ fn no_process_survives_if_the_controller_and_its_guards_are_killed_together() {
     let victims = [named("ordalia-guard"), vec![pid]].concat();
     // They are stopped first, so that none can react to the end of another.
     for signal in [Signal::SIGSTOP, Signal::SIGKILL] {
-        for victim in victims.iter() {
+        for victim in &victims {
             kill(Pid::from_raw(*victim), signal).unwrap();
         }
     }

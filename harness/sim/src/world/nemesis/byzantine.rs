@@ -16,7 +16,7 @@ impl World<'_> {
     }
 
     pub(super) fn end_byzantine(&mut self, nodes: &[NodeId], fault: u64) -> Outcome {
-        for id in nodes.iter() {
+        for id in nodes {
             self.remove_filter(*id, |order| order.fault == fault);
         }
         Outcome::on(&self.injectors.byzantine.remove(&fault).unwrap_or_default(), "byzantine")

@@ -18,13 +18,13 @@ impl World<'_> {
             DiskFault::Restart { delay_ms } => {
                 self.begin_disk_fault(fault, nodes, DiskFault::Slow { delay_ms });
                 let hit: Vec<NodeId> = nodes.iter().copied().filter(|id| self.kill(*id, "killed")).collect();
-                for id in hit.iter() {
+                for id in &hit {
                     self.start(*id);
                 }
                 Outcome::on(&hit, "restarted")
             }
             DiskFault::Full | DiskFault::WriteError | DiskFault::SyncError => {
-                for id in nodes.iter() {
+                for id in nodes {
                     self.nodes[id.index()].full_by.push(fault);
                 }
                 Outcome::default()
@@ -61,7 +61,7 @@ impl World<'_> {
                 Outcome { effective, evidence: json!({ "writes_slowed": slowed }), error: None }
             }
             DiskFault::Full | DiskFault::WriteError | DiskFault::SyncError => {
-                for id in nodes.iter() {
+                for id in nodes {
                     self.nodes[id.index()].full_by.retain(|by| *by != fault);
                 }
                 Outcome::on(&self.start_ended(fault, nodes), "ended_on_a_write")

@@ -12,12 +12,12 @@ impl World<'_> {
         let timed = usize::try_from(fault).ok().and_then(|fault| self.settings.schedule.faults.get(fault));
         match timed.is_some_and(|timed| timed.until.is_some()) {
             true => {
-                for link in links.iter() {
+                for link in links {
                     self.network.change_until_trigger(*link, fault, change);
                 }
             }
             false => {
-                for link in links.iter() {
+                for link in links {
                     self.network.change(*link, fault, change);
                 }
             }

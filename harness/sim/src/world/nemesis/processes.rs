@@ -13,7 +13,7 @@ impl World<'_> {
     }
 
     pub(super) fn end_kill(&mut self, fault: u64, nodes: &[NodeId]) -> Outcome {
-        for node in nodes.iter() {
+        for node in nodes {
             self.allow_start(*node, fault);
         }
         Outcome::default()
@@ -25,7 +25,7 @@ impl World<'_> {
     }
 
     pub(super) fn end_pause(&mut self, fault: u64, nodes: &[NodeId]) -> Outcome {
-        for node in nodes.iter() {
+        for node in nodes {
             self.resume(*node, fault);
         }
         Outcome::default()
@@ -60,7 +60,7 @@ impl World<'_> {
     pub(super) fn start_ended(&mut self, fault: u64, nodes: &[NodeId]) -> Vec<NodeId> {
         let was_ended = |id: &NodeId| self.nodes[id.index()].killed_by.contains(&fault);
         let ended: Vec<NodeId> = nodes.iter().copied().filter(was_ended).collect();
-        for id in ended.iter() {
+        for id in &ended {
             self.allow_start(*id, fault);
         }
         ended

@@ -86,7 +86,7 @@ impl Node for Toy {
                     out.persist(record);
                 }
                 out.trace("append", record.to_string());
-                for peer in self.peers.iter() {
+                for peer in &self.peers {
                     out.send(*peer, Message::Written);
                 }
                 out.reply(ticket, Ok(request));
@@ -111,7 +111,7 @@ impl Toy {
         if self.pings.is_multiple_of(PINGS) {
             out.trace("become-candidate", "");
         }
-        for peer in self.peers.iter() {
+        for peer in &self.peers {
             out.send(*peer, Message::Ping);
         }
     }

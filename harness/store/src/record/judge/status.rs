@@ -277,7 +277,7 @@ impl<'a> StatusJudge<'a> {
                 .judgement
                 .detail(NOT_COMPARED, "no two nodes gave the hash of their state at the same index"),
             _ => {
-                for why in self.left_out() {
+                if let Some(why) = self.left_out() {
                     self.judgement.detail(LEFT_OUT, why);
                 }
             }

@@ -172,7 +172,7 @@ fn read_incarnations(
                 if incarnations.is_empty() {
                     incarnations.push(Incarnation::default());
                 }
-                for incarnation in incarnations.last_mut() {
+                if let Some(incarnation) = incarnations.last_mut() {
                     incarnation.events.push((last_ns, stored.clone()));
                 }
             }

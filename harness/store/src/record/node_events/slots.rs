@@ -121,7 +121,7 @@ impl Slots {
         let slots: Vec<u16> =
             self.slots.range((actor, 0)..=(actor, u16::MAX)).map(|((_, slot), _)| *slot).collect();
         let events = slots.iter().filter_map(|slot| self.complete_open(actor, *slot, "crashed")).collect();
-        for slot in slots.iter() {
+        for slot in &slots {
             drop(self.slots.remove(&(actor, *slot)));
         }
         events

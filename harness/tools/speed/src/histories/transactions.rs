@@ -53,7 +53,7 @@ impl Lists {
             let before = if step == 0 { "" } else { comma };
             let (key, length, text) = &mut self.lists[self.rng.random_range(0..KEYS)];
             if *length == APPENDS {
-                *key = *key + KEYS;
+                *key += KEYS;
                 *length = 0;
                 *text = String::new();
             }

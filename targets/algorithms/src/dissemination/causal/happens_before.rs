@@ -60,7 +60,7 @@ pub(super) fn invariants() -> Invariant<CausalBroadcast> {
             if past.length > node.delivered.len() {
                 // A crash has taken back the last deliveries.
                 past = Past { counts: vec![0; past.counts.len()], ..Past::default() };
-                for message in node.delivered.iter() {
+                for message in &node.delivered {
                     past.add(message);
                 }
             }

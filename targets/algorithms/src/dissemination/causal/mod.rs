@@ -174,7 +174,7 @@ impl Node for CausalBroadcast {
                 );
             }
             Input::Timer(Repair) => {
-                for peer in self.peers.iter() {
+                for peer in &self.peers {
                     out.send(*peer, Message::Have(self.vector[peer.index()]));
                 }
                 out.set_timer(Repair, REPAIR_INTERVAL);
@@ -261,7 +261,7 @@ impl CausalBroadcast {
             (true, false) => out.write_behind(message.clone()),
             (false, _) => {}
         }
-        for event in learned(message.dot(), Value::Null) {
+        if let Some(event) = learned(message.dot(), Value::Null) {
             out.node_event(event);
         }
         self.apply(message);

@@ -297,7 +297,7 @@ impl Gossip {
         while self.updates.contains_key(&(dot.0, *count + 1)) {
             *count += 1;
         }
-        for event in learned(dot, ROUND_MS.into()) {
+        if let Some(event) = learned(dot, ROUND_MS.into()) {
             out.node_event(event);
         }
         true

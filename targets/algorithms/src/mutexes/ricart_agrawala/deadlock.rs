@@ -51,7 +51,7 @@ impl RicartAgrawala {
     fn forward(&mut self, path: Vec<Stamp>, first_lap: Vec<Stamp>, env: &mut Env, out: &mut Effects<Self>) {
         let Some(own) = path.last().and_then(|last| self.own.get(last)) else { return };
         let probe = Probe { key: own.key.clone(), path, first_lap };
-        for peer in own.missing.iter() {
+        for peer in &own.missing {
             out.send(*peer, Message::Probe(probe.clone()));
         }
         self.chase(probe, env, out);

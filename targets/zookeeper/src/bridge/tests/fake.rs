@@ -113,7 +113,7 @@ impl State {
         let (now, stat) = self.nodes.entry(path.to_owned()).or_insert((Vec::new(), created));
         *now = data.as_bytes().to_vec();
         stat.mzxid = zxid;
-        stat.version = stat.version + 1;
+        stat.version += 1;
     }
 
     /// Ends a session.
@@ -254,7 +254,7 @@ impl State {
             5 => {
                 *now = data;
                 stat.mzxid = zxid;
-                stat.version = stat.version + 1;
+                stat.version += 1;
                 write_stat(parts, stat);
             }
             _ => {}

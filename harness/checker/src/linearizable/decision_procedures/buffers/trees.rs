@@ -35,7 +35,7 @@ impl Greatest {
                 }
             }
             left = left.div_ceil(2);
-            right = right / 2;
+            right /= 2;
         }
         if most == 0 {
             return None;
@@ -82,8 +82,8 @@ impl Coverage {
                 right -= 1;
                 self.apply(right, change);
             }
-            left = left / 2;
-            right = right / 2;
+            left /= 2;
+            right /= 2;
         }
         self.gather(self.leaves + start);
         self.gather(self.leaves + end - 1);
@@ -155,7 +155,9 @@ mod tests {
                 let lowest = counts.get(start..end).and_then(|counts| counts.iter().min().copied());
                 let change = change.max(-lowest.unwrap_or(0));
                 coverage.add(start, end, change);
-                for at in start..end { counts[at] += change; }
+                for count in &mut counts[start..end] {
+                    *count += change;
+                }
             }
             if struck < count {
                 coverage.strike_out(struck);

@@ -63,7 +63,7 @@ impl Schedule {
     fn new(ends: Vec<Option<u64>>, updates: &[usize]) -> Self {
         let is_placed = vec![false; ends.len()];
         let mut is_update = vec![false; ends.len()];
-        for update in updates.iter() {
+        for update in updates {
             is_update[*update] = true;
         }
         let mut ends: Vec<_> =

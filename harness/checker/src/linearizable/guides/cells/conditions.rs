@@ -91,7 +91,7 @@ fn unmatched(cells: &Cells, windows: &[Window]) -> Option<u64> {
     for &Window { start, end, replaces, .. } in windows {
         while let Some(source) = sources.next_if(|at| cells.calls[**at].invoke <= end) {
             let deadline = Some(cells.deadline(*source));
-            unreplaced = unreplaced + 1;
+            unreplaced += 1;
             last_deadline = deadline.max(last_deadline);
             unused.push(Reverse(deadline));
         }

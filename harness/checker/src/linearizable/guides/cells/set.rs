@@ -70,7 +70,7 @@ impl Elements {
         let mut lifetimes =
             vec![Lifetime { first: None, added: 0, gone: u64::MAX }; largest.number() as usize + 1];
         let mut coming = Vec::from_iter(task.init.iter());
-        for element in coming.iter() {
+        for element in &coming {
             lifetimes[element.number() as usize].first = Some(0);
         }
         for call in &task.calls {

@@ -51,7 +51,7 @@ fn appends_as_accesses(strings: &Strings) -> Option<Vec<Access>> {
         match &call.op {
             Step::Append(piece) => counts[*piece as usize] += 1,
             Step::Whole(access) if call.complete.is_some() => {
-                for state in access.needs().iter() {
+                for state in access.needs() {
                     is_needed[*state as usize] = true;
                 }
             }

@@ -59,7 +59,7 @@ pub(super) fn contradiction(queue: &Queue) -> Option<u64> {
             balance.change(put.value().unwrap_or(0), 1);
         }
         while let Some(other) = takes.next_if(|other| other.from <= take.by) {
-            for value in other.value() {
+            if let Some(value) = other.value() {
                 balance.change(value, -1);
             }
             balance.uncovered -= i64::from(other.op == BufferOp::TakeUnknown);

@@ -129,7 +129,7 @@ impl World {
                 let versions = versions.chain([Vec::new()]).filter(|seen| !self.matches(query, *key, seen));
                 let mut with = Vec::new();
                 for seen in versions {
-                    for world in worlds.iter_mut() {
+                    for world in &mut worlds {
                         world[id].ops[at] = Op::Read(*key, seen.clone());
                     }
                     with.extend(worlds.clone());

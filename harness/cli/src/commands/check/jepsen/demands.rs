@@ -26,8 +26,8 @@ impl Demands {
             operations.briefs().filter(|(process, ..)| process.is_client() && self != Self::default())
         {
             let (ok, all) = kinds.entry(f).or_default();
-            *ok = *ok + u64::from(outcome == Outcome::Ok);
-            *all = *all + 1;
+            *ok += u64::from(outcome == Outcome::Ok);
+            *all += 1;
         }
         let mut stats = Judgement::new(Verdict::Valid);
         for (f, (_, all)) in kinds.iter().filter(|(f, (ok, _))| *ok == 0 && !NEVER_OK.contains(f)) {

@@ -40,7 +40,7 @@ impl Results {
                 '{' => open.push(String::new()),
                 '}' => maps.extend(open.pop().map(|text| Entries { text, is_outermost: open.is_empty() })),
                 _ => {
-                    for text in open.last_mut() {
+                    if let Some(text) = open.last_mut() {
                         text.push(letter);
                     }
                 }

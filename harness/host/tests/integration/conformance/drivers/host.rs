@@ -81,7 +81,7 @@ impl HostDriver {
 
     fn set_now(&mut self, now: Duration) {
         let span = now - self.now;
-        for machine in self.machines.iter() {
+        for machine in &self.machines {
             machine.host.advance_clock(span);
         }
         self.now = now;

@@ -101,7 +101,7 @@ fn an_old_term_survives_a_restart_unless_the_data_may_be_gone() {
     let lines = follower(&[(3, 5), (3, 5), (3, 5), (3, 5), (0, 0), (1, 0)]);
     assert_eq!(kinds(&[fault(FaultEffect::EndsProcess, 4)], &lines[..5]), "");
     assert_eq!(kinds(&[fault(FaultEffect::EndsProcess, 4)], &lines), "term-fell");
-    for effect in MAY_LOSE_DATA.iter() {
+    for effect in &MAY_LOSE_DATA {
         assert_eq!(kinds(&[fault(*effect, 4)], &lines), "");
     }
 }
