@@ -99,10 +99,10 @@ pub(crate) fn rules(watched: Watched) -> Vec<Rule> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Call {
     Write(Write),
-    /// Space for a file. `erases` is whether the call may also change its contents, as by punching a hole.
+    /// Space for a file. The call may also change its contents.
     Allocate {
         descriptor: i32,
-        erases: bool,
+        change: ContentChange,
     },
     /// A new length for a file.
     Resize {
@@ -149,6 +149,29 @@ pub(crate) enum Call {
     Start,
     /// Nothing that concerns the supervisor.
     Other,
+}
+
+/// What `fallocate` does with the contents of its file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ContentChange {
+    None,
+    /// These bytes become zeros.
+    Zeros {
+        offset: u64,
+        length: u64,
+    },
+    /// Any other change, such as a range that is cut out.
+    Other,
+}
+
+impl ContentChange {
+    fn new(mode: i32, offset: u64, length: u64) -> Self {
+        match mode & !libc::FALLOC_FL_KEEP_SIZE {
+            0 => Self::None,
+            libc::FALLOC_FL_PUNCH_HOLE | libc::FALLOC_FL_ZERO_RANGE => Self::Zeros { offset, length },
+            _ => Self::Other,
+        }
+    }
 }
 
 /// How a call names a file.
@@ -218,7 +241,7 @@ impl Call {
                 write(c, if d == 0 { Offset::Current } else { Offset::StoredAt(d) }, Length::Bytes(e), 0)
             }
             libc::SYS_fallocate => {
-                Self::Allocate { descriptor: a as i32, erases: b as i32 & !libc::FALLOC_FL_KEEP_SIZE != 0 }
+                Self::Allocate { descriptor: a as i32, change: ContentChange::new(b as i32, c, d) }
             }
             libc::SYS_ftruncate => Self::Resize { file: FileName::Descriptor(a as i32), length: b },
             libc::SYS_truncate => Self::Resize { file: FileName::path(a), length: b },

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use nix::errno::Errno;
 use serde::{Deserialize, Serialize};
 
-use crate::call::{Call, FileName, Write};
+use crate::call::{Call, ContentChange, FileName, Write};
 use crate::caller::Caller;
 use crate::clock::{FileTimes, Patch, Progress, Reading, Skew, Stat, Wait, true_time_ns};
 use crate::data::path_of;
@@ -161,7 +161,7 @@ impl State {
         self.unsynced.note_return(caller);
         match Call::new(notification) {
             Call::Write(write) => self.write(caller, write, since),
-            Call::Allocate { descriptor, erases } => self.allocate(caller, descriptor, erases),
+            Call::Allocate { descriptor, change } => self.allocate(caller, descriptor, change),
             Call::Resize { file, length } => self.resize(caller, file, length),
             Call::Map { descriptor, is_writable } => self.map(caller, descriptor, is_writable),
             Call::MakeWritable { address, length } => self.make_writable(caller, address, length),
@@ -224,7 +224,7 @@ impl State {
         Ok(CONTINUE)
     }
 
-    fn allocate(&mut self, caller: Caller, descriptor: i32, erases: bool) -> io::Result<Decision> {
+    fn allocate(&mut self, caller: Caller, descriptor: i32, change: ContentChange) -> io::Result<Decision> {
         let Some(file) = self.unsynced.look_up(caller.link(descriptor))? else { return Ok(CONTINUE) };
         if file.is_data
             && let Some(decision) = self.disturb(Access::Allocation, None)
@@ -232,8 +232,10 @@ impl State {
             return Ok(decision);
         }
         self.unsynced.note_lengths();
-        if erases {
-            self.unsynced.erase(caller, &file);
+        match change {
+            ContentChange::None => {}
+            ContentChange::Zeros { offset, length } => self.unsynced.zero(caller, &file, offset, length),
+            ContentChange::Other => self.unsynced.erase(caller, &file),
         }
         Ok(CONTINUE)
     }

@@ -5,7 +5,7 @@ use std::io;
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
 
-use super::file::Write;
+use super::file::{Resize, Write};
 use super::image::{Image, pieces_with_data};
 use super::synced_parts::{BLOCK, SyncedParts};
 
@@ -32,14 +32,12 @@ impl Disk<'_> {
         Ok(changed)
     }
 
-    /// Undoes a truncation to a length.
-    pub(super) fn restore_tail(&self, length: u64, tail: &[u8]) -> io::Result<u64> {
-        // The call may have failed, or its thread was killed first.
-        if self.length()? != length {
-            return Ok(0);
-        }
-        self.file.write_all_at(tail, length)?;
-        Ok(tail.len() as u64)
+    /// Undoes a change of the length. This does nothing if the call has failed, or if its thread was killed first.
+    pub(super) fn undo_resize(&self, resize: &Resize) -> io::Result<u64> {
+        let length = self.length()?;
+        self.file.write_all_at(&resize.tail, resize.length_before - resize.tail.len() as u64)?;
+        self.file.set_len(resize.length_before)?;
+        Ok(length.abs_diff(resize.length_before))
     }
 
     /// Undoes a write from an offset on.

@@ -20,7 +20,7 @@ const MAX_PAGE_BYTES: u64 = if cfg!(target_arch = "x86_64") { 4096 } else { 1 <<
 /// What is undone in a file.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Undo {
-    Everything,
+    Everything(Resizes),
     /// The writes from this number on.
     From(u64),
     /// The end of the last write. The random number chooses the sector.
@@ -40,12 +40,23 @@ pub(super) struct Write {
     pub replaced: Vec<u8>,
 }
 
-/// A truncation that was not synced, and after which the file was not changed.
+/// A change of the length that was not synced.
 #[derive(Debug)]
-struct Truncation {
-    length: u64,
+pub(super) struct Resize {
+    /// The number of writes that the log of the file had then.
+    writes_before: usize,
+    pub length_before: u64,
     /// The bytes that it has cut off.
-    tail: Vec<u8>,
+    pub tail: Vec<u8>,
+}
+
+/// Which changes of the length a power loss undoes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Resizes {
+    /// Those that no write has followed. So a file that was being replaced in place ends up empty.
+    Last,
+    /// All of them. So a journal comes back whose truncation was meant to be a commit.
+    All,
 }
 
 #[derive(Debug)]
@@ -54,7 +65,9 @@ pub(super) struct UnsyncedFile {
     file: File,
     writes: Vec<Write>,
     write_bytes: usize,
-    truncation: Option<Truncation>,
+    /// The resizes since the last sync of any part of the file, in order.
+    resizes: Vec<Resize>,
+    resize_bytes: usize,
     /// What was synced after some of these writes.
     synced: SyncedParts,
     /// For a file that was mapped for writing: its contents then, or at a later sync.
@@ -71,7 +84,8 @@ impl UnsyncedFile {
             file,
             writes: Vec::new(),
             write_bytes: 0,
-            truncation: None,
+            resizes: Vec::new(),
+            resize_bytes: 0,
             synced: SyncedParts::default(),
             image: None,
             has_failed: false,
@@ -94,9 +108,8 @@ impl UnsyncedFile {
 
     /// The memory of the log.
     pub(super) fn bytes(&self) -> usize {
-        let tail_bytes = self.truncation.as_ref().map_or(0, |truncation| truncation.tail.len());
         let image_bytes = self.image.as_ref().map_or(0, Image::bytes);
-        self.write_bytes + self.synced.bytes() + tail_bytes + image_bytes
+        self.write_bytes + self.synced.bytes() + self.resize_bytes + image_bytes
     }
 
     /// The numbers of the unsynced writes, in order.
@@ -110,7 +123,7 @@ impl UnsyncedFile {
 
     /// Whether the file may have unsynced changes.
     pub(super) fn has_changes(&self) -> bool {
-        self.is_mapped() || !self.writes.is_empty() || self.truncation.is_some()
+        self.is_mapped() || !self.writes.is_empty() || !self.resizes.is_empty()
     }
 
     /// Whether the kernel syncs each write to this file.
@@ -138,23 +151,32 @@ impl UnsyncedFile {
         if length == length_before {
             return Ok(());
         }
-        // Stores through a mapping are not seen, so such a file may always have later changes.
-        if length > length_before || self.is_mapped() || self.syncs_writes() {
+        // The order of stores through a mapping is not known, and a part that was synced alone must not be cut off again.
+        if self.is_mapped() || !self.synced.is_empty() || self.syncs_writes() {
             self.note_length(length_before);
             return Ok(());
         }
-        let mut tail = self.read(length..length_before)?;
-        if let Some(earlier) = self.truncation.take_if(|earlier| earlier.length == length_before) {
-            tail.extend(earlier.tail);
+        let tail = self.read(length..length_before)?;
+        if tail.len() as u64 != length_before.saturating_sub(length) {
+            // Another thread has truncated the file in the meantime.
+            self.keep_resizes();
+            return Ok(());
         }
-        self.truncation = Some(Truncation { length, tail });
+        self.resize_bytes += size_of::<Resize>() + tail.len();
+        self.resizes.push(Resize { writes_before: self.writes.len(), length_before, tail });
         Ok(())
+    }
+
+    fn keep_resizes(&mut self) {
+        self.resizes.clear();
+        self.resize_bytes = 0;
     }
 
     /// Takes the image if there is none. Otherwise it loses what the file has lost by a truncation.
     pub(super) fn map(&mut self) -> io::Result<()> {
         let length = self.metadata()?.len();
         self.note_length(length);
+        self.keep_resizes();
         if self.image.is_none() {
             self.image.insert(Image::default()).update(&self.file, &(0..length))?;
         }
@@ -165,6 +187,7 @@ impl UnsyncedFile {
     pub(super) fn sync(&mut self, offsets: &Range<u64>) -> io::Result<()> {
         let length = self.metadata()?.len();
         self.note_length(length);
+        self.keep_resizes();
         self.has_failed = false;
         let start = offsets.start - offsets.start % MAX_PAGE_BYTES;
         let end = offsets.end.min(length).next_multiple_of(MAX_PAGE_BYTES).min(length);
@@ -181,9 +204,8 @@ impl UnsyncedFile {
         }
     }
 
-    /// Forgets what is beyond the present length, because a truncation stays once another change follows.
+    /// Forgets what is beyond the present length, because a truncation of a mapped or partly synced file stays.
     fn note_length(&mut self, length: u64) {
-        self.truncation = None;
         self.synced.length = self.synced.length.min(length);
         if let Some(image) = &mut self.image {
             image.truncate(length);
@@ -225,12 +247,9 @@ impl UnsyncedFile {
         match (undo, self.writes.last()) {
             // The order of stores through a mapping is not known.
             (Undo::From(_) | Undo::Torn(_), None) => lost += undo_stores(&|_| true)?,
-            (Undo::Everything, _) => {
-                if let Some(Truncation { length, tail }) = &self.truncation {
-                    lost += disk.restore_tail(*length, tail)?;
-                }
+            (Undo::Everything(resizes), _) => {
                 lost += undo_stores(&|_| true)?;
-                lost += self.undo_writes(&disk, 0)?;
+                lost += self.undo_all(&disk, resizes)?;
             }
             (Undo::From(first), Some(_)) => lost += self.undo_writes(&disk, first)?,
             (Undo::Torn(random), Some(last)) => lost += disk.tear(last, random)?,
@@ -243,6 +262,23 @@ impl UnsyncedFile {
                 lost += undo_stores(&is_lost)?;
                 for write in self.writes.iter().rev() {
                     lost += disk.undo_blocks(write, &is_lost)?;
+                }
+            }
+        }
+        Ok(lost)
+    }
+
+    /// Undoes all writes and these resizes, the latest first.
+    fn undo_all(&self, disk: &Disk<'_>, which: Resizes) -> io::Result<u64> {
+        let mut lost = 0;
+        let mut resizes = self.resizes.iter().rev().peekable();
+        for position in (0..=self.writes.len()).rev() {
+            if let Some(write) = self.writes.get(position) {
+                lost += disk.undo_from(write, write.offsets.start)?;
+            }
+            while let Some(resize) = resizes.next_if(|resize| resize.writes_before == position) {
+                if which == Resizes::All || position == self.writes.len() {
+                    lost += disk.undo_resize(resize)?;
                 }
             }
         }
@@ -293,7 +329,7 @@ mod tests {
     #[test]
     fn later_writes_are_undone_first() {
         let writes = [900..1100, 950..1200, 5000..5001];
-        assert_eq!(runs(&after(&writes, Undo::Everything)), [(1, 1000)]);
+        assert_eq!(runs(&after(&writes, Undo::Everything(Resizes::All))), [(1, 1000)]);
         assert_eq!(runs(&after(&writes, Undo::From(1))), [(1, 900), (2, 200)]);
     }
 

@@ -8,9 +8,8 @@
 //! Files are known by their inodes, so renames, hard links and other processes need no care. Files outside of the data have a
 //! log too if they could be moved there, but they are changed only after that.
 //!
-//! A disk may carry out a truncation at once, or not at all before the next sync. Each of these shows its own bugs. So a
-//! truncation is undone if it is the last change of its file, as the commit of a journal is. Before a write it stays, so that
-//! a file which is replaced in place ends up empty.
+//! A disk may carry out a change of the length at once, or not at all before the next sync. Each of these shows its own bugs, so
+//! the power losses of a node take turns with them ([`Resizes`]).
 
 mod attributes;
 mod disk;
@@ -29,7 +28,7 @@ use std::ops::Range;
 use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 
-use file::UnsyncedFile;
+use file::{Resizes, UnsyncedFile};
 use held::Held;
 use names::Names;
 pub use power_loss::{Loss, Lost};
@@ -93,6 +92,8 @@ pub(crate) struct Unsynced {
     pub is_ready: bool,
     unseen: Option<String>,
     names: Option<Names>,
+    /// What the next loss of everything does with changes of lengths.
+    resizes: Resizes,
 }
 
 impl Unsynced {
@@ -109,6 +110,7 @@ impl Unsynced {
             writes_when_ready: 0,
             is_ready: false,
             unseen: None,
+            resizes: Resizes::All,
             names: with_names.then(|| Names::new(data)),
         }
     }
@@ -164,6 +166,15 @@ impl Unsynced {
         }
     }
 
+    /// A part of a file is about to become zeros, as in a hole.
+    pub(crate) fn zero(&mut self, caller: Caller, opened: &Opened, offset: u64, length: u64) {
+        if self.files.get(&opened.inode()).is_some_and(UnsyncedFile::is_mapped) {
+            self.erase(caller, opened);
+        } else {
+            self.write(caller, opened, Extent { offset: Some(offset), length, is_durable: false });
+        }
+    }
+
     /// A part of a file is about to be erased or moved without a write. That is never undone, and neither is what came before.
     pub(crate) fn erase(&mut self, caller: Caller, opened: &Opened) {
         self.begin_syncing(caller, Syncing { inode: opened.inode(), offsets: WHOLE_FILE });
@@ -175,7 +186,7 @@ impl Unsynced {
             return;
         }
         self.note_returns_from(opened.inode());
-        if length < opened.metadata.len() {
+        if length != opened.metadata.len() {
             self.open(opened, false);
         }
         self.change(opened.inode(), |file| file.resize(length));

@@ -10,7 +10,7 @@ use rand_chacha::ChaCha8Rng;
 use serde::{Deserialize, Serialize};
 
 use super::Unsynced;
-use super::file::{Undo, UnsyncedFile};
+use super::file::{Resizes, Undo, UnsyncedFile};
 use crate::data::{Entry, Inode};
 
 /// The most files that [`Lost`] names in each of its lists.
@@ -79,7 +79,10 @@ impl Unsynced {
         let paths = paths_of(&entries);
         let mut lost = Lost { writes_seen: self.writes_when_ready, ..Lost::default() };
         let victims = self.take_victims(loss, &paths, &mut lost)?;
-        undo(&victims, loss, seed, &mut lost)?;
+        undo(&victims, loss, self.resizes, seed, &mut lost)?;
+        if loss == Loss::Everything {
+            self.resizes = if self.resizes == Resizes::All { Resizes::Last } else { Resizes::All };
+        }
         // After a failed sync the power stays on, so all else remains unsynced.
         if loss == Loss::OfFailedSyncs {
             return Ok(lost);
@@ -140,14 +143,14 @@ fn paths_of(entries: &[Entry]) -> Paths {
 }
 
 /// Changes the files, and adds their losses to the record.
-fn undo(victims: &[Victim<'_>], loss: Loss, seed: u64, lost: &mut Lost) -> io::Result<()> {
+fn undo(victims: &[Victim<'_>], loss: Loss, resizes: Resizes, seed: u64, lost: &mut Lost) -> io::Result<()> {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let writes = Vec::from_iter(victims.iter().flat_map(|(file, _)| file.writes()));
     let first_lost = writes.choose(&mut rng).copied().unwrap_or(0);
     let mut losses = Vec::new();
     for (file, path) in victims {
         let bytes = file.undo(match loss {
-            Loss::Everything | Loss::OfFailedSyncs => Undo::Everything,
+            Loss::Everything | Loss::OfFailedSyncs => Undo::Everything(resizes),
             Loss::Suffix => Undo::From(first_lost),
             Loss::Torn => Undo::Torn(rng.random()),
             Loss::Blocks => Undo::Blocks(rng.random()),

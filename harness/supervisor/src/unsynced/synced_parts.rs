@@ -27,6 +27,10 @@ impl SyncedParts {
         self.length = self.length.max(offsets.end);
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.blocks.is_empty()
+    }
+
     /// Whether a block was synced after the write with this number.
     pub(super) fn covers(&self, write: u64, block: u64) -> bool {
         self.blocks.get(&block).is_some_and(|last_write| write <= *last_write)

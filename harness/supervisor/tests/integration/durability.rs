@@ -99,19 +99,33 @@ f, m = mapped('grown', 0o400); m.resize(1 << 18); m[-4:] = b'lost'",
 
 #[needs("python3")]
 #[test]
-fn a_truncation_is_undone_unless_a_write_or_a_sync_follows() {
+fn a_change_of_the_length_and_a_hole_are_undone_unless_a_sync_follows() {
     for (script, expected) in [
         ("ftruncate(f, 0)", "journal"),
         ("ftruncate(f, 4); truncate('f', 2)", "journal"),
         ("open('f', O_WRONLY | O_TRUNC)", "journal"),
         ("write(f, b' and more'); ftruncate(f, 2)", "journal"),
         ("ftruncate(f, 4); fsync(f)", "jour"),
-        ("write(open('f', O_WRONLY | O_TRUNC), b'new')", ""),
+        ("write(open('f', O_WRONLY | O_TRUNC), b'new')", "journal"),
+        ("ftruncate(f, 0); ftruncate(f, 9); pwrite(f, b'new', 1)", "journal"),
+        ("ctypes.CDLL(None).fallocate(f, 3, 0, 4)", "journal"),
     ] {
         let machine = Machine::new();
         machine.python(&format!("f = open('f', O_CREAT | O_RDWR); write(f, b'journal'); fsync(f); {script}"));
         machine.lose_everything();
         assert_eq!(machine.read("f"), expected, "{script}");
+    }
+}
+
+#[needs("python3")]
+#[test]
+fn every_second_power_loss_leaves_a_file_empty_that_was_being_replaced() {
+    let machine = Machine::new();
+    machine.python("f = open('f', O_CREAT | O_RDWR); write(f, b'old'); fsync(f)");
+    for expected in ["old", ""] {
+        machine.python("write(open('f', O_WRONLY | O_TRUNC), b'new')");
+        machine.lose_everything();
+        assert_eq!(machine.read("f"), expected);
     }
 }
 
