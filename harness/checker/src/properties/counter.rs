@@ -100,8 +100,10 @@ impl Counter {
         // Invocations and completions by event, the latter marked.
         let mut changes: Vec<(u64, bool, usize)> = Vec::new();
         let mut parts = Vec::with_capacity(operations.len());
+        let mut has_unknown_change = false;
         for (at, operation) in operations.iter().enumerate() {
             let part = part(operation).unwrap_or_else(|expected| {
+                has_unknown_change |= operation.f != "read";
                 let event = operation.invoke_index;
                 findings.unknown("unsupported", || {
                     message!("{}: counter expected {}", wording::event(event), expected)
@@ -111,6 +113,10 @@ impl Counter {
             parts.push(part);
             changes.push((operation.invoke_index, false, at));
             changes.extend(operation.complete_index.map(|end| (end, true, at)));
+        }
+        // That change may explain any read.
+        if has_unknown_change {
+            return 0;
         }
         changes.sort_unstable();
         let mut sums = Sums::default();

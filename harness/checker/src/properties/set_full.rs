@@ -24,6 +24,7 @@ use ordalia_history::verdict::quantile;
 use ordalia_history::{Operation, Outcome, Value};
 use serde::Serialize;
 
+use crate::models::returned_false;
 use crate::wording::{OfKey, by_key, describe, expected, found, of_key, show, wrong};
 use crate::{Budget, Checker, Findings, Judgement, Message, View, message, wording};
 
@@ -180,6 +181,15 @@ impl SetFull {
         let mut reads: Vec<&Operation> = Vec::new();
         for operation in &of.operations {
             match operation.f.as_str() {
+                f if f == add && returned_false(operation) => {
+                    tally.findings.unknown("unsupported", || {
+                        let event = wording::event(operation.invoke_index);
+                        message!("{}: {add} returned false, which may mean that it failed, or that the element was there", event)
+                    });
+                    // Its outcome is unknown, so the element may or may not be read.
+                    let element = elements.entry(&operation.input).or_default();
+                    element.added = element.added.or(Some(operation));
+                }
                 f if f == add => {
                     let element = elements.entry(&operation.input).or_insert_with(|| {
                         in_order.push(&operation.input);

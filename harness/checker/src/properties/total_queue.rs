@@ -17,6 +17,7 @@ use std::collections::HashMap;
 
 use ordalia_history::{Operation, Outcome, Value};
 
+use crate::models::returned_false;
 use crate::wording::{OfKey, by_key, describe, expected, found, listed, of_key, show, values, wrong};
 use crate::{Budget, Checker, Findings, Judgement, Message, View, message, wording};
 
@@ -68,6 +69,7 @@ impl<'a> Queue<'a> {
     fn add(&mut self, operation: &'a Operation) -> Result<(), Message> {
         match (operation.f.as_str(), operation.outcome) {
             ("enqueue", Outcome::Fail) | ("drain", Outcome::Fail) => {}
+            ("enqueue", _) if returned_false(operation) => {}
             ("enqueue", outcome) => {
                 let history = self.history(&operation.input);
                 history.attempts += 1;

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use foldhash::HashMap;
-use ordalia_history::{Operation, Process, Value};
+use ordalia_history::{Operation, Outcome, Process, Value};
 
 use super::transactions::{Transaction, Transactions};
 
@@ -22,6 +22,10 @@ struct Consumer {
     keys: Vec<usize>,
     /// A subscriber does not know which keys it has at the moment.
     is_subscribed: bool,
+    /// Until a consumer has polled a message, it may have begun at the end of its logs.
+    has_position: bool,
+    /// A poll without an answer may have taken messages.
+    has_lost_poll: bool,
 }
 
 impl Consumer {
@@ -30,7 +34,13 @@ impl Consumer {
         if let Some(keys) = &txn.assigned {
             self.is_subscribed = txn.operation.f == "subscribe";
             self.keys = if txn.is_ok() { keys.clone() } else { Vec::new() };
+            self.has_position = false;
+            self.has_lost_poll = false;
         }
+        let steps = txn.operation.input.as_array().map_or(&[][..], Vec::as_slice);
+        self.has_lost_poll |=
+            txn.operation.outcome == Outcome::Info && steps.iter().any(|step| step[0] == "poll");
+        self.has_position |= txn.polled().next().is_some();
         for batch in &txn.batches {
             if batch.from.is_none() && !self.keys.contains(&batch.key) {
                 self.keys.push(batch.key);
@@ -47,7 +57,7 @@ impl Consumer {
         }
         let is_poll = |step: &Value| step[0] == "poll" && step.get(1).is_some();
         let has_polled = output.as_array().is_some_and(|steps| steps.iter().any(is_poll));
-        if !has_polled || self.is_subscribed {
+        if !has_polled || self.is_subscribed || !self.has_position || self.has_lost_poll {
             return Vec::new();
         }
         self.keys.iter().map(|key| (*key, i64::MIN)).collect()

@@ -155,7 +155,7 @@ mod tests {
                 let lowest = counts.get(start..end).and_then(|counts| counts.iter().min().copied());
                 let change = change.max(-lowest.unwrap_or(0));
                 coverage.add(start, end, change);
-                for count in &mut counts[start..end] {
+                for count in counts.iter_mut().take(end).skip(start) {
                     *count += change;
                 }
             }
