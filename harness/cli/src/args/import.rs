@@ -18,9 +18,9 @@ pub struct ImportArgs {
     /// Name that a field has in the file, such as time=t_ns; can be repeated
     #[arg(long = "map", value_name = "FIELD=NAME", value_delimiter = ',', value_parser = field)]
     fields: Vec<(String, String)>,
-    /// Field that does not matter, although it looks like an outcome, a key, a session or an argument, or F.result for the results of the operation F; can be repeated
+    /// Field that does not matter, although it looks like an outcome, a key, a session or an argument, or F.result or F.argument for those of the operation F; can be repeated
     #[arg(long = "ignore", value_name = "NAME", value_delimiter = ',')]
-    ignored: Vec<String>,
+    pub ignored: Vec<String>,
     /// Give an operation, a step of a txn or an outcome another name, such as put=write or busy=fail; can be repeated
     #[arg(long = "rename", value_name = "OLD=NEW", value_delimiter = ',', value_parser = pair)]
     renames: Vec<(String, String)>,

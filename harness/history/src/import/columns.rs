@@ -10,7 +10,7 @@ use foldhash::{HashMap, HashSet};
 use serde_json::Value;
 
 use super::fields::{FIELDS, Field};
-use super::settings::{Import, RESULT};
+use super::settings::{ARGUMENT, Import, RESULT};
 use super::unused_data::UnusedData;
 use super::words::{Suggests, folded, is_data, is_failure, kind, text};
 use crate::read_error::excerpt;
@@ -262,7 +262,8 @@ impl<'a> Columns<'a> {
             named(theirs).any(|column| column.used_as.is_some_and(|field| FIELDS[field as usize].0 == ours))
         };
         let maps = self.import.fields.iter().filter(move |(ours, theirs)| !is_used(ours, theirs));
-        let ignored = self.import.ignored.iter().filter(|name| !name.ends_with(RESULT));
+        let ignored =
+            self.import.ignored.iter().filter(|name| !name.ends_with(RESULT) && !name.ends_with(ARGUMENT));
         let ignored = ignored.filter(move |name| named(name).next().is_none());
         maps.map(|(ours, theirs)| Setting::Map(ours.clone(), theirs.clone()))
             .chain(ignored.cloned().map(Setting::Ignore))

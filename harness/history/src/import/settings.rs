@@ -5,6 +5,9 @@ use crate::Format;
 /// The end of an entry of [`Import::ignored`] that stands for the results of an operation, as in `delete.result`.
 pub(super) const RESULT: &str = ".result";
 
+/// The same for its arguments. These are still read: the entry only tells the caller not to insist on them.
+pub(super) const ARGUMENT: &str = ".argument";
+
 /// How an EDN history writes the key of an operation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Keys {

@@ -66,7 +66,7 @@ fn read_and_check(catalog: &Catalog, args: &mut CheckArgs) -> Outcome {
     any_initial::check_flags(args, as_transactions)?;
     let others = properties::named(catalog, args, initial)?;
     if as_transactions == Some(false) {
-        for model in &args.model {
+        if let Some(model) = &args.model {
             make(model, initial, args.algorithm()).map(drop)?;
         }
         flags::for_objects(args, args.model.as_deref(), &others, initial)?;

@@ -106,6 +106,14 @@ pub fn check(
             if let Some(model) = checks.model() {
                 let is_of_test = test.is_some() || !input::has_ties(&args.file);
                 results::require_checked(model, history.operations(), is_of_test, &mut source, &mut verdict);
+                if !is_of_test && ordalia::programs::named(model).is_none() {
+                    results::require_no_arguments(
+                        model,
+                        history.operations(),
+                        &args.import.ignored,
+                        &mut verdict,
+                    );
+                }
             }
             observation::require(history.operations(), history.operations().len() - recorded, verdict)
         }

@@ -211,7 +211,7 @@ fn hints(judgement: &Judgement, args: &CheckArgs) -> Vec<String> {
         Verdict::Unknown if judgement.details.contains_key("other_models") => {
             let others = strings(&judgement.details, "other_models").unwrap_or_default();
             hints.push(match others.is_empty() {
-                true => "no other model supports these operations".to_owned(),
+                true => "no other model supports these operations; codes need names, as in --rename 0=get,1=put,2=append".to_owned(),
                 false => format!("try --model {}", others.join(" or ")),
             });
         }

@@ -35,7 +35,7 @@ pub fn order(events: impl Iterator<Item = Head>) -> Option<Order> {
                 order.loosened.get_or_insert(first);
             }
         }
-        for order in &mut order {
+        if let Some(order) = &mut order {
             order.former.extend(instant.iter().map(|event| event.index));
         }
         instant.clear();

@@ -72,3 +72,51 @@ fn updates_of_a_repeated_value_are_lost_only_if_they_outnumber_its_writes() {
     lost.expect("verify h c --level serializable", 1, "verified");
     lost.expect("check h --level read-committed", 2, "written twice");
 }
+
+/// A directory with `history.jsonl`, in which each operation has its process, name, outcome, argument and result.
+fn with_history(operations: &[(u64, &str, &str, &str, &str)]) -> tempfile::TempDir {
+    let mut text = String::new();
+    for (process, f, outcome, argument, result) in operations {
+        for (kind, value) in [("invoke", argument), (outcome, result)] {
+            text +=
+                &format!("{{\"process\":{process},\"type\":\"{kind}\",\"f\":\"{f}\",\"value\":{value}}}\n");
+        }
+    }
+    let directory = crate::support::results();
+    std::fs::write(directory.path().join("history.jsonl"), text).unwrap();
+    directory
+}
+
+#[test]
+fn an_argument_of_a_read_prevents_a_pass_until_it_is_ignored() {
+    let directory = with_history(&[(0, "write", "ok", "1", "1"), (0, "read", "ok", r#"{"as_of":0}"#, "1")]);
+    crate::support::expect_in(directory.path(), "check history.jsonl", 2, "--ignore read.argument");
+    crate::support::expect_in(directory.path(), "check history.jsonl --ignore read.argument", 0, "valid");
+}
+
+#[test]
+fn an_update_that_returned_false_is_not_blamed_on_the_system() {
+    for (checker, update, read, result, status) in [
+        ("counter", "add", "read", "2", 2),
+        ("set-full", "add", "read", "[2]", 2),
+        ("total-queue", "enqueue", "drain", "[2]", 0),
+    ] {
+        let operations = [
+            (0, update, "ok", "2", "true"),
+            (0, update, "ok", "3", "false"),
+            (0, read, "ok", "null", result),
+        ];
+        let command = format!("check history.jsonl --checker {checker}");
+        crate::support::expect_in(with_history(&operations).path(), &command, status, "");
+    }
+}
+
+#[test]
+fn an_empty_poll_of_a_new_consumer_shows_no_loss() {
+    let directory = with_history(&[
+        (0, "send", "ok", r#"[["send","a",1]]"#, r#"[["send","a",[0,1]]]"#),
+        (1, "assign", "ok", r#"["a"]"#, r#"["a"]"#),
+        (1, "poll", "ok", r#"[["poll"]]"#, r#"[["poll",{}]]"#),
+    ]);
+    crate::support::expect_in(directory.path(), "check history.jsonl --checker kafka", 2, "never polled");
+}

@@ -38,13 +38,20 @@ const REFUSALS: [(&str, &[&str]); 3] = [
 #[derive(Default)]
 pub(in crate::import) struct EmptyValues {
     has_empty_strings: bool,
+    has_read_zero: bool,
     has_missing_keys: bool,
 }
 
 impl EmptyValues {
     /// The value of a key that was never written. If the file has no other way to say that, it is Go's zero value.
     pub fn initial(&self) -> Option<Value> {
-        (self.has_empty_strings && !self.has_missing_keys).then(|| Value::from(""))
+        if self.has_missing_keys {
+            None
+        } else if self.has_empty_strings {
+            Some("".into())
+        } else {
+            self.has_read_zero.then(|| 0.into())
+        }
     }
 }
 
@@ -80,6 +87,7 @@ impl Operation<'_> {
 
         if is_read || is_write || name == "append" {
             empty_values.has_empty_strings |= result.as_ref().is_some_and(|result| *result == "");
+            empty_values.has_read_zero |= is_read && result.as_ref().is_some_and(|result| *result == 0);
             empty_values.has_missing_keys |= is_read && result == Some(Value::Null);
         }
         if let Some(argument) = argument {
