@@ -157,7 +157,7 @@ class _Session:
         if not isinstance(error, (DefiniteError, IndefiniteError)) and type(error) not in self.shown:
             self.shown.add(type(error))
             sys.excepthook(type(error), error, error.__traceback__)
-        answer = {"type": "error", "code": code, "text": f"{type(error).__name__}: {error}"}
+        answer = {"type": "error", "code": code, "text": f"{type(error).__name__}: {str(error) or _source(error)}"}
         if cause := self.cause(error):
             answer["cause"] = cause
         if self.is_open:
@@ -176,6 +176,14 @@ class _Session:
         if isinstance(error, OSError) and not isinstance(error, ValueError) or not self.is_open:
             return "connection"
         return "assertion" if isinstance(error, AssertionError) else "exception"
+
+
+def _source(error: Exception) -> str:
+    """The line that has raised an exception, such as an `assert` without a message."""
+    import traceback
+
+    frame = traceback.extract_tb(error.__traceback__)[-1]
+    return f"{frame.line} ({frame.filename.rpartition('/')[2]}, line {frame.lineno})"
 
 
 def _operation(request: Message) -> Op:

@@ -53,7 +53,9 @@ class Steps:
     def step_without_result(self, state: Any, op: Operation) -> tuple[bool, Any]:
         """The effect that an operation has with some result. No effect is always possible, because the search may leave it out."""
         effects: list[Any] = []
+        is_legal = False
         for after in itertools.chain(self.states_by_comparison(state, op), self.states_by_identity(state, op)):
+            is_legal = True
             if repr(UNKNOWN) in repr(after) or after != state and after not in effects:
                 effects.append(after)
             if len(effects) > 1:
@@ -61,7 +63,7 @@ class Steps:
             if repr(UNKNOWN) in repr(after):
                 # Such a state gets an error of its own.
                 break
-        return (True, effects[0]) if effects else (False, None)
+        return is_legal, effects[0] if effects else state
 
     def states_by_comparison(self, state: Any, op: Operation) -> Iterator[Any]:
         """The state after each legal step, for all answers to the comparisons with the unknown result."""

@@ -94,10 +94,15 @@ impl OwnModel {
             judgement.findings.first_mut().filter(|it| it.valid == Verdict::Invalid && !never.is_empty())
         {
             let hint = message!(
-                "; the model has allowed no {} with the outcome info, so check that it handles these",
+                "; the model has allowed no {} with the outcome info, so one of these may explain that; a step without an effect must return the same state",
                 never
             );
             finding.message.extend(hint.parts);
+            // One of these may have taken effect, so the system cannot be blamed.
+            for finding in &mut judgement.findings {
+                finding.valid = Verdict::Unknown;
+            }
+            judgement.valid = Verdict::Unknown;
         }
         judgement.detail("model", self.program.to_string());
         judgement.detail("transitions", self.shared.with(Table::confirm)?);

@@ -64,6 +64,8 @@ fn a_violation_names_crashed_operations_that_the_model_never_allows() {
     const HINT: &str = "the model has allowed no add with the outcome info";
     let reasons = |step: &str, total| check(step, &counted(total)).0.reasons().join("\n");
     assert!(reasons(&format!(r#"False if op["outcome"] == "info" else {COUNTER}"#), 5).contains(HINT));
+    let verdict = check(&format!(r#"False if op["outcome"] == "info" else {COUNTER}"#), &counted(5)).0.valid;
+    assert_eq!(verdict, Verdict::Unknown);
     assert!(!reasons(COUNTER, 3).contains(HINT));
 }
 
