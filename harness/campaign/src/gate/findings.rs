@@ -67,9 +67,12 @@ impl Comparison<'_> {
             }
         }
         let note = self.describe_known(&finding, known);
+        // A run that ends at a violation leaves other checkers undecided, which is not worth a line.
+        let is_invalid = |seed: &u64| self.ran.runs[seed].iter().any(|run| run.verdict == Verdict::Invalid);
+        let is_consequence = finding.verdict == Verdict::Unknown && finding.seeds.iter().all(is_invalid);
         all_rates.push(self.rates(finding, None, known.count));
         let concern = self.compare_rates(all_rates, report);
-        if concern.is_none() {
+        if concern.is_none() && !is_consequence {
             report.known.push(note);
         }
         concern

@@ -36,13 +36,18 @@ pub fn markdown(report: &GateReport) -> String {
     if let more @ 1.. = groups.len().saturating_sub(MAX_DETAILED) {
         let _ = writeln!(text, "… and {more} more.\n");
     }
+    let metrics = match report.compared {
+        0 => "no metric was compared".to_owned(),
+        compared => {
+            format!("{} within the noise of the baseline or better", many(compared - worse(report), "metric"))
+        }
+    };
     let _ = writeln!(
         text,
-        "{} of {}, of {}; {} within the noise of the baseline or better. The runs took {:.0} s.",
+        "{} of {}, of {}; {metrics}. The runs took {:.0} s.",
         count(report.done),
         many(report.planned, "run"),
         many(report.cells.len(), "cell"),
-        many(report.compared - worse(report), "metric"),
         report.seconds(None)
     );
     if !report.known.is_empty() {

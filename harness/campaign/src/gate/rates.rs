@@ -11,6 +11,9 @@ const SIGNIFICANCE: f64 = 0.01;
 /// A rise of the rate by this much never passes, however few the runs are. It is a little less than two thirds.
 const MAX_PASSING_RISE: f64 = 0.66;
 
+/// A finding that every run has now never passes with a p-value below this.
+const SUSPICION_IF_ALWAYS: f64 = 0.05;
+
 /// A rise with a p-value below this is worth further real runs.
 const SUSPICION: f64 = 0.25;
 
@@ -47,7 +50,7 @@ impl RateTest {
         let p_value = now.p_value_above(before);
         if p_value < self.significance {
             RateChange::Risen
-        } else if rise > MAX_PASSING_RISE {
+        } else if rise > MAX_PASSING_RISE || now.complement().count() == 0 && p_value < SUSPICION_IF_ALWAYS {
             RateChange::Undecided
         } else if p_value < SUSPICION {
             RateChange::Suspicious
@@ -120,6 +123,12 @@ mod tests {
                 }
             }
         }
+    }
+
+    #[test]
+    fn an_unlikely_rise_to_all_runs_never_passes() {
+        let change = RateTest::new(1).change(Proportion::new(3, 8), Proportion::new(8, 8));
+        assert_eq!(change, RateChange::Undecided);
     }
 
     #[test]
