@@ -6,7 +6,7 @@ use ordalia::Catalog;
 use ordalia::comparison::{Directory, Sides, stored};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::{many, one_line};
-use ordalia_store::metrics::comparison::{Comparison, Row, Unit};
+use ordalia_store::metrics::comparison::{Comparison, Conditions, Row, Unit};
 use ordalia_store::metrics::curves::Curves;
 use ordalia_store::metrics::statistics::Difference;
 
@@ -98,7 +98,7 @@ fn curves_text(all: &Curves) -> String {
 
 /// The verdict, the sides, and a table of the metrics.
 fn text(comparison: &Comparison) -> String {
-    let mut lines = vec![verdict(comparison)];
+    let mut lines = vec![verdict(comparison), conditions(&comparison.conditions)];
     for (at, side) in comparison.sides.iter().enumerate() {
         let why = if side.why.is_empty() { String::new() } else { format!(": {}", one_line(&side.why)) };
         let counts = format!("{} valid, {} unknown, {} invalid", side.valid, side.unknown, side.invalid);
@@ -110,6 +110,18 @@ fn text(comparison: &Comparison) -> String {
         .flat_map(|side| [format!("side {side}"), "(difference per seed)".to_owned()]);
     let heads = ["median".to_owned(), "side 1".to_owned()].into_iter().chain(others).collect();
     lines.join("\n") + "\n\n" + &table([heads].into_iter().chain(comparison.rows.iter().map(cells)), &numbers)
+}
+
+/// What all sides had in common. The throughput cannot exceed the rate that the clients offer.
+fn conditions(conditions: &Conditions) -> String {
+    let mode = if conditions.simulated { "simulated" } else { "real processes" };
+    let nodes = many(conditions.nodes, "node");
+    let clients = many(conditions.concurrency, "client");
+    let rate = match conditions.rate {
+        Some(rate) => format!("{rate} operations per second"),
+        None => "as much as they can".to_owned(),
+    };
+    format!("test        {}, {mode}, {nodes}, {clients} that offer {rate}", conditions.workload)
 }
 
 /// The verdict, and the sides that caused it.

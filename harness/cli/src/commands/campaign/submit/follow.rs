@@ -69,7 +69,7 @@ impl<S: Scheduler> Follower<'_, S> {
             self.pause((begun.elapsed() / 30).clamp(PAUSES[0], PAUSES[1]));
             (activity, missing) = self.poll_patiently()?;
         }
-        for error in &self.end_job().err() {
+        if let Err(error) = self.end_job() {
             note!("the job may be left: {error:#}");
         }
         Ok(true)
