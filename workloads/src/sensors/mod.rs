@@ -55,7 +55,9 @@ impl Workload for Sensors {
 
     fn load(&self) -> Box<dyn Generator> {
         let rate = self.0.rate.unwrap_or(DEFAULT_RATE);
-        self.0.paced(Load::new(self.0.seed, rate))
+        // Without any pace, the settings would change faster than the sensors can follow.
+        let settings = WorkloadSettings { rate: Some(rate), ..self.0 };
+        settings.paced(Load::new(self.0.seed, rate))
     }
 
     /// The phase lasts only as long as the checkers need: about seven seconds if the sensors work. If the sensors stop, it

@@ -12,6 +12,7 @@ const NAMED: usize = 8;
 pub(super) fn body(rounds: &Rounds, plots: &[Plot]) -> Markup {
     html! {
         (differing(rounds))
+        p.note { "These numbers include the final phase." }
         (metrics(rounds))
         @for plot in plots { (plot.figure()) }
         @if rounds.skipped > 0 {

@@ -105,7 +105,8 @@ fn means_and_configuration_are_drawn() {
     assert!(svg.contains("round 7: 21.4 instead of 21</text>"), "{}", group(&svg, "recorded-mean"));
     assert!(page.contains("round 7 <strong>21.4</strong> instead of 21"));
     assert_eq!(count(&svg, "change", "path"), 11);
-    assert!(svg.contains(">sampling_period_ms = 400</text>"));
+    // The first label has the name, and leaves no room for that of the second value.
+    assert!(svg.contains(">sampling_period_ms = ") && svg.contains(">soon refused</text>"));
     assert!(svg.contains("sampling_period_ms = soon refused by n1 at 6.200 s"));
 }
 

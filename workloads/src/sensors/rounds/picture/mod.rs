@@ -104,7 +104,8 @@ fn picture(run: &Run<'_>, rounds: &Rounds, view: &View, style: &Style) -> Result
 fn caption(view: &View, scene: &Scene<'_>, titled: bool) -> String {
     let reading = "Each sensor has a lane: a high bar while it measures, a low bar while it waits at the barrier, and a \
                    green mark with the number of the round when it passes. A line above a lane shows when the sensor is \
-                   the leader. A thin vertical line is a release, with a dot at the leader that made it.";
+                   the leader. A thin vertical line is a release, with a dot at the leader that made it. Below \
+                   the lanes, a tick shows when a setting came into force at a sensor, and a cross when it was refused.";
     let mut text = view.about.clone().unwrap_or_else(|| reading.to_owned());
     if !titled {
         text.push_str(" Only the detailed plot has a tooltip for each bar.");
