@@ -68,7 +68,7 @@ impl Cluster<'_> {
         let number = self.log.run.events.len() as u64;
         let node = node
             .unwrap_or_else(|| self.clients.routing.node_for(thread, now_ns, self.workload.keeps_node(&op)));
-        for aim in self.clients.interpreter.aimed_reads() {
+        if let Some(aim) = self.clients.interpreter.aimed_reads() {
             aim.note_request(thread, node);
         }
         self.log.record(Event { node: Some(node.to_string().into()), ..event });
@@ -111,7 +111,7 @@ impl Cluster<'_> {
         let is_aimed = self.settings.aimed_reads && completion.kind == EventType::Ok;
         if let Some(read) = is_aimed.then(|| self.workload.read_back(&open.op)).flatten() {
             let leader = self.leader();
-            for aim in self.clients.interpreter.aimed_reads() {
+            if let Some(aim) = self.clients.interpreter.aimed_reads() {
                 aim.note_write(thread, &read, leader);
             }
         }

@@ -28,7 +28,7 @@ fn short<S: Service>(faults: &str) -> Test<Simulated> {
 fn assert_fails(test: Test<Simulated>, parts: &[&str]) {
     let outcome = catch_unwind(AssertUnwindSafe(|| test.assert_valid()));
     let message = *outcome.expect_err("the test has passed").downcast::<String>().unwrap();
-    for part in parts.iter() {
+    for part in parts {
         assert!(message.contains(part), "expected {part:?} in:\n{message}");
     }
 }
