@@ -54,7 +54,7 @@ pub fn note_limits(verdict: &TestVerdict, source: &mut Recorded) {
         );
     }
     if verdict.checkers.contains_key(EtcdRequests::NAME) {
-        notice(source, "the watches and the compactions of a report are not checked");
+        notice(source, "the watches, the compactions and the defragmentations of a report are not checked");
     }
 }
 

@@ -56,3 +56,12 @@ fn a_request_with_an_unknown_member_is_not_judged() {
 fn a_store_that_was_not_new_is_not_judged() {
     serial(&[put("x", 70, "")]).expect("check h", 2, "the store must be new");
 }
+
+#[test]
+fn a_key_keeps_the_revision_of_its_creation() {
+    for (created, status, text) in [(2, 0, "valid"), (3, 1, "was created at revision 3, expected 2")] {
+        let mut read = get(&json!({"Value": "y"}), 3);
+        read.1["Range"]["KVs"][0]["CreateRevision"] = json!(created);
+        serial(&[put("x", 2, ""), put("y", 3, ""), read]).expect("check h", status, text);
+    }
+}

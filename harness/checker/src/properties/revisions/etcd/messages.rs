@@ -160,4 +160,6 @@ pub(super) struct KeyValue {
     pub mod_revision: u64,
     /// The number of puts since the key was created. Earlier reports do not have it.
     pub version: Option<u64>,
+    /// The revision of the put that created the key, if the report has it.
+    pub create_revision: Option<u64>,
 }

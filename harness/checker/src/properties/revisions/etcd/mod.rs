@@ -9,7 +9,8 @@
 //! in that order must give the same responses. A revision that no response claims must be the work of a request with an
 //! unknown outcome, or of the revocation of a lease. Only there is a search (`replay`).
 //!
-//! Not checked: watches, compactions, and whether a lease exists.
+//! Not checked: watches, compactions, and whether a lease exists. A defragmentation is local to one member, which may lag, so its
+//! revision shows nothing.
 
 mod messages;
 mod replay;

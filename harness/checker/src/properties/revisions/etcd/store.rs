@@ -9,6 +9,7 @@ use super::requests::Request;
 struct Entry<'a> {
     /// `None` for a value that no response shows.
     value: Option<&'a Content>,
+    create_revision: u64,
     mod_revision: u64,
     version: u64,
     lease: i64,
@@ -91,6 +92,7 @@ impl<'a> Store<'a> {
         self.entries.get(found.key.as_str()).is_some_and(|entry| {
             entry.mod_revision == found.mod_revision
                 && found.version.is_none_or(|version| version == entry.version)
+                && found.create_revision.is_none_or(|revision| revision == entry.create_revision)
                 && (value.is_none() || value == entry.value)
         })
     }
@@ -108,8 +110,14 @@ impl<'a> Store<'a> {
     }
 
     fn put(&mut self, put: &'a Put, revision: u64) {
-        let version = self.entries.get(put.key.as_str()).map_or(1, |entry| entry.version + 1);
-        let entry = Entry { value: put.value.as_ref(), mod_revision: revision, version, lease: put.lease };
+        let former = self.entries.get(put.key.as_str());
+        let entry = Entry {
+            value: put.value.as_ref(),
+            create_revision: former.map_or(revision, |entry| entry.create_revision),
+            mod_revision: revision,
+            version: former.map_or(1, |entry| entry.version + 1),
+            lease: put.lease,
+        };
         self.entries.insert(&put.key, entry);
     }
 
@@ -150,7 +158,16 @@ impl<'a> Store<'a> {
     }
 
     fn describe_difference(&self, found: &KeyValue) -> String {
-        let KeyValue { key, value, mod_revision, version } = found;
+        let KeyValue { key, value, mod_revision, version, create_revision } = found;
+        if let Some(entry) = self.entries.get(key.as_str())
+            && let Some(created) = *create_revision
+            && created != entry.create_revision
+        {
+            let expected = entry.create_revision;
+            return format!(
+                "says that the key {key:?} was created at revision {created}, expected {expected}"
+            );
+        }
         let version = version.map(|version| format!(", version {version}")).unwrap_or_default();
         let mut text = format!("returned {value} (revision {mod_revision}{version}) for the key {key:?}");
         if let Some(entry) = self.entries.get(key.as_str()) {
