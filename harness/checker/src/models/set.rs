@@ -1,8 +1,8 @@
 //! A set with add and read, and optionally remove and contains.
 //!
 //! `add` and `remove` are invoked with the element. They succeed even if the element is already in the set,
-//! or is not in it. `read` completes with the list of all elements, in any order; duplicates are ignored,
-//! and nil is the empty list.
+//! or is not in it. `read` completes with the list of all elements, in any order and each once;
+//! nil is the empty list.
 //! `contains` is invoked with the element, and completes with `[element, true]` or `[element, false]`.
 
 use std::hash::{Hash, Hasher};
@@ -117,7 +117,13 @@ fn parse_read(operation: &Operation, values: &mut Values) -> Result<Parsed<SetOp
         Value::Null => &[],
         _ => return Err(context.output("a list of elements")),
     };
-    let elements = list.iter().map(|element| values.intern(element)).collect();
+    let mut elements: Vec<ValueId> = list.iter().map(|element| values.intern(element)).collect();
+    elements.sort_unstable();
+    // No state explains a duplicate. It becomes an element that nobody has added, which every algorithm refutes.
+    if let Some(pair) = elements.windows(2).find(|pair| pair[0] == pair[1]) {
+        let duplicate = Value::from(format!("duplicate of {}", values.text(pair[0])));
+        elements.push(values.intern(&duplicate));
+    }
     Ok(Parsed::Required(SetOp::Read(Elements::new(elements))))
 }
 

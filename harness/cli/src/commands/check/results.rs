@@ -41,11 +41,25 @@ fn is_unchecked(operation: &Operation) -> bool {
 /// The first operation with this name whose result says something that is not checked.
 fn first_unchecked<'a>(operations: Operations<'a>, f: &str) -> Option<&'a Operation> {
     let first = operations.find_result(&[f], &is_unchecked)?;
-    // If all return 1, that is an acknowledgement. So is 0, which Go writes for no result, except for a count of removals.
-    let is_code = first.output == 1 || first.output == 0 && f != "delete" && f != "remove";
+    // If all return 1, that is an acknowledgement. So is 0, which Go writes for no result, unless it may be a count of removals
+    // or the refusal of a cas.
+    let is_code = first.output == 1 || first.output == 0 && !["delete", "remove", "cas"].contains(&f);
     let mut differs =
         |_: usize, one: &Operation| one.f == f && one.outcome == Outcome::Ok && one.output != first.output;
     (!is_code || operations.find(&mut differs).is_some()).then_some(first)
+}
+
+/// Says that the result true was not taken for "the element was new" or "the key was there", as many libraries mean it.
+fn note_acknowledgements(operations: Operations<'_>, f: &str, source: &mut Recorded) {
+    let may_report_a_change = ["add", "remove", "delete"].contains(&f);
+    if may_report_a_change && operations.find_result(&[f], &|operation| operation.output == true).is_some() {
+        notice(
+            source,
+            format!(
+                "the result true of {f} counts as an acknowledgement, and not as a claim that the state has changed"
+            ),
+        );
+    }
 }
 
 /// Makes a valid verdict for a model unknown if results were not checked. If `is_of_test`, the history is that of a test whose
@@ -68,6 +82,7 @@ pub fn require_checked(
     }
     for f in *names {
         let Some(first) = first_unchecked(operations, f) else {
+            note_acknowledgements(operations, f, source);
             continue;
         };
         if is_of_test {
@@ -87,9 +102,6 @@ pub fn require_checked(
 
 /// The operations whose arguments no model looks at.
 const WITHOUT_ARGUMENT: [&str; 5] = ["read", "get", "delete", "dequeue", "pop"];
-
-/// So many operations are searched for such arguments. A client that records one does so from its start.
-const MAX_SEARCHED: usize = 10_000;
 
 /// Whether an operation has an argument that is more than a placeholder, or than a copy of its result.
 fn has_unchecked_argument(operation: &Operation) -> bool {
@@ -126,11 +138,8 @@ pub fn require_no_arguments(
     let is_unchecked = |operation: &Operation| {
         has_unchecked_argument(operation) && !ignored.contains(&format!("{}.argument", operation.f))
     };
-    let first =
-        operations.find(&mut |position, operation| position >= MAX_SEARCHED || is_unchecked(operation));
-    if let Some(first) = first
-        && is_unchecked(first)
-        && judgement.valid == Verdict::Valid
+    if judgement.valid == Verdict::Valid
+        && let Some(first) = operations.find(&mut |_, operation| is_unchecked(operation))
     {
         let f = &first.f;
         let why = message!(

@@ -120,3 +120,29 @@ fn an_empty_poll_of_a_new_consumer_shows_no_loss() {
     ]);
     crate::support::expect_in(directory.path(), "check history.jsonl --checker kafka", 2, "never polled");
 }
+
+#[test]
+fn a_cas_that_returns_zero_may_have_been_refused() {
+    Case::of_operations("0 write 1 1; 0 cas [1,2] 0; 0 read null 2").expect(
+        "check h",
+        2,
+        "--ignore cas.result",
+    );
+}
+
+#[test]
+fn a_result_that_is_always_true_is_named_as_an_acknowledgement() {
+    let case = Case::of_operations("0 add 1 true; 0 remove 7 true; 0 read null [1]");
+    case.expect("check h --model set", 0, "the result true of remove counts as an acknowledgement");
+}
+
+#[test]
+fn a_set_holds_no_element_twice() {
+    Case::of_operations("0 add 1 1; 0 read null [1,1]").expect("check h --model set", 1, "duplicate of");
+}
+
+#[test]
+fn an_argument_is_noticed_at_the_end_of_a_long_history() {
+    let operations = format!("0 write 1 1; {}0 read 7 1", "0 read null 1; ".repeat(10_001));
+    Case::of_operations(&operations).expect("check h", 2, "--ignore read.argument");
+}
