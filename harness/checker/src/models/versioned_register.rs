@@ -4,7 +4,8 @@
 //! the value, and completes with its version. `cas` is invoked with `[version, value]`; it takes effect only
 //! if the register has that version, and completes with the new version. The first write has version 0, and
 //! each later one the next number. If a cas failed with `precondition-failed`, the version was another one;
-//! with `key-does-not-exist`, nothing was written yet. A write or cas may complete without a version.
+//! with `key-does-not-exist`, nothing was written yet. A write or cas may complete without a version. A cas
+//! that completes with `"maybe"` has been executed, but it is not known whether the register had its version.
 //!
 //! `versioned-kv` is the store of the labs of MIT 6.5840. A missing key has the version 0, so it is a register that begins
 //! with the empty string. `put-if-version` is its cas, `get-with-version` and `get` are its read, and `put` is its write.
@@ -64,6 +65,8 @@ pub enum VersionedOp {
     Cas(u64, ValueId, Option<u64>),
     /// A cas was refused, so the register had another version.
     Refused(u64),
+    /// A cas was executed, and wrote the value if the register had this version.
+    Attempt(u64, ValueId),
 }
 
 impl VersionedRegister {
@@ -135,11 +138,14 @@ impl Reachable<VersionedOp> for EverWritten {
             VersionedOp::Cas(at, ..) => at < self.versions,
             VersionedOp::Write(_, Some(version)) => version <= self.versions,
             VersionedOp::Read(None) | VersionedOp::Write(_, None) | VersionedOp::Refused(_) => true,
+            VersionedOp::Attempt(..) => true,
         }
     }
 
     fn note(&mut self, op: &VersionedOp) {
-        if let VersionedOp::Write(value, _) | VersionedOp::Cas(_, value, _) = *op {
+        if let VersionedOp::Write(value, _) | VersionedOp::Cas(_, value, _) | VersionedOp::Attempt(_, value) =
+            *op
+        {
             self.values.add(value);
             self.versions = self.versions.saturating_add(1);
         }
@@ -184,6 +190,9 @@ impl Model for VersionedRegister {
                 let (at, value) = pair.ok_or_else(|| context.input("[version, value]"))?;
                 match outcome {
                     Outcome::Fail => Ok(self.refused(operation, at, values)),
+                    Outcome::Ok if operation.output == "maybe" => {
+                        Ok(Parsed::Required(VersionedOp::Attempt(at, values.intern(value))))
+                    }
                     _ if returned_false(operation) => Ok(Parsed::Required(VersionedOp::Refused(at))),
                     _ => Ok(effect(VersionedOp::Cas(at, values.intern(value), version()?))),
                 }
@@ -205,6 +214,8 @@ impl Model for VersionedRegister {
             }
             VersionedOp::Write(..) | VersionedOp::Cas(..) => None,
             VersionedOp::Refused(at) => (held != Some(at)).then_some(*state),
+            VersionedOp::Attempt(at, value) if held == Some(at) => next.map(|next| Some((value, next))),
+            VersionedOp::Attempt(..) => Some(*state),
         }
     }
 
@@ -231,7 +242,10 @@ impl Model for VersionedRegister {
     fn observes(&self, op: &VersionedOp) -> Option<Versioned> {
         match *op {
             VersionedOp::Read(found) => Some(found),
-            VersionedOp::Write(..) | VersionedOp::Cas(..) | VersionedOp::Refused(_) => None,
+            VersionedOp::Write(..)
+            | VersionedOp::Cas(..)
+            | VersionedOp::Refused(_)
+            | VersionedOp::Attempt(..) => None,
         }
     }
 
@@ -239,7 +253,10 @@ impl Model for VersionedRegister {
         match *op {
             VersionedOp::Write(value, Some(version)) => Some(Some((value, version))),
             VersionedOp::Cas(at, value, _) => Some(Some((value, at.checked_add(1)?))),
-            VersionedOp::Write(_, None) | VersionedOp::Read(_) | VersionedOp::Refused(_) => None,
+            VersionedOp::Write(_, None)
+            | VersionedOp::Read(_)
+            | VersionedOp::Refused(_)
+            | VersionedOp::Attempt(..) => None,
         }
     }
 
@@ -265,6 +282,9 @@ impl Model for VersionedRegister {
                 format!("cas at version {at} to {}{}", values.text(value), made(returned))
             }
             VersionedOp::Refused(at) => format!("refused cas at version {at}"),
+            VersionedOp::Attempt(at, value) => {
+                format!("possible cas at version {at} to {}", values.text(value))
+            }
         }
     }
 
@@ -279,6 +299,9 @@ impl Model for VersionedRegister {
                 format!("replaced version {at} by {}{}", values.text(value), made(returned))
             }
             VersionedOp::Refused(at) => format!("was refused because the version was not {at}"),
+            VersionedOp::Attempt(at, value) => {
+                format!("tried to replace version {at} by {}", values.text(value))
+            }
         }
     }
 
@@ -293,6 +316,7 @@ impl Model for VersionedRegister {
             }
             VersionedOp::Cas(at, ..) => format!("refused cas at version {at}, because the value was {held}"),
             VersionedOp::Refused(at) => format!("cas at version {at}"),
+            VersionedOp::Attempt(..) => self.show(op, values),
         }
     }
 }

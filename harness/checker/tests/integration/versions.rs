@@ -127,6 +127,7 @@ fn effect(op: VersionedOp, held: Held) -> (VersionedOp, Held) {
         }
         VersionedOp::Cas(at, ..) => (VersionedOp::Refused(at), held),
         refused @ VersionedOp::Refused(_) => (refused, held),
+        VersionedOp::Attempt(..) => unreachable!("the decision procedure abstains from attempts"),
     }
 }
 
@@ -185,6 +186,7 @@ fn mutate(rng: &mut ChaCha8Rng, task: &mut Task<VersionedRegister>, domain: usiz
         VersionedOp::Write(_, None) => VersionedOp::Write(value, None),
         VersionedOp::Cas(version, held, shown) => VersionedOp::Cas(other(rng, version), held, shown),
         VersionedOp::Refused(version) => VersionedOp::Refused(other(rng, version)),
+        attempt @ VersionedOp::Attempt(..) => attempt,
     };
     if rng.random_bool(0.2) {
         task.calls[at].complete = None;

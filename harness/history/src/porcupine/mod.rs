@@ -44,9 +44,12 @@ pub(crate) fn read(
     entries: Entries<'_>,
 ) -> Result<(), ParseError> {
     let (head, input) = with_head(input, CHUNK_BYTES)?;
-    if after_blanks(&head).starts_with(b"{") {
-        edn::read(input, import, draft, entries)
-    } else {
-        etcd::read(input, entries)
+    let text = after_blanks(&head);
+    if text.starts_with(b"[")
+        || text.strip_prefix(b"{").is_some_and(|rest| after_blanks(rest).starts_with(b"\""))
+    {
+        let found = "JSON; the format porcupine is that of the logs of its tests, and operations as Go writes them need no --format";
+        return Err(ParseError::Foreign(found.to_owned()));
     }
+    if text.starts_with(b"{") { edn::read(input, import, draft, entries) } else { etcd::read(input, entries) }
 }

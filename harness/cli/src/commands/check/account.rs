@@ -138,7 +138,7 @@ pub fn print(source: &Recorded) -> anyhow::Result<()> {
     if reading.assumed_ok > 0 {
         writeln!(
             out,
-            "taken for ok, because no field has an outcome: {}",
+            "counted as ok, because they returned without an error: {}",
             many(reading.assumed_ok, "operation")
         )?;
     }

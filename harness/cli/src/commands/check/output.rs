@@ -52,13 +52,13 @@ fn text(judgement: &Judgement, hints: &[String]) -> String {
     text
 }
 
-/// `: cas-register, 5000 operations (12 crashed) on 10 keys, 2 of them never observed`
+/// `: cas-register, 5000 operations (12 with an unknown outcome) on 10 keys, 2 of them never observed`
 fn scope(details: &Map<String, Value>) -> String {
     let Some(model) = string(details, "model") else { return String::new() };
     let Some(operations) = number(details, "operations") else { return format!(": {model}") };
     let crashed = match number(details, "crashed") {
         None | Some(0) => String::new(),
-        Some(crashed) => format!(" ({crashed} crashed)"),
+        Some(crashed) => format!(" ({crashed} with an unknown outcome)"),
     };
     let keys = match number(details, "keys_checked") {
         None | Some(0 | 1) => String::new(),
@@ -290,7 +290,7 @@ mod tests {
         );
         assert_eq!(
             text(&found, &["try this".to_owned()]),
-            "invalid: register, 40 operations (1 crashed) on 2 keys\n\n\
+            "invalid: register, 40 operations (1 with an unknown outcome) on 2 keys\n\n\
              key x: read returned 3, but  [2J\n\n\
              \x20 operation    read 3 by process 7 at n2, events 3–5, from 1.500000 s to 1.500002 s\n\
              \x20 expected     read 5\n\

@@ -65,7 +65,7 @@ fn files_from_other_people_have_the_right_verdict() {
         ("append-result.jsonl", 1, "appends return the value before them"),
         ("put-version.jsonl", 1, "invalid: versioned-kv"),
         ("cas-not-ok.jsonl", 1, "counts as refused"),
-        ("cas-not-ok.jsonl --rename false=info", 0, "1 crashed"),
+        ("cas-not-ok.jsonl --rename false=info", 0, "1 with an unknown outcome)"),
         ("zero-values.jsonl --rename 0=get,1=put,2=append", 0, "valid: kv"),
         ("versioned-puts.jsonl --rename 0=get,1=put,null=ok", 0, "4 ok, 1 failed, 1 with an unknown outcome"),
         ("no-put.jsonl --rename 0=get,1=put,2=append", 0, "--rename 1=put has no effect"),
@@ -119,7 +119,7 @@ fn a_return_is_not_yet_a_success() {
     expect(&with_column("status", ["ok", "timeout", "ok"]).replace(",op,", ",type,"), "", 0, "valid");
     let events = "event,client,op,value,ok\ncall,1,write,1,\nreturn,1,write,1,true\ncall,1,write,2,\n\
                   return,1,write,2,false\ncall,2,read,,\nreturn,2,read,1,true\n";
-    expect(events, "", 0, "(1 crashed)");
+    expect(events, "", 0, "(1 with an unknown outcome)");
 }
 
 #[test]

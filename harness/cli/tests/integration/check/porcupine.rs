@@ -68,7 +68,11 @@ fn the_errors_of_versioned_puts_are_observations() {
         (vec![created.clone(), versioned_put("b", 3, "ErrNoKey")], 1),
         (vec![created.clone(), versioned_put("b", 1, "ErrVersion")], 1),
         (vec![created.clone(), versioned_get("", 0, "ErrNoKey")], 1),
-        (vec![created.clone(), versioned_put("b", 1, "ErrMaybe"), versioned_get("a", 1, "OK")], 0),
+        (vec![created.clone(), versioned_put("b", 1, "ErrMaybe"), versioned_get("b", 2, "OK")], 0),
+        (vec![created.clone(), versioned_put("b", 0, "ErrMaybe"), versioned_get("a", 1, "OK")], 0),
+        (vec![created.clone(), versioned_put("b", 1, "ErrMaybe"), versioned_get("a", 1, "OK")], 1),
+        (vec![created.clone(), versioned_put("b", 1, "ErrTimeout"), versioned_get("a", 1, "OK")], 0),
+        (vec![created.clone(), versioned_get("", 0, "ErrVersion")], 1),
         (vec![created, versioned_put("b", 0, "ErrMaybe"), versioned_get("b", 2, "OK")], 1),
     ] {
         serial(&operations).expect("check h", status, "valid: versioned-kv");
@@ -117,7 +121,7 @@ fn false_is_ambiguous_if_a_cas_and_another_operation_have_it() {
         (json!({"Op": "read"}), json!({"Ok": true, "Value": 3})),
     ]);
     case.expect("check h", 254, "--rename false=info");
-    case.expect("check h --rename false=info", 0, "2 crashed");
+    case.expect("check h --rename false=info", 0, "2 with an unknown outcome)");
     case.expect("check h --rename false=fail", 1, "2 failed");
     case.expect("check h --rename false=ok", 1, "2 ok, 1 failed");
 }
@@ -134,6 +138,13 @@ fn events_are_paired_by_their_ids() {
         ]);
         Case::new(&events.to_string())
     };
-    history(2).expect("check h", 0, "1 crashed");
+    history(2).expect("check h", 0, "1 with an unknown outcome)");
     history(3).expect("check h", 1, "returned 3");
+}
+
+#[test]
+fn the_format_of_the_logs_is_not_that_of_the_operations() {
+    let case = serial(&[versioned_put("a", 0, "OK"), versioned_get("a", 1, "OK")]);
+    case.expect("check h --format porcupine", 254, "need no --format");
+    case.expect("check h", 0, "valid");
 }

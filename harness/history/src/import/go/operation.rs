@@ -26,11 +26,15 @@ const TO: &[&str] = &["arg2", "to", "new", "newvalue"];
 
 /// The kind of error for a missing key.
 const MISSING: &str = "key-does-not-exist";
+/// The kind of error for a key that has another version than expected.
+const WRONG_VERSION: &str = "precondition-failed";
+/// The result of a versioned put that has either taken effect or been refused.
+const MAYBE: &str = "maybe";
 
 /// The errors with which a system refuses a request because of its data: our kind, and the words for it.
 const REFUSALS: [(&str, &[&str]); 3] = [
     (MISSING, &["errnokey", "nokey", "errnotfound", "notfound", "errkeynotfound", "keynotfound"]),
-    ("precondition-failed", &["errversion", "errversionmismatch", "versionmismatch", "errcasfailed"]),
+    (WRONG_VERSION, &["errversion", "errversionmismatch", "versionmismatch", "errcasfailed"]),
     ("empty", &["errempty", "empty"]),
 ];
 
@@ -68,11 +72,20 @@ impl Operation<'_> {
         let name = self.read_name(effects);
         let is_read = READS.contains(&name.as_str());
         let is_write = WRITES.contains(&name.as_str());
+        let has_outcome = self.output.peek(SUCCESS).or(self.output.peek(ERROR)).is_some();
+        let is_maybe = self.take_maybe(is_write, effects);
         let is_missing = self.read_outcome(&name, effects);
         let argument = self.take_argument(&name);
         let mut result = self.output.take(VALUE, Field::Output);
         if is_missing {
             result = Some(Value::Null);
+        }
+        if is_maybe {
+            result = Some(MAYBE.into());
+        }
+        // Another member says whether a cas has succeeded, so this zero is only the member that reads use.
+        if name == "cas" && has_outcome {
+            result.take_if(|result| is_zero(result));
         }
 
         let has_version = self.input.peek(VERSION).is_some();
@@ -117,6 +130,22 @@ impl Operation<'_> {
         }
     }
 
+    /// Takes the error `ErrMaybe` of a versioned put, and returns whether it was there.
+    ///
+    /// A client of the labs returns that error if it has sent a put again and the server has refused the copy. So unlike a put
+    /// that timed out, this one cannot take effect after it has returned.
+    fn take_maybe(&mut self, is_write: bool, effects: &Effects<'_>) -> bool {
+        let Some(error) = self.output.peek(ERROR) else {
+            return false;
+        };
+        let is_versioned_put = is_write && self.input.peek(VERSION).is_some();
+        let is_maybe = is_versioned_put && is_one_of(error, &["errmaybe"]) && !effects.renames_outcome(error);
+        if is_maybe {
+            self.output.take(ERROR, Field::Error);
+        }
+        is_maybe
+    }
+
     /// Gives the record the outcome that the output states. Returns whether it is a read that has found no such key.
     fn read_outcome(&mut self, name: &str, effects: &Effects<'_>) -> bool {
         if self.output.peek(&["unknown"]).is_some_and(Value::is_boolean) {
@@ -142,6 +171,10 @@ impl Operation<'_> {
         if is_read && kind == MISSING {
             self.output.replace(SUCCESS, Value::Bool(true));
             return true;
+        }
+        // A get of the labs expects no version, so it cannot be refused for one. Their model checks the value that it has returned.
+        if is_read && kind == WRONG_VERSION && self.input.peek(VERSION).is_some_and(is_zero) {
+            return is_missing;
         }
         self.set("type", "fail");
         self.set("error", kind);

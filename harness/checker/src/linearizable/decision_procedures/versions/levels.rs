@@ -72,7 +72,7 @@ fn named(op: &VersionedOp) -> Result<Option<u64>, ()> {
             version.checked_add(1).map(Some).ok_or(())
         }
         VersionedOp::Write(_, Some(version)) => version.checked_add(1).map(Some).ok_or(()),
-        VersionedOp::Write(_, None) => Ok(None),
+        VersionedOp::Write(_, None) | VersionedOp::Attempt(..) => Ok(None),
         VersionedOp::Cas(at, _, returned) => match at.checked_add(1) {
             Some(next) if returned.is_none_or(|returned| returned == next) => {
                 next.checked_add(1).map(Some).ok_or(())
@@ -97,6 +97,9 @@ impl Levels {
         };
         if task.calls.iter().any(without_version) {
             return Err(Stop::Abstain("a write returned no version"));
+        }
+        if task.calls.iter().any(|call| matches!(call.op, VersionedOp::Attempt(..))) {
+            return Err(Stop::Abstain("a cas did not say whether it took effect"));
         }
         let mut levels = Self::empty(task, base)?;
         for (at, call) in task.calls.iter().enumerate() {
@@ -152,7 +155,7 @@ impl Levels {
                 None => self.above.entry(level).or_default().push(Above::Refused(span)),
             },
             (VersionedOp::Refused(_), None, true) => self.refused_elsewhere.push(span),
-            (VersionedOp::Refused(_) | VersionedOp::Read(_), _, false) => {}
+            (VersionedOp::Refused(_) | VersionedOp::Read(_), _, false) | (VersionedOp::Attempt(..), ..) => {}
             (VersionedOp::Read(found), Some(level), true) => {
                 self.read(level, found.map(|(value, _)| value), span)?
             }
