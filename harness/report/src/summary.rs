@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_history::verdict::{TestVerdict, WriteCounts};
 use ordalia_store::record::{
-    CLIENTS, ConfinedPath, EXCEPTIONS, LEFT_OUT, NEVER_FIRED, NOT_COMPARED, RunInfo, STATUS, UNOPTIMISED_NOTE,
+    CLIENTS, ConfinedPath, EXCEPTIONS, LEFT_OUT, NEVER_FIRED, NOT_COMPARED, RunInfo, SPARED, STATUS,
+    UNOPTIMISED_NOTE,
 };
 use serde::Deserialize;
 use serde_json::Value;
@@ -50,6 +51,7 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Con
     lines.extend(loaded.info.as_ref().and_then(final_leaders));
     lines.extend(loaded.info.as_ref().and_then(|info| info.reads_aimed).map(aimed_reads));
     lines.extend(loaded.verdict.as_ref().and_then(never_fired));
+    lines.extend(loaded.verdict.as_ref().and_then(spared));
     lines.extend(loaded.verdict.as_ref().and_then(not_compared));
     lines.extend(loaded.missing.iter().map(|missing| format!("note        {}", one_line(missing))));
     if let Some(finding) = explanation {
@@ -124,6 +126,14 @@ fn exceptions(verdict: &TestVerdict) -> Option<String> {
 fn never_fired(verdict: &TestVerdict) -> Option<String> {
     let names = Vec::<String>::deserialize(verdict.checkers.get("faults")?.details.get(NEVER_FIRED)?).ok()?;
     Some(format!("note        faults waited for triggers that never fired: {}", one_line(&names.join(", "))))
+}
+
+fn spared(verdict: &TestVerdict) -> Option<String> {
+    let changes = Vec::<String>::deserialize(verdict.checkers.get("faults")?.details.get(SPARED)?).ok()?;
+    Some(format!(
+        "note        not tested, because a power loss cannot undo it: {}",
+        one_line(&changes.join("; "))
+    ))
 }
 
 fn not_compared(verdict: &TestVerdict) -> Option<String> {

@@ -22,6 +22,9 @@ use crate::record::{FaultRecord, RunInfo};
 /// The detail of the judgement `faults` with the names of the triggers that never fired. It is absent if there are none.
 pub const NEVER_FIRED: &str = "never_fired";
 
+/// The detail of the judgement `faults` with the unsynced changes that power losses have spared. It is absent if there are none.
+pub const SPARED: &str = "spared";
+
 /// How many faults without effect are named.
 const NAMED: usize = 10;
 
@@ -72,10 +75,37 @@ pub fn judge_faults(info: &RunInfo, schedule: &Schedule, records: &[FaultRecord]
     if !never_fired.is_empty() {
         judgement.detail(NEVER_FIRED, never_fired);
     }
+    let spared = spared(schedule, records);
+    if !spared.is_empty() {
+        judgement.detail(SPARED, spared);
+    }
     judgement.detail("scheduled", schedule.faults.len());
     judgement
         .detail("effective", BTreeMap::from_iter(effective.iter().map(|((_, name), count)| (name, count))));
     judgement
+}
+
+/// What the power losses of a run could not take, in words. The run does not show that the system survives its loss.
+fn spared(schedule: &Schedule, records: &[FaultRecord]) -> BTreeSet<String> {
+    let customs = schedule.faults.iter().filter(|timed| timed.fault.kind() == FaultKind::Custom);
+    let customs = BTreeSet::from_iter(customs.map(|timed| timed.id));
+    let mut spared = BTreeSet::new();
+    let mut has_run_command = false;
+    for record in records {
+        has_run_command |= customs.contains(&record.fault);
+        for of_node in record.evidence.as_array().into_iter().flatten() {
+            let lost = &of_node["lost"];
+            if has_run_command && lost.is_object() {
+                spared.insert("what a node wrote before the command of a custom fault ran on it".to_owned());
+            }
+            for change in lost["kept"].as_array().into_iter().flatten() {
+                if spared.len() < NAMED {
+                    spared.extend(change.as_str().map(str::to_owned));
+                }
+            }
+        }
+    }
+    spared
 }
 
 /// The triggers for which faults have waited in vain throughout a run, to begin or to end. The drawn faults of the simulator wait
@@ -200,6 +230,23 @@ mod tests {
 
     fn counts(reasons: &[Vec<String>; 2]) -> [usize; 2] {
         [reasons[0].len(), reasons[1].len()]
+    }
+
+    #[test]
+    fn what_a_power_loss_has_spared_is_named() {
+        let loss = |kept: &[&str]| FaultRecord {
+            evidence: serde_json::json!([{"lost": {"kept": kept}}]),
+            ..record(1, Some(true))
+        };
+        let fault =
+            r#"{"id":0,"at_ms":1,"for_ms":1,"kind":"custom","name":"compact","targets":{"nodes":["n1"]}}"#;
+        let schedule =
+            serde_json::from_str(&format!(r#"{{"version":1,"nodes":1,"faults":[{fault}]}}"#)).unwrap();
+        let custom = record(0, Some(true));
+        assert!(spared(&schedule, &[loss(&[]), custom.clone()]).is_empty());
+        assert_eq!(spared(&schedule, &[custom, loss(&[])]).len(), 1);
+        let truncation = "the truncation of a";
+        assert_eq!(Vec::from_iter(spared(&schedule, &[loss(&[truncation])])), [truncation]);
     }
 
     #[test]

@@ -67,7 +67,7 @@ pub use directory::{
     write_whole,
 };
 pub use error::RecordError;
-pub use evidence::{NEVER_FIRED, judge_faults};
+pub use evidence::{NEVER_FIRED, SPARED, judge_faults};
 pub use executable::{UNOPTIMISED_NOTE, binary_checksum, is_optimised};
 pub use experiment::{Control, Experiment, Repeats};
 pub use fault_records::read_fault_records;

@@ -72,6 +72,8 @@ pub(super) struct UnsyncedFile {
     synced: SyncedParts,
     /// For a file that was mapped for writing: its contents then, or at a later sync.
     image: Option<Image>,
+    /// Whether it was truncated since its last full sync in a way that cannot be undone.
+    pub has_kept_truncation: bool,
     /// Whether its last sync has failed.
     pub has_failed: bool,
     /// Whether it was in the data directory at one of the calls in this log.
@@ -88,6 +90,7 @@ impl UnsyncedFile {
             resize_bytes: 0,
             synced: SyncedParts::default(),
             image: None,
+            has_kept_truncation: false,
             has_failed: false,
             is_data,
         }
@@ -153,6 +156,7 @@ impl UnsyncedFile {
         }
         // The order of stores through a mapping is not known, and a part that was synced alone must not be cut off again.
         if self.is_mapped() || !self.synced.is_empty() || self.syncs_writes() {
+            self.has_kept_truncation |= length < length_before && !self.syncs_writes();
             self.note_length(length_before);
             return Ok(());
         }
@@ -192,6 +196,7 @@ impl UnsyncedFile {
         let start = offsets.start - offsets.start % MAX_PAGE_BYTES;
         let end = offsets.end.min(length).next_multiple_of(MAX_PAGE_BYTES).min(length);
         if start == 0 && end == length {
+            self.has_kept_truncation = false;
             self.writes.clear();
             self.write_bytes = 0;
             self.synced = SyncedParts::default();

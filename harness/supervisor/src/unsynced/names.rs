@@ -28,6 +28,15 @@ struct Listing {
     entries: BTreeMap<OsString, Held>,
 }
 
+/// What a power loss has done with the names.
+#[derive(Debug, Default)]
+pub(super) struct Undone {
+    /// The number of creations, renames and removals that were undone.
+    pub count: usize,
+    /// The paths at which another entry has taken the durable place of a directory. That is never undone.
+    pub replaced_directories: Vec<PathBuf>,
+}
+
 /// A place in the tree: a directory, and a name in it.
 type Place<'a> = (Inode, &'a OsStr);
 
@@ -164,8 +173,8 @@ impl Names {
         tree
     }
 
-    /// Undoes the changes of names that are not durable, and returns their number. `entries` are the present ones.
-    pub(super) fn undo(&mut self, data: &DataDirectory, entries: &[Entry]) -> io::Result<usize> {
+    /// Undoes the changes of names that are not durable. `entries` are the present ones.
+    pub(super) fn undo(&mut self, data: &DataDirectory, entries: &[Entry]) -> io::Result<Undone> {
         let top = Inode::new(&data.path().metadata()?);
         self.sync_implicitly(data, top, entries);
         if let Some(why) = &self.doubt {
@@ -205,7 +214,9 @@ impl Names {
                 held.copy_to(&path)?;
             }
         }
-        Ok(vacated.len() + self.undo_removals(&plan)?)
+        let count = vacated.len() + self.undo_removals(&plan)?;
+        let replacements = entries.iter().filter(|entry| plan.replaces_directory(entry));
+        Ok(Undone { count, replaced_directories: replacements.map(|entry| entry.path.clone()).collect() })
     }
 
     /// Brings back the files and directories whose removal is not durable, and returns their number.
@@ -320,6 +331,11 @@ impl<'a> Plan<'a> {
 
     fn is_in_place(&self, entry: &Entry) -> bool {
         self.tree.get(&place(entry)).is_some_and(|held| held.inode == Inode::new(&entry.metadata))
+    }
+
+    fn replaces_directory(&self, entry: &Entry) -> bool {
+        let Some(durable) = self.tree.get(&place(entry)) else { return false };
+        !self.is_in_place(entry) && durable.handle.metadata().is_ok_and(|metadata| metadata.is_dir())
     }
 
     /// Whether an inode lives on under a new name. Then a copy at its old one would double it.

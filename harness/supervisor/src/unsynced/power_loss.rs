@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Unsynced;
 use super::file::{Resizes, Undo, UnsyncedFile};
+use super::names::Undone;
 use crate::data::{Entry, Inode};
 
 /// The most files that [`Lost`] names in each of its lists.
@@ -52,9 +53,19 @@ pub struct Lost {
     /// The files that may have kept unsynced data, by their paths in the data directory. Each has a sentence that says why.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub unfollowed: BTreeMap<String, String>,
+    /// Unsynced changes that have survived because they cannot be undone, such as `the truncation of journal`. A disk may keep
+    /// them too, so the power loss is a possible one, but it does not show that the node survives their loss.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub kept: Vec<String>,
 }
 
 impl Lost {
+    fn add_kept(&mut self, change: String) {
+        if self.kept.len() < MAX_NAMED {
+            self.kept.push(change);
+        }
+    }
+
     fn add_unfollowed(&mut self, path: &str, why: &str) {
         if self.unfollowed.len() < MAX_NAMED {
             self.unfollowed.insert(path.to_owned(), why.to_owned());
@@ -96,11 +107,15 @@ impl Unsynced {
         lost.unseen = self.unseen.take();
         let names = match &mut self.names {
             Some(names) if with_names => names.undo(&self.data, &entries),
-            _ => Ok(0),
+            _ => Ok(Undone::default()),
         };
         self.mapped_for_reading.clear();
         self.sync_all();
-        lost.names = names?;
+        let names = names?;
+        lost.names = names.count;
+        for path in names.replaced_directories {
+            lost.add_kept(format!("the replacement of the directory {}", path.display()));
+        }
         Ok(lost)
     }
 
@@ -121,6 +136,11 @@ impl Unsynced {
             let names = paths.get(&inode).map_or(&[][..], Vec::as_slice);
             if !file.has_changes() || names.is_empty() && !file.is_data {
                 continue;
+            }
+            if file.has_kept_truncation
+                && let Some(path) = names.first()
+            {
+                lost.add_kept(format!("the truncation of {path}"));
             }
             // Stores cannot be counted, and writes outside of the data were not.
             lost.writes_seen += u64::from(file.is_mapped() || !file.is_data);

@@ -91,3 +91,23 @@ fn a_directory_that_the_kernel_syncs_keeps_its_names() {
     machine.supervisor.lose_power(Loss::Everything, true, 0).unwrap();
     assert_eq!(machine.read("new"), if has_attribute { "x" } else { "absent" });
 }
+
+#[needs("python3")]
+#[test]
+fn a_power_loss_names_the_changes_that_it_cannot_undo() {
+    let map = "import mmap; f = open('a', O_RDWR); m = mmap.mmap(f, 1); ftruncate(f, 1)";
+    for (script, expected) in [
+        ("rmdir('d'); mkdir('d')".to_owned(), &["the replacement of the directory d"][..]),
+        ("rmdir('d'); mkdir('d'); flush('.')".to_owned(), &[]),
+        (map.to_owned(), &["the truncation of a"]),
+        (format!("{map}; fsync(f)"), &[]),
+    ] {
+        let machine = Machine::new();
+        fs::create_dir(machine.path("d")).unwrap();
+        fs::write(machine.path("a"), "abc").unwrap();
+        machine.supervisor.declare_durable();
+        machine.python(&format!("{PRELUDE}{script}"));
+        let lost = machine.supervisor.lose_power(Loss::Everything, true, 0).unwrap();
+        assert_eq!(lost.kept, expected, "{script}");
+    }
+}
