@@ -47,6 +47,12 @@ impl SimEnvironment {
         }
     }
 
+    /// The choice that gives all of these environments.
+    pub(super) fn common_to(environments: &[Environment]) -> Self {
+        let gives_all = |choice: &Self| environments.iter().all(|found| choice.fixed() == Some(*found));
+        Self::ALL.into_iter().find(gives_all).unwrap_or(Self::Random)
+    }
+
     /// The sentence that tells the reader of a comparison about the network.
     pub(super) fn note(self) -> String {
         let Some(Environment { link, sync, .. }) = self.fixed() else {
@@ -77,5 +83,17 @@ impl FromStr for SimEnvironment {
     fn from_str(text: &str) -> Result<Self, String> {
         let found = Self::ALL.into_iter().find(|environment| environment.name() == text);
         found.ok_or_else(|| unknown("environment", text, Self::ALL.map(Self::name)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn stored_runs_have_a_named_environment_only_if_all_have_it() {
+        let zones = SimEnvironment::Zones.fixed().unwrap();
+        assert_eq!(SimEnvironment::common_to(&[zones, zones]), SimEnvironment::Zones);
+        assert_eq!(SimEnvironment::common_to(&[zones, Environment::default()]), SimEnvironment::Random);
     }
 }

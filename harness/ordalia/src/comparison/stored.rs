@@ -8,10 +8,10 @@ use ordalia_store::metrics::comparison::{Comparison, Entry};
 use ordalia_store::plan::Command;
 use ordalia_store::record::{RunDirectory, RunInfo, TargetSettings};
 
-use super::{Directory, Runs, entry};
+use super::{Directory, Runs, SimEnvironment, entry};
 use crate::Catalog;
 use crate::Failure;
-use crate::run::{info_of, target_of};
+use crate::run::{SimTest, info_of, target_of};
 
 /// Compares stored runs that have a verdict.
 ///
@@ -26,9 +26,19 @@ pub fn stored(
     for run in runs {
         command.word(run.display());
     }
-    let runs = read(runs, command.to_string())?;
+    let mut runs = read(runs, command.to_string())?;
+    runs.notes.extend(environment_note(catalog, &runs));
     let directory = Directory::create(results)?;
     Ok((runs.compare(&directory, results, Verdict::Valid)?, directory))
+}
+
+/// States the network of simulated runs. `None` for real runs, and for those of a target that this program does not have.
+fn environment_note(catalog: &Catalog, runs: &Runs) -> Option<String> {
+    let mut environments = Vec::new();
+    for (_, run) in &runs.entries {
+        environments.push(SimTest::read(catalog, run.root()).ok()?.settings.environment);
+    }
+    Some(SimEnvironment::common_to(&environments).note())
 }
 
 /// Reads the runs and sorts them into sides. Runs are on the same side if their target, options, bugs and build are the
