@@ -124,3 +124,17 @@ fn an_empty_run_has_metrics() {
     assert_eq!((metrics.ok, metrics.ok_per_s, metrics.availability, metrics.latency), (0, 0.0, 0.0, None));
     assert_eq!((metrics.messages_per_op, metrics.elections), (None, None));
 }
+
+#[test]
+fn availability_is_the_share_of_the_time_outside_of_outages() {
+    let availability = metrics().availability;
+    assert!((availability - (1.0 - 0.401 / 2.0)).abs() < 1e-9, "{availability}");
+}
+
+#[test]
+fn a_run_is_saturated_if_most_operations_began_late() {
+    let mut metrics = metrics();
+    assert!(!metrics.is_saturated());
+    metrics.latency.as_mut().unwrap().intended.as_mut().unwrap().p50_us = 5e6;
+    assert!(metrics.is_saturated());
+}
