@@ -4,8 +4,8 @@ use ordalia_store::plan::{PlanError, TestPlan};
 
 /// The available targets, workloads and faults.
 pub trait PlanCatalog {
-    /// The default workload of a target.
-    fn workload_of(&self, target: &str) -> Option<String>;
+    /// The defaults of a target, with its workload. All settings are open if the target does not exist.
+    fn defaults(&self, target: &str) -> TestPlan;
 
     /// Checks that the targets, workloads and faults of a plan exist and are possible together.
     ///

@@ -20,6 +20,7 @@ mod parse;
 mod results;
 mod run;
 mod search;
+mod settings;
 mod shrink;
 mod sim;
 mod target;
@@ -49,10 +50,11 @@ pub use results::{
 };
 pub use run::RunArgs;
 pub use search::SearchArgs;
+pub use settings::{BudgetArgs, TestArgs};
 pub use shrink::{ManyTestsArgs, ShrinkArgs};
 pub use sim::SimArgs;
 pub use target::{NewCommand, TargetCommand};
-pub use test::{BudgetArgs, DisplayArgs, InvariantArgs, JobsArgs, OutputArgs, TargetArgs, TestArgs};
+pub use test::{DisplayArgs, JobsArgs, OutputArgs, TargetArgs};
 
 /// Test distributed systems under faults, with real processes or in a deterministic simulator.
 #[derive(Debug, Parser)]

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use ordalia_node::{Declaration, DeclaredOption, OptionInfo};
 use ordalia_runner::placement::installed_program;
 use ordalia_runner::target::{Samples, System, Target};
-use ordalia_store::plan::{Rate, TestPlan};
+use ordalia_store::plan::TestPlan;
 use ordalia_store::record::Programs;
 use ordalia_vocabulary::txn;
 
@@ -109,30 +109,23 @@ impl Described {
             options: usual.options.iter().map(option).chain(of_site).chain(level).collect(),
             bugs: &[],
         };
-        Ok(Self { source, directory, defaults: defaults(&usual, &info), info, usual })
+        let defaults = defaults(&usual, &info, &directory);
+        Ok(Self { source, directory, defaults, info, usual })
     }
 }
 
-fn defaults(file: &Description, info: &Declaration) -> TestPlan {
-    let given = &file.defaults;
+/// The table `[defaults]`, completed with a workload and a number of nodes. `directory` is that of the file.
+fn defaults(file: &Description, info: &Declaration, directory: &Path) -> TestPlan {
+    let given = &file.defaults.0;
     let (counted, has_rest) = file.counted();
     let is_supported = |request: &str| info.supports.iter().any(|kind| kind == request);
     let fitting = WORKLOADS.iter().find(|(request, _)| is_supported(request)).unwrap_or(&WORKLOADS[1]).1;
     let usual_nodes = if has_rest { counted.saturating_add(1).max(3) } else { counted };
     TestPlan {
         workload: Some(given.workload.clone().unwrap_or_else(|| fitting.to_owned())),
-        nodes: file
-            .listed_nodes()
-            .map(|count| count as u16)
-            .or(given.nodes.map(u16::from))
-            .or(Some(usual_nodes)),
-        concurrency: given.concurrency,
-        rate: given.rate.map(|rate| Rate(Some(rate))),
-        keys: given.keys.map(|keys| keys.get().into()),
-        faults: given.faults.clone(),
-        fault_interval: given.fault_interval.map(|span| span.0),
-        client_timeout: given.client_timeout.map(|span| span.0),
-        ..TestPlan::default()
+        nodes: file.listed_nodes().map(|count| count as u16).or(given.nodes).or(Some(usual_nodes)),
+        schedule: given.schedule.as_ref().map(|schedule| directory.join(schedule)),
+        ..given.clone()
     }
 }
 

@@ -21,5 +21,5 @@ pub use generator::{Context, Generator, Next, Op, Thread};
 pub use interpreter::{Interpreter, Invocation, Poll, SuspendedLoad};
 pub use probe::Probe;
 pub use routing::Routing;
-pub use shape::{Bursts, LoadShape, MAX_KEYS};
+pub use shape::{Bursts, LoadShape, MAX_KEYS, MAX_TXN_LENGTH, MAX_WRITES_PER_KEY};
 pub use workload::{Completion, Reply, Workload, WorkloadInfo, WorkloadSettings, unsupported};

@@ -10,10 +10,10 @@ pub const MAX_KEYS: u64 = 10_000;
 const MAX_BYTES: u64 = 1 << 20;
 
 /// The most reads and writes in one transaction.
-const MAX_STEPS: u64 = 1_000;
+pub const MAX_TXN_LENGTH: u64 = 1_000;
 
 /// The highest limit for the writes of one key.
-const MAX_WRITES: u64 = 1_000_000_000;
+pub const MAX_WRITES_PER_KEY: u64 = 1_000_000_000;
 
 /// The longest time from one burst to the next: an hour.
 const LONGEST_LULL_MS: u64 = 3_600_000;
@@ -63,8 +63,8 @@ impl LoadShape {
         };
         within("keys", self.keys, MAX_KEYS)?;
         within("value-size", self.value_bytes, MAX_BYTES)?;
-        within("max-txn-length", self.max_txn_length, MAX_STEPS)?;
-        within("max-writes-per-key", self.max_writes_per_key, MAX_WRITES)?;
+        within("max-txn-length", self.max_txn_length, MAX_TXN_LENGTH)?;
+        within("max-writes-per-key", self.max_writes_per_key, MAX_WRITES_PER_KEY)?;
         let Some(Bursts { every_ms, for_ms }) = self.bursts else { return Ok(()) };
         within("every_ms of bursts", Some(every_ms), LONGEST_LULL_MS)?;
         within("for_ms of bursts", Some(for_ms), every_ms)

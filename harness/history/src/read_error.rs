@@ -11,7 +11,7 @@ const EXPECTED: &str =
 /// The reason for which a history beyond this many bytes is refused.
 pub fn too_large(bytes: u64) -> String {
     format!(
-        "the history needs more than {} MB by this line; raise --memory, or check a part of it",
+        "the history needs more than {} MB by this line; raise --check-memory, or check a part of it",
         bytes >> 20
     )
 }

@@ -100,7 +100,7 @@ impl Reporter<'_> {
                 visualization,
                 operations: loaded.depicted(),
                 faults: &loaded.windows,
-                clients: loaded.info.as_ref().map(|info| info.concurrency),
+                clients: loaded.info.as_ref().map(|info| info.concurrency()),
                 numbering: None,
                 back: Some("index.html"),
                 hints: &[],

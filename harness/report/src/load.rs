@@ -134,7 +134,7 @@ impl Loaded {
     }
 
     pub(crate) fn names(&self) -> Names {
-        Names { concurrency: self.info.as_ref().map(|info| info.concurrency as u64) }
+        Names { concurrency: self.info.as_ref().map(|info| info.concurrency() as u64) }
     }
 
     /// An operation that the verdict cites, by the index of its invocation in the history.

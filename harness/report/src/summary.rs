@@ -101,7 +101,7 @@ fn final_leaders(info: &RunInfo) -> Option<String> {
     let names = Vec::from_iter(info.final_leaders.iter().map(ToString::to_string));
     let led = names.len();
     let names = if names.is_empty() { "none".to_owned() } else { names.join(", ") };
-    info.leaders_in_turn.then(|| {
+    info.plan.leaders_in_turn.then(|| {
         format!("leaders     the final reads were answered under {led} of {} nodes: {names}", info.nodes)
     })
 }

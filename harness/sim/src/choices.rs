@@ -22,7 +22,7 @@ impl SimSettings {
             ("max-writes-per-key", number(shape.max_writes_per_key)),
             ("leaders-in-turn", self.leaders_in_turn.then(|| "yes".to_owned())),
             ("aimed-reads", self.aimed_reads.then(|| "yes".to_owned())),
-            ("value-bytes", number(shape.value_bytes)),
+            ("value-size", number(shape.value_bytes)),
             ("burst-every-ms", number(shape.bursts.map(|bursts| bursts.every_ms))),
             ("burst-ms", number(shape.bursts.map(|bursts| bursts.for_ms))),
             ("client-timeout-ms", Some(span::in_ms(self.client_timeout).to_string())),

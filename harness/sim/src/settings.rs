@@ -4,10 +4,9 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use ordalia_generator::{LoadShape, WorkloadSettings};
-use ordalia_history::nanos;
 use ordalia_nemesis::Schedule;
 use ordalia_node::Assumptions;
-use ordalia_store::plan::{Concurrency, PlanError, Rate, TestPlan};
+use ordalia_store::plan::{Concurrency, Mode, PlanError, Rate, TestPlan};
 use ordalia_store::record::{RunInfo, TargetSettings};
 use serde::{Deserialize, Serialize};
 
@@ -119,7 +118,6 @@ pub struct SimSettings {
     /// time.
     pub liveness: Duration,
     /// Whether the invariants of the nodes are checked. A violation ends the run.
-    #[serde(default = "yes")]
     pub invariants: bool,
     /// If set, only the invariant of this name is checked, with those that share its check.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -166,16 +164,7 @@ impl SimSettings {
     /// # Errors
     /// Fails at the first value that is not possible. The message says what was expected.
     pub fn check(&self) -> Result<(), PlanError> {
-        let plan = TestPlan {
-            nodes: Some(self.nodes),
-            concurrency: Some(Concurrency::Total(self.concurrency)),
-            rate: Some(Rate(self.rate)),
-            time_limit: Some(self.time_limit),
-            client_timeout: Some(self.client_timeout),
-            liveness: Some(self.liveness),
-            ..TestPlan::default()
-        };
-        plan.check()?;
+        self.plan().check()?;
         self.environment.check()?;
         self.shape.check().map_err(|why| PlanError::new("shape", why))?;
         let schedule = |why: String| PlanError::new("schedule", why);
@@ -183,25 +172,41 @@ impl SimSettings {
         self.schedule.check_fits(self.nodes).map_err(|error| schedule(error.to_string()))
     }
 
+    /// These settings as a plan. Its faults are open, because the schedule is stored beside the plan.
+    pub fn plan(&self) -> TestPlan {
+        TestPlan {
+            mode: Mode::Sim,
+            target: self.target.name.clone(),
+            options: self.target.options.clone(),
+            bugs: self.target.bugs.clone(),
+            seeds: self.seed.into(),
+            nodes: Some(self.nodes),
+            concurrency: Some(Concurrency::Total(self.concurrency)),
+            rate: Some(Rate(self.rate)),
+            keys: self.shape.keys,
+            value_size: self.shape.value_bytes,
+            max_txn_length: self.shape.max_txn_length,
+            max_writes_per_key: self.shape.max_writes_per_key,
+            time_limit: Some(self.time_limit),
+            client_timeout: Some(self.client_timeout),
+            liveness: Some(self.liveness),
+            leaders_in_turn: self.leaders_in_turn,
+            aimed_reads: self.aimed_reads,
+            invariant: self.invariant.clone(),
+            no_invariants: !self.invariants,
+            ..TestPlan::default()
+        }
+    }
+
     /// The record of a run with these settings, as far as it is known before the run. `assumes` are the assumptions of the target.
     pub fn info(&self, assumes: Assumptions) -> RunInfo {
-        let milliseconds = |span: Duration| nanos(span) / 1_000_000;
         let beyond = self.schedule.beyond(&assumes);
         RunInfo {
             target: self.target.clone(),
             seed: self.seed,
             nodes: self.nodes,
-            concurrency: self.concurrency,
-            rate: self.rate,
-            keys: self.shape.keys,
-            value_bytes: self.shape.value_bytes,
-            max_txn_length: self.shape.max_txn_length,
-            max_writes_per_key: self.shape.max_writes_per_key,
-            time_limit_ms: milliseconds(self.time_limit),
-            client_timeout_ms: milliseconds(self.client_timeout),
-            liveness_ms: Some(milliseconds(self.liveness)),
+            plan: self.plan(),
             simulated: true,
-            aimed_reads: self.aimed_reads,
             assumptions: Some(assumes.to_string()),
             beyond_assumptions: beyond.into_iter().map(|kind| kind.name().to_owned()).collect(),
             ..RunInfo::default()
@@ -223,9 +228,4 @@ impl SimSettings {
         let Self { seed, concurrency: threads, nodes, rate, shape, .. } = *self;
         WorkloadSettings { seed, threads, nodes, rate, shape }
     }
-}
-
-/// For tests that were stored before invariants were added.
-const fn yes() -> bool {
-    true
 }

@@ -105,7 +105,7 @@ impl<'i> File<'_, 'i> {
             Some(key) => {
                 let source = self.reader.source;
                 let mut text = unknown("key", key.get_ref(), KEYS);
-                if Key::named(key.get_ref()).is_some() {
+                if Key::find(key.get_ref()).is_some() {
                     text = format!("the key {:?} belongs in [matrix] or [defaults]", key.get_ref());
                 }
                 Err(source.wrong(source.line(key.span().start), text))
@@ -237,12 +237,13 @@ impl<'i> File<'_, 'i> {
         if table.is_empty() && what != "defaults" {
             return Err(source.wrong(self.reader.line(value), format!("the table {what} is empty")));
         }
-        let known = Key::ALL.map(Key::name);
         let read = table.iter().map(|(name, value)| {
-            let key = Key::named(name.get_ref());
+            let key = Key::find(name.get_ref());
             let line = source.line(name.span().start);
             let what = format!("key of [{what}]");
-            let key = key.ok_or_else(|| source.wrong(line, unknown(&what, name.get_ref(), known)))?;
+            let key = key.ok_or_else(|| {
+                source.wrong(line, unknown(&what, name.get_ref(), Key::all().map(Key::name)))
+            })?;
             Ok((key, self.reader.choices(key, value)?))
         });
         read.collect()

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::error::{FileError, Source};
-use super::setting::{Choice, Key, Reader, Setting};
+use super::setting::{CellValue, Choice, Key, Reader};
 use crate::Cell;
-use ordalia_store::plan::{PlanError, Seeds, TestPlan};
+use ordalia_store::plan::{PlanError, SETTINGS, Seeds, TestPlan};
 
 /// The maximum number of cells and of jobs. A larger number is probably a mistake.
 const MAX_CELLS: usize = 20_000;
@@ -62,8 +62,8 @@ fn make(
     let mut all = defaults.clone();
     all.extend(given.clone());
     let mut plan = TestPlan::default();
-    for (key, choice) in &all {
-        choice.setting.clone().apply(*key, &mut plan);
+    for choice in all.values() {
+        choice.value.clone().apply(&mut plan);
     }
     let missing = |what: &str, example: &str| {
         reader.source.wrong(line, format!("expected {what}, here or in [defaults], such as {example}"))
@@ -74,9 +74,10 @@ fn make(
     if plan.seeds.is_empty() {
         return Err(missing("seeds", "seeds = \"0..20\""));
     }
-    if plan.workload.is_none() {
-        plan.workload = reader.catalog.workload_of(&plan.target);
-    }
+    // The name of a cell has its workload, and a budget is divided by the time limits. Other defaults apply when a test runs.
+    let of_target = reader.catalog.defaults(&plan.target);
+    plan.workload = plan.workload.or(of_target.workload);
+    plan.time_limit = plan.time_limit.or(of_target.time_limit);
     plan.time_limit = Some(plan.time_limit());
     Ok(ParsedCell { line: *at, cell: Cell { name: name(&plan, given), plan }, from: all })
 }
@@ -87,39 +88,28 @@ fn name(plan: &TestPlan, given: &Combination) -> String {
     parts.extend(plan.workload.clone());
     parts.extend(plan.faults.clone());
     parts.extend(plan.nodes.map(|nodes| format!("n{nodes}")));
-    let short = |key: Key| match (key, &given.get(&key)?.setting) {
-        (_, Setting::Concurrency(clients)) => Some(format!("c{clients}")),
-        (_, Setting::Rate(rate)) => Some(format!("r{rate}")),
-        (Key::TimeLimit, Setting::Span(span)) => Some(format!("t{span:?}")),
-        (Key::FaultInterval, Setting::Span(span)) => Some(format!("every {span:?}")),
-        (Key::ClientTimeout, Setting::Span(span)) => Some(format!("timeout {span:?}")),
-        (_, Setting::Span(span)) => Some(format!("liveness {span:?}")),
-        (_, Setting::Schedule(file, _)) => Some(file.display().to_string()),
-        (Key::BeyondAssumptions, Setting::Switch(true)) => Some("beyond assumptions".to_owned()),
-        (Key::Draw, Setting::Switch(true)) => Some("drawn".to_owned()),
-        _ => None,
-    };
-    // Baselines refer to cells by these names, so the order must not change.
-    let keys = [
-        Key::Concurrency,
-        Key::Rate,
-        Key::TimeLimit,
-        Key::FaultInterval,
-        Key::ClientTimeout,
-        Key::Liveness,
-        Key::Schedule,
-        Key::BeyondAssumptions,
-        Key::Draw,
-    ];
-    parts.extend(keys.into_iter().filter_map(short));
+    // Baselines refer to cells by their names, so the order must not change.
+    for (position, setting) in SETTINGS.iter().enumerate() {
+        let name = setting.spec.name;
+        let is_named_above = ["workload", "faults", "nodes"].contains(&name);
+        if is_named_above || !given.contains_key(&Key::Setting(position)) {
+            continue;
+        }
+        let Some(text) = setting.get(plan) else { continue };
+        parts.push(match (setting.spec.short, setting.spec.value_name) {
+            (Some(letter), _) => format!("{letter}{text}"),
+            (None, Some(_)) => format!("{name} {text}"),
+            (None, None) => name.to_owned(),
+        });
+    }
     parts.join(" · ")
 }
 
 /// Removes the cells that an exclusion matches, or only some of their seeds. False if it matches nothing.
 pub(super) fn exclude(cells: &mut Vec<ParsedCell>, exclusion: &Choices) -> bool {
     let seeds: Option<BTreeSet<u64>> = exclusion.get(&Key::Seeds).map(|choices| {
-        let seeds = choices.iter().filter_map(|choice| match &choice.setting {
-            Setting::Seeds(seeds) => Some(seeds.clone()),
+        let seeds = choices.iter().filter_map(|choice| match &choice.value {
+            CellValue::Seeds(seeds) => Some(seeds.clone()),
             _ => None,
         });
         seeds.flatten().collect()
@@ -150,17 +140,22 @@ impl ParsedCell {
     /// Whether this cell has the values of all keys of an exclusion, except its seeds.
     fn is_matched_by(&self, exclusion: &Choices) -> bool {
         let mut keys = exclusion.iter().filter(|(key, _)| **key != Key::Seeds);
-        keys.all(|(key, choices)| choices.iter().any(|choice| self.has(*key, &choice.setting)))
+        keys.all(|(key, choices)| choices.iter().any(|choice| self.has(&choice.value, *key)))
     }
 
-    fn has(&self, key: Key, setting: &Setting) -> bool {
-        match (key, setting) {
-            (Key::Options, Setting::Options(options)) => {
-                options.iter().all(|(name, value)| self.cell.plan.options.get(name) == Some(value))
+    fn has(&self, value: &CellValue, key: Key) -> bool {
+        let plan = &self.cell.plan;
+        match value {
+            CellValue::Options(options) => {
+                options.iter().all(|(name, value)| plan.options.get(name) == Some(value))
             }
-            (Key::Mode, Setting::Mode(mode)) => self.cell.plan.mode == *mode,
-            (Key::Workload, Setting::Text(workload)) => self.cell.plan.workload.as_ref() == Some(workload),
-            _ => self.from.get(&key).is_some_and(|choice| choice.setting == *setting),
+            CellValue::Mode(mode) => plan.mode == *mode,
+            CellValue::Setting(position, other) => {
+                SETTINGS[*position].get(plan) == SETTINGS[*position].get(other)
+            }
+            CellValue::Target(_) | CellValue::Seeds(_) => {
+                self.from.get(&key).is_some_and(|choice| choice.value == *value)
+            }
         }
     }
 }

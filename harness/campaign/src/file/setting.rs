@@ -1,95 +1,82 @@
 //! The keys of a cell, and their values.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
-use std::str::FromStr;
-use std::time::Duration;
+use std::path::{Path, PathBuf};
 
 use toml::Spanned;
 use toml::de::{DeArray, DeInteger, DeTable, DeValue};
 
 use super::error::{FileError, Source};
 use crate::PlanCatalog;
-use ordalia_store::plan::{Concurrency, Mode, Rate, Seeds, TestPlan, span, unknown};
+use ordalia_store::plan::{Mode, SETTINGS, Seeds, TestPlan, unknown};
 use ordalia_store::record::read_text;
 
 /// The maximum number of seeds of a cell. A larger number is probably a mistake.
 const MAX_SEEDS: u64 = 1_000_000;
 
-ordalia_node::named! {
-    /// A key of a cell. The order is that of the matrix: the last key changes fastest.
-    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-    pub(super) enum Key {
-        Mode = "mode",
-        Target = "target",
-        Options = "options",
-        Workload = "workload",
-        Faults = "faults",
-        Nodes = "nodes",
-        Concurrency = "concurrency",
-        Rate = "rate",
-        FaultInterval = "fault-interval",
-        TimeLimit = "time-limit",
-        ClientTimeout = "client-timeout",
-        Liveness = "liveness",
-        Schedule = "schedule",
-        BeyondAssumptions = "beyond-assumptions",
-        Draw = "draw",
-        Seeds = "seeds",
+/// A key of a cell. The order is that of the matrix: the last key changes fastest.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Key {
+    Mode,
+    Target,
+    Options,
+    /// The setting at this position of [`SETTINGS`].
+    Setting(usize),
+    Seeds,
+}
+
+impl Key {
+    pub fn all() -> impl Iterator<Item = Self> {
+        let settings = (0..SETTINGS.len()).map(Self::Setting);
+        [Self::Mode, Self::Target, Self::Options].into_iter().chain(settings).chain([Self::Seeds])
+    }
+
+    /// Looks up a key. As for all settings, an underscore counts as a hyphen.
+    pub fn find(name: &str) -> Option<Self> {
+        let name = name.replace('_', "-");
+        Self::all().find(|key| key.name() == name)
+    }
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Mode => "mode",
+            Self::Target => "target",
+            Self::Options => "options",
+            Self::Setting(position) => SETTINGS[position].spec.name,
+            Self::Seeds => "seeds",
+        }
     }
 }
 
 /// A value of a key.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Setting {
+pub(super) enum CellValue {
     Mode(Mode),
     /// A plan with only a target.
     Target(Box<TestPlan>),
     Options(BTreeMap<String, String>),
-    Nodes(u16),
-    Concurrency(Concurrency),
-    Rate(Rate),
+    /// A position in [`SETTINGS`], and a plan with only that setting.
+    Setting(usize, Box<TestPlan>),
     Seeds(BTreeSet<u64>),
-    Span(Duration),
-    /// A file, and the checksum of its content.
-    Schedule(PathBuf, String),
-    /// The value of a key that is true or false, and false by default.
-    Switch(bool),
-    /// The name of a workload, or a list of faults.
-    Text(String),
 }
 
-impl Setting {
-    /// Sets the value of a key in a plan. Options must be set after their target.
-    pub fn apply(self, key: Key, plan: &mut TestPlan) {
+impl CellValue {
+    /// Sets the value in a plan. Options must be set after their target.
+    pub fn apply(self, plan: &mut TestPlan) {
         match self {
-            Setting::Mode(mode) => plan.mode = mode,
-            Setting::Target(other) => {
+            Self::Mode(mode) => plan.mode = mode,
+            Self::Target(other) => {
                 let TestPlan { target, options, bugs, executable, hosts, .. } = *other;
                 *plan = TestPlan { target, options, bugs, executable, hosts, ..std::mem::take(plan) };
             }
-            Setting::Options(options) => plan.options.extend(options),
-            Setting::Nodes(nodes) => plan.nodes = Some(nodes),
-            Setting::Concurrency(concurrency) => plan.concurrency = Some(concurrency),
-            Setting::Rate(rate) => plan.rate = Some(rate),
-            Setting::Seeds(seeds) => plan.seeds = seeds.into_iter().collect(),
-            Setting::Schedule(file, checksum) => {
-                plan.schedule = Some(file);
-                plan.schedule_checksum = Some(checksum);
+            Self::Options(options) => plan.options.extend(options),
+            Self::Setting(position, other) => {
+                SETTINGS[position].copy(plan, &other);
+                if other.schedule_checksum.is_some() {
+                    plan.schedule_checksum = other.schedule_checksum;
+                }
             }
-            Setting::Switch(on) if key == Key::Draw => plan.draw = on,
-            Setting::Switch(on) => plan.beyond_assumptions = on,
-            Setting::Text(text) if key == Key::Workload => plan.workload = Some(text),
-            Setting::Text(text) => plan.faults = Some(text),
-            Setting::Span(span) => {
-                let field = match key {
-                    Key::FaultInterval => &mut plan.fault_interval,
-                    Key::ClientTimeout => &mut plan.client_timeout,
-                    Key::Liveness => &mut plan.liveness,
-                    _ => &mut plan.time_limit,
-                };
-                *field = Some(span);
-            }
+            Self::Seeds(seeds) => plan.seeds = seeds.into_iter().collect(),
         }
     }
 }
@@ -98,7 +85,7 @@ impl Setting {
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Choice {
     pub line: usize,
-    pub setting: Setting,
+    pub value: CellValue,
 }
 
 /// Parses values.
@@ -142,41 +129,46 @@ impl Reader<'_> {
     }
 
     fn choice(&self, key: Key, value: &Value<'_>) -> Result<Choice, FileError> {
-        let setting = match key {
-            Key::Mode => Setting::Mode(self.mode(value)?),
-            Key::Target => {
-                let text = self.text(value, "target", "a target such as \"NAME --option VALUE\"")?;
-                let plan = TestPlan::default().with_target(&text);
-                let mut plan = plan.map_err(|why| self.source.wrong(self.line(value), why))?;
-                if let Some(directory) = self.source.path.parent().filter(|_| TestPlan::is_file(&plan.target))
-                {
-                    plan.target = directory.join(&plan.target).display().to_string();
-                }
-                Setting::Target(Box::new(plan))
-            }
-            Key::Options => Setting::Options(self.options(value)?),
-            Key::Workload => Setting::Text(self.text(value, "workload", "a workload's name")?),
-            Key::Faults => Setting::Text(self.faults(value)?),
-            Key::Nodes => {
-                let expected = "a number from 1 to 1000";
-                let nodes = integer(value).and_then(|nodes| u16::try_from(nodes).ok());
-                let nodes = nodes.filter(|nodes| TestPlan::SIZES.contains(nodes));
-                Setting::Nodes(nodes.ok_or_else(|| self.unexpected(value, "nodes", expected))?)
-            }
-            Key::Concurrency => Setting::Concurrency(self.number(value, key)?),
-            Key::Rate => Setting::Rate(self.number(value, key)?),
-            Key::FaultInterval | Key::TimeLimit | Key::ClientTimeout | Key::Liveness => {
-                let text = self.text(value, key.name(), "a duration such as \"10s\"")?;
-                Setting::Span(span::parse(&text).map_err(|why| self.because(value, key, &why))?)
-            }
-            Key::Schedule => self.schedule(value)?,
-            Key::BeyondAssumptions | Key::Draw => {
-                let on = value.get_ref().as_bool();
-                Setting::Switch(on.ok_or_else(|| self.unexpected(value, key.name(), "true or false"))?)
-            }
-            Key::Seeds => Setting::Seeds(self.seeds(value)?),
+        let parsed = match key {
+            Key::Mode => CellValue::Mode(self.mode(value)?),
+            Key::Target => CellValue::Target(Box::new(self.target(value)?)),
+            Key::Options => CellValue::Options(self.options(value)?),
+            Key::Setting(position) => CellValue::Setting(position, Box::new(self.setting(position, value)?)),
+            Key::Seeds => CellValue::Seeds(self.seeds(value)?),
         };
-        Ok(Choice { line: self.line(value), setting })
+        Ok(Choice { line: self.line(value), value: parsed })
+    }
+
+    /// A path in the file is relative to the file's directory.
+    fn beside_file(&self, path: &Path) -> PathBuf {
+        self.source.path.parent().unwrap_or(Path::new("")).join(path)
+    }
+
+    /// A plan with only this target.
+    fn target(&self, value: &Value<'_>) -> Result<TestPlan, FileError> {
+        let text = self.text(value, "target", "a target such as \"NAME --option VALUE\"")?;
+        let mut plan =
+            TestPlan::default().with_target(&text).map_err(|why| self.source.wrong(self.line(value), why))?;
+        if TestPlan::is_file(&plan.target) {
+            plan.target = self.beside_file(Path::new(&plan.target)).display().to_string();
+        }
+        Ok(plan)
+    }
+
+    /// A plan with only the setting at this position of [`SETTINGS`].
+    fn setting(&self, position: usize, value: &Value<'_>) -> Result<TestPlan, FileError> {
+        let key = Key::Setting(position);
+        let text = scalar(value)
+            .ok_or_else(|| self.unexpected(value, key.name(), "a text, a number, true or false"))?;
+        let mut plan = TestPlan::default();
+        SETTINGS[position].set(&mut plan, &text).map_err(|why| self.because(value, key, &why))?;
+        if let Some(schedule) = &mut plan.schedule {
+            *schedule = self.beside_file(schedule);
+            let content =
+                read_text(schedule).map_err(|error| self.because(value, key, &error.to_string()))?;
+            plan.schedule_checksum = Some(format!("{:08x}", crc32fast::hash(content.as_bytes())));
+        }
+        Ok(plan)
     }
 
     fn because(&self, value: &Value<'_>, key: Key, why: &str) -> FileError {
@@ -195,17 +187,6 @@ impl Reader<'_> {
         Mode::named(&text).ok_or_else(|| self.source.wrong(self.line(value), unknown("mode", &text, names)))
     }
 
-    fn faults(&self, value: &Value<'_>) -> Result<String, FileError> {
-        let text = self.text(value, "faults", "names such as \"kill,partition\", or \"none\"")?;
-        Ok(text.split(',').map(str::trim).collect::<Vec<_>>().join(","))
-    }
-
-    /// A number in the format of the command line, written as a text or a number.
-    fn number<T: FromStr<Err = String>>(&self, value: &Value<'_>, key: Key) -> Result<T, FileError> {
-        let text = scalar(value).ok_or_else(|| self.unexpected(value, key.name(), "a number or a text"))?;
-        text.parse().map_err(|why: String| self.because(value, key, &why))
-    }
-
     fn options(&self, value: &Value<'_>) -> Result<BTreeMap<String, String>, FileError> {
         let expected = "a table such as {reads = \"local\"}";
         let table: &DeTable<'_> =
@@ -216,18 +197,6 @@ impl Reader<'_> {
             Ok((name, text))
         });
         pairs.collect()
-    }
-
-    /// The file of a schedule. Its path is relative to the campaign's file.
-    fn schedule(&self, value: &Value<'_>) -> Result<Setting, FileError> {
-        let text = self.text(value, "schedule", "the path of a recorded schedule")?;
-        let path =
-            self.source.path.parent().map_or_else(|| text.clone().into(), |directory| directory.join(&text));
-        let content = read_text(&path);
-        let content =
-            content.map_err(|error| self.source.wrong(self.line(value), format!("schedule: {error}")))?;
-        let checksum = format!("{:08x}", crc32fast::hash(content.as_bytes()));
-        Ok(Setting::Schedule(path, checksum))
     }
 
     fn seeds(&self, value: &Value<'_>) -> Result<BTreeSet<u64>, FileError> {

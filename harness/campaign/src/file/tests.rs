@@ -11,8 +11,9 @@ use ordalia_store::plan::{Mode, PlanError, TestPlan, unknown};
 struct Fake;
 
 impl PlanCatalog for Fake {
-    fn workload_of(&self, target: &str) -> Option<String> {
-        Some(if target == "kv" { "register" } else { "rounds" }.to_owned())
+    fn defaults(&self, target: &str) -> TestPlan {
+        let workload = if target == "kv" { "register" } else { "rounds" };
+        TestPlan { workload: Some(workload.to_owned()), ..TestPlan::default() }
     }
 
     fn check(&self, plan: &TestPlan) -> Result<(), PlanError> {

@@ -1,14 +1,13 @@
 //! The arguments of `check`.
 
 use std::path::PathBuf;
-use std::time::Duration;
 
 use clap::Args;
 use ordalia_checker::Budget;
 use ordalia_checker::transactions::Level;
-use ordalia_store::plan::{bytes, span};
+use ordalia_store::plan::TestPlan;
 
-use super::{DisplayArgs, ImportArgs};
+use super::{BudgetArgs, DisplayArgs, ImportArgs};
 
 /// The arguments of `check`.
 #[derive(Debug, Args)]
@@ -42,12 +41,8 @@ pub struct CheckArgs {
     /// The level to check, as soon as it is known from its name or from the directory of the test.
     #[arg(skip)]
     pub level: Option<Level>,
-    /// Time limit; beyond it the verdict is unknown [default: 60s]
-    #[arg(short, long, value_name = "TIME", value_parser = span::parse)]
-    pub time_limit: Option<Duration>,
-    /// Memory limit; beyond it the verdict is unknown [default: 1GB]
-    #[arg(long, value_name = "BYTES", value_parser = bytes::parse)]
-    pub memory: Option<u64>,
+    #[command(flatten)]
+    pub limits: BudgetArgs,
     #[command(flatten)]
     pub display: DisplayArgs,
     /// Write an HTML page that shows the violation; for a test of Jepsen or Maelstrom, the whole report
@@ -76,9 +71,6 @@ impl CheckArgs {
 
     /// The limits of each check.
     pub fn budget(&self) -> Budget {
-        Budget {
-            time: self.time_limit.unwrap_or(Duration::from_secs(60)),
-            memory_bytes: self.memory.unwrap_or(1_000_000_000),
-        }
+        self.limits.overriding(TestPlan::default()).budget()
     }
 }

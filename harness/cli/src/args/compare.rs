@@ -73,13 +73,13 @@ impl CompareArgs {
             .iter()
             .filter_map(|side| catalog.startable(&TestPlan::default().with_target(side).ok()?.target).ok())
             .collect();
-        let mut plan = sides.iter().fold(self.test.plan(Mode::Real), |plan, side| side.with_usual(plan));
+        let mut plan = sides.iter().fold(self.test.plan(Mode::Real), |plan, side| side.with_defaults(plan));
         let workload = plan.workload.as_deref().or(sides.first().map(|side| side.workload()));
         if let Some(workload) = workload.and_then(|name| catalog.find_workload(name).ok()) {
-            plan = ordalia::run::with_usual_rate(plan, &workload);
+            plan = ordalia::run::with_default_rate(plan, &workload);
         }
         let plan = plan.with_real_defaults();
         let mode = if self.sim { Mode::Sim } else { Mode::Real };
-        TestPlan { mode, liveness: self.test.checks.liveness, seeds: self.seeds.clone().into(), ..plan }
+        TestPlan { mode, liveness: self.test.plan(mode).liveness, seeds: self.seeds.clone().into(), ..plan }
     }
 }

@@ -13,7 +13,7 @@ pub struct HostArgs {
     #[arg(long, value_name = "HOSTS", value_delimiter = ',')]
     hosts: Vec<String>,
     /// The same, from a file with one host in each line
-    #[arg(long, alias = "nodes-file", value_name = "FILE", conflicts_with = "hosts", value_parser = listed)]
+    #[arg(long, value_name = "FILE", conflicts_with = "hosts", value_parser = listed)]
     hosts_file: Option<Listed>,
 }
 

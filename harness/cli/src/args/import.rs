@@ -5,7 +5,7 @@ use ordalia_history::edn::Keys;
 use ordalia_history::{FIELDS, Import};
 use ordalia_store::plan::unknown;
 
-/// The memory that a history may take, in bytes. A larger value of `--memory` raises it.
+/// The memory that a history may take, in bytes. A larger value of `--check-memory` raises it.
 const HISTORY_BYTES: u64 = 4 << 30;
 
 /// How a history is read.
@@ -13,7 +13,7 @@ const HISTORY_BYTES: u64 = 4 << 30;
 #[command(next_help_heading = "Reading")]
 pub struct ImportArgs {
     /// Format of the file
-    #[arg(long, alias = "from", value_enum, default_value_t = Format::Auto)]
+    #[arg(long, value_enum, default_value_t = Format::Auto)]
     format: Format,
     /// Name that a field has in the file, such as time=t_ns; can be repeated
     #[arg(long = "map", value_name = "FIELD=NAME", value_delimiter = ',', value_parser = field)]
@@ -63,12 +63,12 @@ fn field(text: &str) -> Result<(String, String), String> {
 }
 
 impl ImportArgs {
-    /// Whether this value of `--memory` allows a larger history than usual.
+    /// Whether this value of `--check-memory` allows a larger history than usual.
     pub fn raises_limit(memory: u64) -> bool {
         memory > HISTORY_BYTES
     }
 
-    /// The settings of the reader. `memory` is the value of `--memory`.
+    /// The settings of the reader. `memory` is the value of `--check-memory`.
     pub fn import(&self, memory: u64) -> Import {
         use ordalia_history::Format::{Cobra, Csv, Dbcop, Edn, Jepsen, Jsonl, Plume, Porcupine};
         Import {

@@ -12,7 +12,7 @@ pub struct ServeArgs {
     #[arg(long, value_name = "DIR", default_value = "results")]
     pub results: PathBuf,
     /// Address to listen at; beyond loopback, requests need the token that is printed
-    #[arg(long, alias = "bind", value_name = "IP", default_value = "127.0.0.1")]
+    #[arg(long, value_name = "IP", default_value = "127.0.0.1")]
     pub host: IpAddr,
     /// Port; 0 takes a free one
     #[arg(short, long, default_value_t = 8080)]

@@ -12,6 +12,15 @@ use super::Cli;
 const PROGRAM: [&str; 2] = ["--maelstrom", "--bin"];
 /// Flags without a meaning here: the logs and the messages are always kept.
 const NEEDLESS: [&str; 3] = ["--log-stderr", "--log-net-send", "--log-net-recv"];
+/// Flags that have another name here.
+const RENAMED: [(&str, &str); 6] = [
+    ("--consistency-models", "--level"),
+    ("--key-count", "--keys"),
+    ("--nemesis", "--faults"),
+    ("--nemesis-interval", "--fault-interval"),
+    ("--node-count", "--nodes"),
+    ("--nodes-file", "--hosts-file"),
+];
 /// Flags whose values are seconds without a unit.
 const SECONDS: [&str; 3] = ["--time-limit", "-t", "--nemesis-interval"];
 
@@ -62,7 +71,8 @@ fn separate(command: &clap::Command, words: Vec<OsString>) -> (Vec<OsString>, Ve
             None => others.push(word),
             Some(flag) if NEEDLESS.contains(&flag) => {}
             Some(flag) => {
-                flags.push(if flag == "--consistency-models" { "--level" } else { flag }.into());
+                let renamed = RENAMED.iter().find(|(theirs, _)| *theirs == flag);
+                flags.push(renamed.map_or(flag, |(_, ours)| ours).into());
                 if takes_next(command, flag) {
                     flags.extend(words.next().map(|value| our_value(flag, value)));
                 }

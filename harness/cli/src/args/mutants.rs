@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::Args;
 use ordalia_store::plan::span;
 
-use super::{DisplayArgs, InvariantArgs, JobsArgs, TestArgs};
+use super::{DisplayArgs, JobsArgs, TestArgs};
 
 /// The arguments of `mutants`.
 #[derive(Debug, Args)]
@@ -41,8 +41,6 @@ pub struct MutantsArgs {
     pub keep: Option<PathBuf>,
     #[command(flatten)]
     pub test: TestArgs,
-    #[command(flatten)]
-    pub invariants: InvariantArgs,
     #[command(flatten)]
     pub display: DisplayArgs,
 }

@@ -9,9 +9,10 @@ use ordalia::Catalog;
 use ordalia::catalog::{Startable, SystemEntry};
 use ordalia_history::verdict::text::printable;
 use ordalia_node::Declaration;
-use ordalia_store::plan::TestPlan;
+use ordalia_store::plan::{Mode, TestPlan};
 
 use super::examples::with_examples;
+use super::settings::fit_to_mode;
 use super::{CheckArgs, Cli, Command};
 
 /// The commands that take the options of targets.
@@ -78,13 +79,14 @@ pub fn parser(catalog: &Catalog, target: Option<&Declaration>) -> Result<clap::C
         let default = |target: Arg| target.required(false).default_value(catalog.default_target().to_owned());
         parser = parser.mut_subcommand(name, |command| command.mut_arg("target", default));
     }
-    parser = parser.mut_subcommand("search", super::search::with_drawn_defaults);
-    for (name, simulated) in
-        [("run", false), ("search", false), ("compare", false), ("sim", true), ("mutants", true)]
+    for (name, mode) in
+        [("run", Mode::Real), ("search", Mode::Real), ("sim", Mode::Sim), ("mutants", Mode::Sim)]
     {
-        parser =
-            parser.mut_subcommand(name, |command| command.mut_args(|arg| with_own_default(arg, simulated)));
+        parser = parser.mut_subcommand(name, |command| fit_to_mode(command, mode));
     }
+    parser = parser.mut_subcommand("search", super::search::with_drawn_defaults);
+    // A sweep honours this flag, although a single simulated test cannot.
+    parser = parser.mut_subcommand("sim", |command| command.mut_arg("fail-fast", |flag| flag.hide(false)));
     Ok(parser)
 }
 
@@ -106,20 +108,6 @@ fn file_among(catalog: &Catalog, words: &[OsString]) -> Result<Option<SystemEntr
         }
         _ => Ok(None),
     }
-}
-
-/// Keeps one of the two defaults in a help text such as `[default: 3n; simulated: random]`.
-fn with_own_default(arg: Arg, simulated: bool) -> Arg {
-    let help = arg.get_help().map(ToString::to_string).unwrap_or_default();
-    let Some((text, (real, virtually))) = help
-        .split_once("[default: ")
-        .and_then(|(text, default)| Some((text, default.split_once("; simulated: ")?)))
-    else {
-        return arg;
-    };
-    let own = if simulated { virtually.trim_end_matches(']') } else { real };
-    let help = format!("{text}[default: {own}]");
-    arg.help(help)
 }
 
 /// Checks that no option of a target has the name of an option of the command.
@@ -183,8 +171,6 @@ fn given(catalog: &Catalog, matches: &ArgMatches) -> BTreeMap<String, String> {
 
 #[cfg(test)]
 mod tests {
-    use ordalia_store::plan::{Mode, TestPlan};
-
     use super::*;
 
     fn plan(words: &[&str]) -> TestPlan {

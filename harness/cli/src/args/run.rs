@@ -20,18 +20,6 @@ pub struct RunArgs {
     /// Run up to this number of tests with consecutive seeds, and stop at the first that is not valid
     #[arg(long, value_name = "NUMBER", default_value_t = 1, help_heading = "Test", value_parser = clap::value_parser!(u64).range(1..))]
     pub test_count: u64,
-    /// End the test at the first violation
-    #[arg(long, help_heading = "Test")]
-    pub fail_fast: bool,
-    /// At the end, let each node lead and answer the final reads, so that clients see a follower whose state is wrong
-    #[arg(long, help_heading = "Test")]
-    pub leaders_in_turn: bool,
-    /// Read a written key at once from a node that lags or has just led, so that clients see a short-lived stale answer
-    #[arg(long, help_heading = "Test")]
-    pub aimed_reads: bool,
-    /// Draw the faults and the load from the seed, as far as they are not given; `search` runs such tests
-    #[arg(long, help_heading = "Test")]
-    pub draw: bool,
     /// Repeat a stored run with its settings and its faults
     #[arg(long, value_name = "RUN", conflicts_with = "seed", help_heading = "Test")]
     pub repeat: Option<PathBuf>,
@@ -44,9 +32,6 @@ pub struct RunArgs {
     /// Test the nodes of another build of this program; the fault upgrade changes them to this build
     #[arg(long, value_name = "FILE", help_heading = "Test")]
     pub executable: Option<PathBuf>,
-    /// Connect the nodes without proxies; then link faults such as partitions are not possible
-    #[arg(long, help_heading = "Faults")]
-    pub direct: bool,
     #[command(flatten)]
     pub hosts: HostArgs,
     #[command(flatten)]
@@ -59,11 +44,6 @@ impl RunArgs {
         TestPlan {
             executable: self.executable.clone(),
             hosts: self.hosts.all(),
-            direct: self.direct,
-            draw: self.draw,
-            fail_fast: self.fail_fast,
-            leaders_in_turn: self.leaders_in_turn,
-            aimed_reads: self.aimed_reads,
             seeds: self.seed.map(Seeds::from).unwrap_or_default(),
             ..self.target.plan(&self.test, Mode::Real)
         }

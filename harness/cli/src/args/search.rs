@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use ordalia_store::plan::{Mode, Seeds, TestPlan};
+use ordalia_store::plan::{Mode, Seeds, Setting, TestPlan};
 
 use super::{HostArgs, ManyTestsArgs, OutputArgs, TargetArgs, TestArgs};
 
@@ -42,15 +42,17 @@ impl SearchArgs {
 
 /// Corrects the defaults in the help of the flags that `search` shares with `run`.
 pub(super) fn with_drawn_defaults(command: clap::Command) -> clap::Command {
-    const DRAWN: [&str; 6] = ["concurrency", "rate", "keys", "client_timeout", "faults", "fault_interval"];
-    command.mut_args(|arg| {
-        let default = match arg.get_id().as_str() {
-            "time_limit" => "8s for each test",
+    const DRAWN: [&str; 6] = ["concurrency", "rate", "keys", "client-timeout", "faults", "fault-interval"];
+    command.mut_args(|flag| {
+        let Some(setting) = Setting::find(flag.get_id().as_str()) else { return flag };
+        let default = match setting.spec.name {
+            // A search always draws.
+            "draw" => return flag.hide(true),
+            "time-limit" => "8s for each test",
             "workload" | "nodes" => "that of a target file; drawn for a built-in target",
             name if DRAWN.contains(&name) => "that of a target file, or drawn for each test",
-            _ => return arg,
+            _ => return flag,
         };
-        let help = arg.get_help().map(ToString::to_string).unwrap_or_default();
-        arg.help(format!("{}[default: {default}]", help.split("[default: ").next().unwrap_or_default()))
+        flag.help(super::settings::help(setting, Some(default)))
     })
 }

@@ -8,7 +8,7 @@ use clap::Args;
 use ordalia_campaign::shard::Shard;
 use ordalia_store::plan::{Mode, Seeds, TestPlan, span};
 
-use super::{InvariantArgs, JobsArgs, OutputArgs, TargetArgs, TestArgs};
+use super::{JobsArgs, OutputArgs, TargetArgs, TestArgs};
 
 /// The arguments of `sim`.
 #[derive(Debug, Args)]
@@ -17,8 +17,6 @@ pub struct SimArgs {
     pub target: TargetArgs,
     #[command(flatten)]
     pub test: TestArgs,
-    #[command(flatten)]
-    pub invariants: InvariantArgs,
     /// Run one test for each seed from A to B, B excluded [default: 0..100]
     #[arg(
         long,
@@ -59,9 +57,6 @@ pub struct SimArgs {
     pub shard: Option<Shard>,
     #[command(flatten, next_help_heading = "Seeds")]
     pub jobs: JobsArgs,
-    /// Stop at the first failing seed
-    #[arg(long, help_heading = "Failures")]
-    pub fail_fast: bool,
     /// Shrink the test of --repeat or --seed if it fails, as a sweep does
     #[arg(long, help_heading = "Failures")]
     pub shrink: bool,
@@ -78,7 +73,11 @@ pub struct SimArgs {
 impl SimArgs {
     /// The plan of the tests.
     pub fn plan(&self) -> TestPlan {
-        let plan = self.target.plan(&self.test, Mode::Sim);
-        self.invariants.plan(plan)
+        TestPlan { fail_fast: false, ..self.target.plan(&self.test, Mode::Sim) }
+    }
+
+    /// Whether the sweep stops at its first failing seed. The flag is not for a single test, whose history is checked at its end.
+    pub fn fails_fast(&self) -> bool {
+        self.test.plan(Mode::Sim).fail_fast
     }
 }

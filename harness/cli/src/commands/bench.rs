@@ -154,7 +154,7 @@ fn measure_target(
 
 /// The metrics of the load of a run, without the warm-up.
 fn metrics(directory: &RunDirectory, clients: usize, proxied: bool, warm_up: f64) -> anyhow::Result<Metrics> {
-    let info: RunInfo = read_json(&directory.run_json(), "the settings of a run")?;
+    let info = RunInfo::read(&directory.run_json())?;
     let load = info.phases.iter().find(|phase| phase.name == "load").context("the run has no load")?;
     let begin = load.start_ns + ((load.end_ns - load.start_ns) as f64 * warm_up) as u64;
     let operations = pair(&read_history(&directory.history())?.events)?;

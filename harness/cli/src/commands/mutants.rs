@@ -19,7 +19,7 @@ pub fn mutants(catalog: &Catalog, args: &MutantsArgs) -> Outcome {
     let mutants = Mutant::all(catalog, args.target.as_deref(), &args.bugs)?;
     let search = Search {
         catalog,
-        plan: args.invariants.plan(args.test.plan(Mode::Sim)),
+        plan: args.test.plan(Mode::Sim),
         seeds: args.seeds,
         rounds: args.rounds,
         sample: args.sample,

@@ -3,11 +3,10 @@
 use std::io::Write;
 
 use ordalia::Catalog;
-use ordalia::run::{info_of, judge_run, plan_of};
+use ordalia::run::{info_of, judge_run};
 use ordalia_checker::TestVerdict;
 use ordalia_generator::WorkloadSettings;
-use ordalia_store::plan::TestPlan;
-use ordalia_store::record::{RunDirectory, RunInfo};
+use ordalia_store::record::RunDirectory;
 
 use crate::args::ReportArgs;
 use crate::exit::Outcome;
@@ -23,18 +22,20 @@ pub fn report(catalog: &Catalog, args: &ReportArgs) -> Outcome {
     let directory = RunDirectory::open(&args.run)?.locked()?;
     let info = info_of(&directory)?;
     super::consent::ask_before_judging(&directory, &info.programs, args.yes)?;
-    let RunInfo { seed, concurrency: threads, nodes, rate, .. } = info;
-    let settings = WorkloadSettings { seed, threads, nodes, rate, ..WorkloadSettings::default() };
+    let settings = WorkloadSettings {
+        seed: info.seed,
+        threads: info.concurrency(),
+        nodes: info.nodes,
+        rate: info.rate(),
+        ..WorkloadSettings::default()
+    };
     let workload = if info.workload == Interactive::NAME {
         Box::new(Interactive)
     } else {
         catalog.find_workload(&info.workload)?.with_programs(&info.programs, &settings)
     };
     // By default the recorded limits apply, so the verdict stays the same.
-    let plan = plan_of(&info);
-    let check_time = args.budget.check_time.or(plan.check_time);
-    let check_memory = args.budget.check_memory.or(plan.check_memory);
-    let budget = TestPlan { check_time, check_memory, ..plan }.budget();
+    let budget = args.budget.overriding(info.plan.clone()).budget();
     let verdict = judge_run(&directory, &workload.checkers_for(&info.target.options), &budget)?;
     show(catalog, &directory, &verdict, args.json)?;
     #[cfg(feature = "png")]

@@ -23,24 +23,7 @@ use crate::view::{View, waiting};
 /// Runs one test, or with `--test-count` several. The verdict is that of the last one.
 pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
     let plan = match &args.repeat {
-        Some(directory) => {
-            args.target.check_alone(&TestPlan {
-                executable: None,
-                hosts: Vec::new(),
-                fail_fast: false,
-                leaders_in_turn: false,
-                aimed_reads: false,
-                ..args.plan()
-            })?;
-            let mut plan = TestPlan { executable: args.executable.clone(), ..repeated(directory)? };
-            plan.hosts = Some(args.hosts.all()).filter(|hosts| !hosts.is_empty()).unwrap_or(plan.hosts);
-            plan.fail_fast |= args.fail_fast;
-            plan.leaders_in_turn |= args.leaders_in_turn;
-            plan.aimed_reads |= args.aimed_reads;
-            args.target.check_is(&plan.target, catalog.default_target())?;
-            consent::ask_unless_made_here(catalog, directory, &plan, args.yes || args.dry_run)?;
-            plan
-        }
+        Some(directory) => repeated_plan(catalog, directory, args)?,
         None => TestPlan { seeds: args.seed.unwrap_or_else(draw_seed).into(), ..args.plan() },
     };
     let mut first = RealTest::new(catalog, &plan, &args.output.results)?;
@@ -65,6 +48,28 @@ pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
         verdict = run_one(catalog, args, &next, &interrupted)?;
     }
     Ok(Some(verdict))
+}
+
+/// The plan of `--repeat`. The flags may move the test to another build or other hosts, and may make it look more closely.
+fn repeated_plan(catalog: &Catalog, directory: &Path, args: &RunArgs) -> Result<TestPlan, Failure> {
+    let given = args.plan();
+    args.target.check_alone(&TestPlan {
+        executable: None,
+        hosts: Vec::new(),
+        fail_fast: false,
+        leaders_in_turn: false,
+        aimed_reads: false,
+        ..given.clone()
+    })?;
+    let stored = repeated(directory)?;
+    let hosts = if given.hosts.is_empty() { stored.hosts.clone() } else { given.hosts.clone() };
+    let mut plan = TestPlan { executable: given.executable.clone(), hosts, ..stored };
+    for (setting, _) in given.given() {
+        setting.copy(&mut plan, &given);
+    }
+    args.target.check_is(&plan.target, catalog.default_target())?;
+    consent::ask_unless_made_here(catalog, directory, &plan, args.yes || args.dry_run)?;
+    Ok(plan)
 }
 
 fn print_dry_run(test: &RealTest) -> Outcome {

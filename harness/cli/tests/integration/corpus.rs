@@ -201,7 +201,7 @@ const WILD: &[(&str, &[&str], i32, &str)] = &[
     ("04b_", &["--model", "multi-register"], 0, "valid: multi-register"),
     (
         "15_",
-        &["--model", "cas-register", "--time-limit", "5s", "--memory", "16MB"],
+        &["--model", "cas-register", "--check-time", "5s", "--check-memory", "16MB"],
         1,
         "no operation ever wrote",
     ),

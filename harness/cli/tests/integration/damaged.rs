@@ -110,14 +110,14 @@ fn read(directory: &RunDirectory) -> Result<(), Box<dyn Error>> {
     metrics_of(directory)?;
     let settings = WorkloadSettings {
         seed: info.seed,
-        threads: info.concurrency,
+        threads: info.concurrency(),
         nodes: info.nodes,
-        rate: info.rate,
+        rate: info.rate(),
         ..WorkloadSettings::default()
     };
     let workload = ordalia_workloads::ALL.iter().find(|workload| workload.name == info.workload);
     let checkers = workload.map_or(Vec::new(), |workload| (workload.make)(&settings).checkers());
-    judge_directory(directory, &checkers, &info.budget())?;
+    judge_directory(directory, &checkers, &info.plan.budget())?;
     Ok(())
 }
 

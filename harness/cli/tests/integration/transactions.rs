@@ -157,11 +157,11 @@ fn real_time_is_that_of_the_clock_and_not_of_the_file() {
 fn a_long_cycle_needs_no_time_and_a_search_that_gives_up_is_no_pass() {
     let ring: Vec<String> =
         (0..600).map(|at| format!("{at} ok [r {at} []] [append {} 1]", (at + 1) % 600)).collect();
-    Case::serial(&ring.join("; ")).expect("check h --level serializable -t 1ms", 1, "G2-item:");
+    Case::serial(&ring.join("; ")).expect("check h --level serializable --check-time 1ms", 1, "G2-item:");
     let stale: Vec<String> =
         (1..300).map(|at| format!("{at} ok [w x {at}]; {at} ok [r x {}]", at / 2 + 1)).collect();
     Case::serial(&stale.join("; ")).expect(
-        "check h --level strong-session-serializable --memory 1KB",
+        "check h --level strong-session-serializable --check-memory 1KB",
         2,
         "memory",
     );

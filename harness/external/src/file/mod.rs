@@ -17,6 +17,7 @@ pub(crate) use elsewhere::{ComposeSpec, RunningSpec};
 pub(crate) use faults::{CustomSpec, DiskSpec, Faults, MembershipSpec, PowerLossSpec, UpgradeSpec};
 use ordalia_node::NodeId;
 use ordalia_runner::target::Timing;
+use ordalia_store::plan::SettingsTable;
 use ordalia_store::record::{Programs, Reported};
 use serde::Deserialize;
 pub(crate) use source::Source;
@@ -63,7 +64,7 @@ pub(crate) struct Description {
     pub build: Option<Words>,
     pub setup: Option<Words>,
     #[serde(default)]
-    pub defaults: Defaults,
+    pub defaults: SettingsTable,
     #[serde(default)]
     pub options: BTreeMap<String, OptionSpec>,
     #[serde(default)]
@@ -104,19 +105,6 @@ pub(crate) enum Network {
     Auto,
     Proxy,
     Userns,
-}
-
-#[derive(Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Defaults {
-    pub nodes: Option<NonZeroU16>,
-    pub workload: Option<String>,
-    pub concurrency: Option<ordalia_store::plan::Concurrency>,
-    pub rate: Option<f64>,
-    pub keys: Option<NonZeroU16>,
-    pub faults: Option<String>,
-    pub fault_interval: Option<Span>,
-    pub client_timeout: Option<Span>,
 }
 
 #[derive(Debug, Default, Deserialize)]

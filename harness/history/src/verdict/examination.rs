@@ -45,8 +45,7 @@ pub struct KeyExamination {
 /// Explains why the history of a key is not linearizable.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Failure {
-    /// The failure as a finding. It is empty in the files of earlier versions.
-    #[serde(default)]
+    /// The failure as a finding.
     pub finding: Finding,
     /// The operation that cannot be placed, as text.
     pub shown: String,

@@ -11,7 +11,7 @@ use crate::verdict::{Finding, Message, Verdict};
 /// The result of a checker: a verdict with its findings.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
-#[serde(into = "Written", try_from = "Stored")]
+#[serde(into = "Written", from = "Stored")]
 #[cfg_attr(test, schemars(with = "Written"))]
 pub struct Judgement {
     /// Whether the property holds, is violated, or could not be decided.
@@ -145,35 +145,22 @@ impl From<Judgement> for Written {
     }
 }
 
-/// A judgement as this version or an earlier one wrote it. Earlier versions had only `reasons` and `kinds`, and their
-/// `findings` were what is now the detail `locations`.
+/// A judgement as it is read from a file.
 #[derive(Deserialize)]
 struct Stored {
     valid: Verdict,
     #[serde(default)]
-    reasons: Vec<String>,
-    kinds: Option<Vec<String>>,
-    findings: Option<Value>,
+    findings: Vec<Finding>,
     #[serde(flatten)]
     details: Map<String, Value>,
 }
 
-impl TryFrom<Stored> for Judgement {
-    type Error = serde_json::Error;
-
-    fn try_from(stored: Stored) -> Result<Self, Self::Error> {
-        let Stored { valid, reasons, kinds, findings, mut details } = stored;
-        let findings = match (findings, kinds) {
-            (Some(findings), None) => serde_json::from_value(findings)?,
-            (locations, kinds) => {
-                details.extend(locations.map(|locations| ("locations".to_owned(), locations)));
-                // Which reason had which kind was not stored.
-                let kinds = kinds.unwrap_or_default();
-                let kind = |at: usize| kinds.get(at).or(kinds.last()).map_or("", String::as_str);
-                reasons.iter().enumerate().map(|(at, reason)| Finding::new(valid, kind(at), reason)).collect()
-            }
-        };
-        Ok(Self { valid, findings, details })
+impl From<Stored> for Judgement {
+    fn from(stored: Stored) -> Self {
+        let Stored { valid, findings, mut details } = stored;
+        // The reasons are written for people, and follow from the findings.
+        details.remove("reasons");
+        Self { valid, findings, details }
     }
 }
 
@@ -197,17 +184,6 @@ mod tests {
         assert!(failure(&[]).fails_like(&failure(&[])) && !failure(&["lost"]).fails_like(&failure(&[])));
         assert!(!failure(&[]).fails_like(&Judgement::new(Verdict::Unknown)));
         assert_eq!(failure(&["lost", "lost"]).kinds(), ["lost"]);
-    }
-
-    #[test]
-    fn a_judgement_of_an_earlier_version_keeps_its_reasons_and_locations() {
-        let old =
-            json!({"valid": false, "reasons": ["7 was lost"], "kinds": ["lost"], "findings": [{"round": 3}]});
-        let judgement = Judgement::deserialize(old).unwrap();
-        assert_eq!((judgement.reasons(), judgement.kinds()), (vec!["7 was lost".to_owned()], vec!["lost"]));
-        assert_eq!(judgement.details["locations"], json!([{"round": 3}]));
-        let old = json!({"valid": "unknown", "reasons": ["nothing was read"]});
-        assert_eq!(Judgement::deserialize(old).unwrap().reasons(), ["nothing was read"]);
     }
 
     #[test]

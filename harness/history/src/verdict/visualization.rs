@@ -11,8 +11,7 @@ use crate::verdict::{Examination, Failure, Finding, KeyExamination, Shrunk, Verd
 pub struct Visualization {
     /// The verdict on all keys.
     pub verdict: Verdict,
-    /// The findings behind the verdict. The files of earlier versions have none.
-    #[serde(default)]
+    /// The findings behind the verdict.
     pub findings: Vec<Finding>,
     /// The name of the model; empty if it is unknown.
     pub model: String,

@@ -86,7 +86,19 @@ impl<Driver> Test<Driver> {
         self.plan(|plan| plan.bugs.push(name.to_owned()))
     }
 
-    /// Changes any other setting of the plan, such as the rate. Its mode and its seeds are not taken from here.
+    /// Sets any setting by the name and the value of its flag: `set("client-timeout", "300ms")`, `set("aimed-reads", true)`.
+    ///
+    /// # Panics
+    /// Panics if there is no such setting, or if it cannot have this value.
+    #[track_caller]
+    pub fn set(mut self, name: &str, value: impl std::fmt::Display) -> Self {
+        if let Err(error) = self.plan.set(name, &value.to_string()) {
+            panic!("{error}");
+        }
+        self
+    }
+
+    /// Changes the fields of the plan. Its mode and its seeds are not taken from here.
     pub fn plan(mut self, change: impl FnOnce(&mut TestPlan)) -> Self {
         change(&mut self.plan);
         self

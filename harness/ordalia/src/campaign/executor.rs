@@ -11,9 +11,7 @@ use ordalia_node::Assertions;
 use ordalia_runner::Observer;
 use ordalia_store::metrics::{Metrics, metrics_of};
 use ordalia_store::plan::{Mode, TestPlan, span};
-use ordalia_store::record::{
-    ConfinedPath, DirectoryLock, RunDirectory, RunInfo, inside, read_json, write_json,
-};
+use ordalia_store::record::{ConfinedPath, DirectoryLock, RunDirectory, RunInfo, inside, write_json};
 use tokio::sync::watch;
 
 use super::Campaign;
@@ -154,7 +152,7 @@ impl<'a> LocalExecutor<'a> {
         }
         let (directory, verdict) = ran?;
         let metrics = metrics_of(&directory)?;
-        let RunInfo { assertions, .. } = read_json(&directory.run_json(), "the settings of a run")?;
+        let assertions = RunInfo::read(&directory.run_json())?.assertions;
         self.campaign.catalog.draw(&directory)?;
         directory.compress()?;
         let directory = Some(self.relative(directory.root()));
@@ -215,7 +213,7 @@ impl ordalia_campaign::JobExecutor for LocalExecutor<'_> {
             return Ok(());
         }
         let _lock = DirectoryLock::new(&run).map_err(|error| error.to_string())?;
-        let info = read_json::<RunInfo>(&run_json, "the settings of a run");
+        let info = RunInfo::read(&run_json);
         let mut info = info.map_err(|error| error.to_string())?;
         // A complete run keeps its verdict; only the campaign has no record of it.
         if info.heal.is_some() {

@@ -9,8 +9,9 @@ use crate::Failure;
 use crate::run::{RealTest, SimTests};
 
 impl ordalia_campaign::PlanCatalog for Catalog {
-    fn workload_of(&self, target: &str) -> Option<String> {
-        self.startable(target).ok().map(|entry| entry.workload().to_owned())
+    fn defaults(&self, target: &str) -> TestPlan {
+        let Ok(entry) = self.startable(target) else { return TestPlan::default() };
+        entry.with_defaults(TestPlan { workload: Some(entry.workload().to_owned()), ..TestPlan::default() })
     }
 
     fn check(&self, plan: &TestPlan) -> Result<(), PlanError> {

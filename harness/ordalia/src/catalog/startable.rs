@@ -82,9 +82,11 @@ impl Startable {
         }
     }
 
-    /// Fills the settings that `plan` leaves open with the usual ones of this target.
-    pub fn with_usual(&self, plan: TestPlan) -> TestPlan {
-        if let Startable::System(system) = self { plan.or_usual(system.defaults()) } else { plan }
+    /// Fills the settings that `plan` leaves open with the defaults of this target. The workload and the number of nodes stay
+    /// open, because a schedule, a list of hosts or a seed may still decide them.
+    pub fn with_defaults(&self, plan: TestPlan) -> TestPlan {
+        let Startable::System(system) = self else { return plan };
+        plan.or_defaults(&TestPlan { workload: None, nodes: None, ..system.defaults().clone() })
     }
 
     /// The default number of nodes.

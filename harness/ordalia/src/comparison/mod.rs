@@ -168,7 +168,7 @@ impl Sides<'_> {
         }
         let seeds = self.plan.seeds.range().unwrap_or_default();
         command.flag("--seeds", format!("{}..{}", seeds.start, seeds.end));
-        self.plan.write_load(&mut command);
+        self.plan.write_settings(&mut command);
         command.flag_if("--warm-up", self.warm_up.map(span::text));
         if self.plan.mode == Mode::Sim {
             command.word("--sim");

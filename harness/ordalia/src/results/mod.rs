@@ -124,7 +124,7 @@ impl StoredRun {
 
     /// The settings of the run; `None` if the directory has none.
     pub fn info(&self) -> Option<RunInfo> {
-        read_json(&self.file("run.json"), "the settings of a run").ok()
+        RunInfo::read(&self.file("run.json")).ok()
     }
 
     /// The row of the run in a list; `None` if the directory has no run.

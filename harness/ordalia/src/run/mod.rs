@@ -21,7 +21,7 @@ use ordalia_nemesis::{Profile, ProfileError};
 #[cfg(feature = "real")]
 use ordalia_nemesis::{Schedule, Subject, generate_for};
 use ordalia_store::plan::{TestPlan, span, unknown};
-pub use rate::with_usual_rate;
+pub use rate::with_default_rate;
 #[cfg(feature = "real")]
 pub use real::{RealTest, as_usage, block_on, judge_run, runtime};
 #[cfg(feature = "real")]

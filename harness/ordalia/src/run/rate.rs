@@ -14,6 +14,6 @@ pub(super) fn limit(plan: &TestPlan, workload: &WorkloadEntry) -> Option<f64> {
 }
 
 /// The plan with the usual rate of the workload, unless it gives a number.
-pub fn with_usual_rate(plan: TestPlan, workload: &WorkloadEntry) -> TestPlan {
+pub fn with_default_rate(plan: TestPlan, workload: &WorkloadEntry) -> TestPlan {
     TestPlan { rate: limit(&plan, workload).map(|rate| Rate(Some(rate))).or(plan.rate), ..plan }
 }

@@ -15,7 +15,9 @@ use tokio::runtime::Runtime;
 use tokio::sync::watch;
 
 use super::drawn::{Chosen, draw};
-use super::{Resolved, check_schedule, random_schedule, real_scope, resolve, with_usual_rate, wrong_faults};
+use super::{
+    Resolved, check_schedule, random_schedule, real_scope, resolve, with_default_rate, wrong_faults,
+};
 use crate::Catalog;
 use crate::Failure;
 use crate::catalog::Startable;
@@ -56,7 +58,7 @@ impl RealTest {
     pub fn new(catalog: &Catalog, given: &TestPlan, results: &Path) -> Result<Self, Failure> {
         let (entry, resolved) = resolve(catalog, given)?;
         let seed = given.seeds.get(0).unwrap_or_default();
-        let usual = entry.with_usual(given.clone());
+        let usual = entry.with_defaults(given.clone());
         let has_drawn_kinds = given.draw && usual.faults.is_none() && usual.schedule.is_none();
         let (Resolved { workload, schedule, nodes }, plan, profile) = match given.draw {
             true => {
@@ -72,7 +74,7 @@ impl RealTest {
         let nodes = plan.nodes.or(nodes).or(one_on_each_host).unwrap_or(entry.nodes());
         entry.check_size(nodes, &plan.options)?;
         let target = entry.make(&plan)?;
-        let mut plan = with_usual_rate(plan, &workload).with_seed(seed).with_real_defaults();
+        let mut plan = with_default_rate(plan, &workload).with_seed(seed).with_real_defaults();
         plan.nodes = Some(nodes);
         plan.concurrency = plan.concurrency.map(|clients| Concurrency::Total(clients.total(nodes)));
         plan.workload = Some(workload.name.clone());

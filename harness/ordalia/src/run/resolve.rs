@@ -62,7 +62,7 @@ pub(crate) fn resolve(catalog: &Catalog, plan: &TestPlan) -> Result<(Startable, 
     let target = catalog.startable_with(&plan.target, &plan.options)?;
     target.check(catalog, &plan.options, &plan.bugs)?;
     let check_size = |nodes| target.check_size(nodes, &plan.options);
-    let completed = TestPlan { nodes: plan.nodes, ..target.with_usual(plan.clone()) };
+    let completed = TestPlan { nodes: plan.nodes, ..target.with_defaults(plan.clone()) };
     let resolved = settings(catalog, &completed, &target.info(), target.workload(), &check_size)?;
     match &target {
         Startable::Own(own) => check_own(own, plan, resolved.nodes)?,

@@ -27,7 +27,6 @@ use crate::catalog::{Simulator, TargetEntry, WorkloadEntry};
 #[derive(Debug, Serialize, Deserialize)]
 struct SimFile {
     /// [`VERSION`].
-    #[serde(default)]
     version: u32,
     workload: String,
     settings: SimSettings,
@@ -36,19 +35,14 @@ struct SimFile {
     command: Option<String>,
 }
 
-/// The version of the format of `sim.json`. Older versions can be read.
+/// The version of the format of `sim.json`.
 const VERSION: u32 = 1;
 
 /// The version of `sim.json`. It is read first, because other versions may have other members.
 #[derive(Deserialize)]
 struct Versioned {
-    #[serde(default = "first_version")]
+    #[serde(default)]
     version: Value,
-}
-
-/// The version of files that name none.
-fn first_version() -> Value {
-    1.into()
 }
 
 impl SimFile {
@@ -58,8 +52,8 @@ impl SimFile {
         let Versioned { version } = read_json(file, EXPECTED).with_context(|| {
             format!("{shown}: expected the directory of a simulated run, or its sim.json")
         })?;
-        if !version.as_u64().is_some_and(|version| (1..=u64::from(VERSION)).contains(&version)) {
-            let why = format!("{shown}: expected version {VERSION} or older, found {version}");
+        if version != VERSION {
+            let why = format!("{shown}: expected version {VERSION}, found {version}");
             return Err(Failure::usage(why));
         }
         let read: Self = read_json(file, EXPECTED)?;
@@ -248,6 +242,11 @@ impl SimTests {
         let invariants: Vec<&str> = (target.topology.invariants)().iter().map(|info| info.name).collect();
         if let Some(name) = plan.invariant.as_deref().filter(|name| !invariants.contains(name)) {
             return Err(Failure::usage(unknown("invariant", name, invariants)));
+        }
+        if plan.leaders_in_turn && (target.topology.fault_model)(&plan.options).election_timeout.is_none() {
+            let why =
+                format!("leaders-in-turn: expected a target that elects a leader, found {}", plan.target);
+            return Err(Failure::wrong("leaders-in-turn", why));
         }
         let scope = simulated_scope(&target, &plan);
         if let Some(schedule) = &schedule {

@@ -4,22 +4,15 @@ use std::path::Path;
 use std::time::Duration;
 
 use ordalia_nemesis::Schedule;
-use ordalia_store::plan::{Concurrency, Mode, Rate, TestPlan};
+use ordalia_store::plan::{Mode, TestPlan};
 use ordalia_store::record::{
     ConfinedPath, PlacementKind, RecordError, RunDirectory, RunInfo, TargetSettings, read_json,
 };
-use serde::Deserialize;
 
 use crate::Failure;
 
 /// The name of the workload of a run whose operations were made by a person.
 pub const INTERACTIVE: &str = "interactive";
-
-/// The member that every version of `run.json` has.
-#[derive(Deserialize)]
-struct Versioned {
-    version: String,
-}
 
 /// The settings of a stored run, with possible values.
 ///
@@ -31,18 +24,10 @@ pub fn info_of(directory: &RunDirectory) -> Result<RunInfo, Failure> {
 
 /// Reads and checks a `run.json`, as [`info_of`] does.
 pub fn read_info(file: &ConfinedPath) -> Result<RunInfo, Failure> {
-    let own = env!("CARGO_PKG_VERSION");
-    let info = read_json(file, "the settings of a run");
-    if let Ok(Versioned { version }) = read_json(file, "a version")
-        && info.is_err()
-        && version != own
-    {
-        return Err(Failure::usage(format!(
-            "{}: expected the settings of a run in the format of version {own}, found those of version {version}",
-            file.display()
-        )));
-    }
-    let info = info?;
+    let info = RunInfo::read(file).map_err(|error| match error {
+        RecordError::OtherFormat { .. } => Failure::usage(error.to_string()),
+        _ => error.into(),
+    })?;
     plan_of(&info).check().map_err(|why| Failure::usage(format!("{}: {why}", file.display())))?;
     Ok(info)
 }
@@ -53,38 +38,30 @@ pub(crate) fn target_of(settings: &TargetSettings) -> TestPlan {
     TestPlan { target, options, bugs, ..TestPlan::default() }
 }
 
-/// The plan of a stored run, without its faults.
+/// The plan that repeats a stored run, without its faults.
 pub fn plan_of(info: &RunInfo) -> TestPlan {
+    let TargetSettings { name, options, bugs } = info.target.clone();
+    let hosts = info.placed.iter().filter(|placed| placed.kind == PlacementKind::Hosts);
     TestPlan {
-        mode: if info.simulated { Mode::Sim } else { Mode::Real },
+        target: info.target_file.clone().unwrap_or(name),
+        options,
+        bugs,
+        hosts: hosts.flat_map(|placed| placed.places.clone()).collect(),
+        // A run from a stranger must not choose a program to execute.
+        executable: None,
         // Faults of an interactive run are repeated under the usual load.
-        workload: Some(info.workload.clone()).filter(|name| name != INTERACTIVE),
+        workload: (info.workload != INTERACTIVE).then(|| info.workload.clone()),
         nodes: Some(info.nodes),
-        concurrency: Some(Concurrency::Total(info.concurrency)),
-        rate: Some(Rate(info.rate)),
-        keys: info.keys,
-        value_bytes: info.value_bytes,
-        max_txn_length: info.max_txn_length,
-        max_writes_per_key: info.max_writes_per_key,
-        time_limit: Some(Duration::from_millis(info.time_limit_ms)),
-        client_timeout: Some(Duration::from_millis(info.client_timeout_ms)),
-        liveness: info.liveness_ms.map(Duration::from_millis),
-        check_time: info.check_time_ms.map(Duration::from_millis),
-        check_memory: info.check_memory_bytes,
-        fail_fast: info.fail_fast,
-        leaders_in_turn: info.leaders_in_turn,
-        aimed_reads: info.aimed_reads,
-        direct: !info.simulated && !info.proxied && !info.namespaces && info.placed.is_none(),
-        hosts: info
-            .placed
-            .iter()
-            .filter(|it| it.kind == PlacementKind::Hosts)
-            .flat_map(|it| it.places.clone())
-            .collect(),
-        target: info.target_file.as_ref().unwrap_or(&info.target.name).clone(),
-        beyond_assumptions: !info.beyond_assumptions.is_empty(),
         seeds: info.seed.into(),
-        ..target_of(&info.target)
+        // The seed has drawn its settings already, and the schedule of the run has its faults.
+        draw: false,
+        faults: None,
+        fault_interval: None,
+        byzantine_nodes: None,
+        schedule: None,
+        schedule_checksum: None,
+        beyond_assumptions: !info.beyond_assumptions.is_empty(),
+        ..info.plan.clone()
     }
 }
 
@@ -113,13 +90,13 @@ pub fn repeated(directory: &Path) -> Result<TestPlan, Failure> {
     // A plan has an ordinary path, which is later opened like one that the user has named.
     let schedule = directory.schedule();
     schedule.open().map_err(RecordError::at(&schedule))?;
-    let plan = TestPlan { mode: Mode::Real, schedule: Some(schedule.path().to_owned()), ..plan_of(&info) };
+    let plan = TestPlan { schedule: Some(schedule.path().to_owned()), ..plan_of(&info).in_mode(Mode::Real) };
     if !info.simulated {
         return Ok(plan);
     }
     // Faults go on while operations are open. A shrunk test may rely on that, but real operations end at other times.
     let faults: Schedule = read_json(&schedule, "a fault schedule")?;
-    let time_limit = Some(Duration::from_millis(info.time_limit_ms.max(faults.end_ms())));
+    let time_limit = Some(Duration::from_millis(info.time_limit_ms().max(faults.end_ms())));
     // Limits for virtual time are not useful for real processes.
     Ok(TestPlan { time_limit, liveness: None, check_time: None, check_memory: None, ..plan })
 }

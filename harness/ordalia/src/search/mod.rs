@@ -84,9 +84,10 @@ impl<'a> Search<'a> {
         jobs: Option<usize>,
         fresh: bool,
     ) -> Result<Self, Failure> {
+        let plan = catalog.startable_with(&plan.target, &plan.options)?.with_defaults(plan.clone());
         let has_free_time = plan.time_limit.is_none() && plan.schedule.is_none();
         let time_limit = plan.time_limit.or(has_free_time.then_some(TIME_LIMIT));
-        let mut plan = TestPlan { draw: true, time_limit, ..plan.clone() };
+        let mut plan = TestPlan { draw: true, time_limit, ..plan };
         if has_free_time {
             // Without drawn options, so that the length does not depend on the seed.
             let usual = catalog.startable_with(&plan.target, &plan.options)?.make(&plan)?;

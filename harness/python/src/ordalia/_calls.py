@@ -85,7 +85,7 @@ def check(
         model: The model by which the history must be linearizable, or the name of a built-in one.
         checkers: Further properties of the history.
         results: The directory that keeps the history and its report.
-        flags: Flags of `ordalia check`, such as time_limit="5m".
+        flags: Flags of `ordalia check`, such as check_time="5m".
 
     Raises:
         OrdaliaError: There is no verdict, for example because the model has raised or the history is malformed.

@@ -49,7 +49,8 @@ impl Script {
     /// The run of five clients, judged by one checker.
     fn judged(self, checker: Box<dyn Checker>) -> Loaded {
         let history = History::new(self.0).unwrap();
-        let info = RunInfo { concurrency: 5, ..RunInfo::default() };
+        let mut info = RunInfo::default();
+        info.plan.set("concurrency", "5").unwrap();
         let schedule = Schedule::empty(3);
         let run =
             Recorded { info: &info, schedule: &schedule, faults: &[], history: &history, is_torn: false };

@@ -1,6 +1,7 @@
 //! The settings, and the command that repeats the run.
 
 use maud::{Markup, html};
+use ordalia_store::plan::span;
 use ordalia_store::record::RunInfo;
 
 use crate::format;
@@ -33,22 +34,24 @@ fn list(info: &RunInfo) -> Markup {
     let options: Vec<String> =
         info.target.options.iter().map(|(name, value)| format!("--{name} {value}")).collect();
     let kinds = info.faults.join(", ");
-    let faults = match (kinds.as_str(), info.fault_interval_ms) {
+    let faults = match (kinds.as_str(), info.plan.fault_interval) {
         ("", _) => "none".to_owned(),
-        ("schedule", _) | (_, 0) => "as in schedule.json".to_owned(),
-        (kinds, interval_ms) => format!("{kinds}; one about every {}", milliseconds(interval_ms)),
+        ("schedule", _) | (_, None) => "as in schedule.json".to_owned(),
+        (kinds, Some(interval)) => {
+            format!("{kinds}; one about every {}", milliseconds(span::in_ms(interval)))
+        }
     };
-    let rate = info.rate.map_or("unlimited".to_owned(), |rate| format!("{rate} operations/s"));
+    let rate = info.rate().map_or("unlimited".to_owned(), |rate| format!("{rate} operations/s"));
     let settings = [
         ("Target", info.target.name.clone()),
         ("Options", none_if_empty(options.join(" "))),
         ("Planted bugs", none_if_empty(info.target.bugs.join(", "))),
         ("Workload", info.workload.clone()),
         ("Nodes", nodes(info)),
-        ("Clients", info.concurrency.to_string()),
+        ("Clients", info.concurrency().to_string()),
         ("Rate", rate),
-        ("Load duration", milliseconds(info.time_limit_ms)),
-        ("Client timeout", milliseconds(info.client_timeout_ms)),
+        ("Load duration", milliseconds(info.time_limit_ms())),
+        ("Client timeout", milliseconds(info.client_timeout_ms())),
         ("Faults", faults),
         ("Assumptions of the target", info.assumptions.clone().unwrap_or_else(|| "not recorded".to_owned())),
         ("Network between nodes", network(info).to_owned()),

@@ -169,7 +169,7 @@ pub(super) fn extent(diagram: &Diagram, shown: &Range<usize>) -> (i64, i64) {
 /// Whether a call of the trace is this operation of the history: same client thread and same time.
 fn is_call(call: &Call, loaded: &Loaded, operation: usize) -> bool {
     let Some(operation) = loaded.depicted().get(operation) else { return false };
-    let threads = loaded.info.as_ref().map_or(u64::MAX, |info| info.concurrency.max(1) as u64);
+    let threads = loaded.info.as_ref().map_or(u64::MAX, |info| info.concurrency().max(1) as u64);
     let Process::Client(process) = operation.process else { return false };
     i64::try_from(operation.invoked_ns) == Ok(call.start) && process % threads == call.thread as u64
 }

@@ -68,7 +68,7 @@ impl Test<'_> {
             }
             told = notes.len();
             if let Some(violation) = violation {
-                return Some(Finding { concurrency: Some(self.info.concurrency as u64), ..violation });
+                return Some(Finding { concurrency: Some(self.info.concurrency() as u64), ..violation });
             }
         }
         self.observer.note("the check of the running test has stopped; the history is checked at the end");

@@ -13,10 +13,10 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ordalia_generator::{Interpreter, Probe, Routing, SuspendedLoad, Workload, WorkloadSettings, generators};
+use ordalia_generator::{Interpreter, Probe, Routing, SuspendedLoad, Workload, generators};
 use ordalia_history::verdict::text::many;
 use ordalia_nemesis::{FaultKind, Schedule, TimedFault};
-use ordalia_store::plan::{Concurrency, TestPlan, span, unknown};
+use ordalia_store::plan::{Concurrency, Mode, TestPlan, unknown};
 use ordalia_store::record::{
     HealInfo, NodeEventsInfo, NodeLog, Phase, PlacementKind, RunDirectory, RunInfo, TargetSettings,
     binary_checksum, is_optimised, merge_node_events, read_assertions, time_stamp, time_text, write_json,
@@ -502,7 +502,8 @@ async fn wait_for_mistake(world: &World<'_>, workload: &dyn Workload) -> Result<
 /// The record of the run, as far as it is known before the run.
 fn describe(target: &dyn Target, settings: &TestSettings) -> RunInfo {
     let plan = &settings.plan;
-    let WorkloadSettings { seed, nodes, threads: concurrency, rate, shape } = settings.workload();
+    let seed = settings.seed();
+    let nodes = settings.schedule.nodes;
     let assumes = target.info().fault_model.assumes;
     let beyond = settings.schedule.beyond(&assumes);
     let mut info = RunInfo {
@@ -515,21 +516,9 @@ fn describe(target: &dyn Target, settings: &TestSettings) -> RunInfo {
         workload: plan.workload.clone().unwrap_or_default(),
         seed,
         nodes,
-        concurrency,
-        rate,
-        keys: shape.keys,
-        value_bytes: shape.value_bytes,
-        max_txn_length: shape.max_txn_length,
-        max_writes_per_key: shape.max_writes_per_key,
-        time_limit_ms: span::in_ms(plan.time_limit()),
-        client_timeout_ms: span::in_ms(plan.real_client_timeout()),
-        liveness_ms: Some(span::in_ms(plan.liveness())),
+        plan: TestPlan { mode: Mode::Real, ..plan.clone() }.with_real_defaults(),
         faults: faults(plan),
-        fault_interval_ms: span::in_ms(plan.real_fault_interval()),
         has_drawn_kinds: settings.has_drawn_kinds,
-        fail_fast: plan.fail_fast,
-        leaders_in_turn: plan.leaders_in_turn,
-        aimed_reads: plan.aimed_reads,
         proxied: !plan.direct && target.info().wiring.transport != Transport::Packets,
         placed: target.info().site.record(nodes),
         namespaces: has_router(target, settings),

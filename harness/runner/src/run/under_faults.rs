@@ -103,7 +103,7 @@ impl Test<'_> {
     /// Records the test as it really was, so that it can be judged and repeated.
     fn record_changes(&mut self, mut schedule: Schedule, ended_ms: Option<u64>) -> Result<(), RunError> {
         if let Some(ended_ms) = ended_ms {
-            self.info.time_limit_ms = ended_ms + 1;
+            self.info.plan.time_limit = Some(Duration::from_millis(ended_ms + 1));
             schedule.faults.retain(|fault| fault.at_ms <= ended_ms);
         } else if schedule.faults.len() == self.settings.schedule.faults.len() {
             return Ok(());

@@ -64,7 +64,7 @@ impl Swarm {
             });
         LoadShape {
             keys: self.plan.keys.or(draws.keys).or_else(|| number("keys", 4, 48)),
-            value_bytes: self.plan.value_bytes.or_else(|| number("value-bytes", 16, 512)),
+            value_bytes: self.plan.value_size.or_else(|| number("value-bytes", 16, 512)),
             max_txn_length: self.plan.max_txn_length,
             max_writes_per_key: self.plan.max_writes_per_key.or(draws.writes_per_key),
             bursts,

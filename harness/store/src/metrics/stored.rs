@@ -14,7 +14,7 @@ use crate::record::{
 /// # Errors
 /// Fails if a file cannot be read, or if the events of the history cannot be paired.
 pub fn metrics_of(directory: &RunDirectory) -> Result<Metrics, JudgeError> {
-    let info: RunInfo = read_json(&directory.run_json(), "the settings of a run")?;
+    let info = RunInfo::read(&directory.run_json())?;
     let history = StoredHistory::open(&directory.history())?;
     // A long run has too many samples to keep them.
     let mut elections = Elections::new(&info);

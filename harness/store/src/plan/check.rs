@@ -1,14 +1,10 @@
 //! Which values of a plan are possible.
 
-use std::fmt::Display;
-use std::ops::RangeInclusive;
-use std::str::FromStr;
-
-use crate::plan::{Concurrency, Mode, PlanError, Rate, TestPlan, bytes, span};
+use crate::plan::{Mode, PlanError, TestPlan};
 
 impl TestPlan {
-    /// The possible numbers of nodes.
-    pub const SIZES: RangeInclusive<u16> = 1..=1000;
+    /// The largest number of nodes.
+    pub const MAX_NODES: u16 = 1000;
 
     /// A cluster with more nodes is large. Only the simulator runs it, and it records neither its trace nor its links.
     pub const MAX_PROCESSES: u16 = 99;
@@ -19,9 +15,17 @@ impl TestPlan {
     /// # Errors
     /// Fails at the first value that is not possible. The message names the setting, and says what was expected.
     pub fn check(&self) -> Result<(), PlanError> {
-        if let Some(nodes) = self.nodes.filter(|nodes| !Self::SIZES.contains(nodes)) {
-            let why = format!("expected {} to {}", Self::SIZES.start(), Self::SIZES.end());
-            return Err(PlanError::new("nodes", format!("nodes: {why}, found {nodes}")));
+        let mut parsed = Self::default();
+        for (setting, text) in self.given() {
+            let name = setting.spec.name;
+            parsed.set(name, &text)?;
+            if !setting.applies_to(self.mode) {
+                let why = match self.mode {
+                    Mode::Sim => "the simulator cannot honour this setting; it is for real processes",
+                    Mode::Real => "real processes cannot honour this setting; it is for the simulator",
+                };
+                return Err(PlanError::new(name, format!("{name}: {why}")));
+            }
         }
         if let Some(nodes) =
             self.nodes.filter(|nodes| self.mode == Mode::Real && *nodes > Self::MAX_PROCESSES)
@@ -29,19 +33,7 @@ impl TestPlan {
             let why = format!("expected at most {} real processes, found {nodes}", Self::MAX_PROCESSES);
             return Err(PlanError::new("nodes", format!("nodes: {why}; the simulator runs larger clusters")));
         }
-        for (setting, span) in [
-            ("time-limit", self.time_limit),
-            ("client-timeout", self.client_timeout),
-            ("fault-interval", self.fault_interval),
-            ("liveness", self.liveness),
-            ("check-time", self.check_time),
-        ] {
-            accepted(setting, span.map(span::text), span::parse)?;
-        }
-        self.check_hosts().map_err(|why| PlanError::new("target", format!("--hosts: {why}")))?;
-        accepted("concurrency", self.concurrency, Concurrency::from_str)?;
-        accepted("rate", self.rate, Rate::from_str)?;
-        accepted("check-memory", self.check_memory, bytes::parse)
+        self.check_hosts().map_err(|why| PlanError::new("target", format!("--hosts: {why}")))
     }
 
     /// A host is an argument of `ssh`, so it must not look like an option.
@@ -65,21 +57,12 @@ impl TestPlan {
     }
 }
 
-/// Checks a value as text, as if it were given on the command line.
-fn accepted<T>(
-    setting: &'static str,
-    value: Option<impl Display>,
-    parse: impl Fn(&str) -> Result<T, String>,
-) -> Result<(), PlanError> {
-    let parsed = value.map(|value| parse(&value.to_string())).transpose();
-    parsed.map(drop).map_err(|why| PlanError::new(setting, format!("{setting}: {why}")))
-}
-
 #[cfg(test)]
 mod tests {
     use std::time::Duration;
 
     use super::*;
+    use crate::plan::{Concurrency, Rate};
 
     #[test]
     fn impossible_values_are_named() {
@@ -104,6 +87,14 @@ mod tests {
             let error = plan.check().unwrap_err().to_string();
             assert!(error.starts_with(expected), "{error}");
         }
+    }
+
+    #[test]
+    fn a_setting_that_the_mode_cannot_honour_is_refused_by_name() {
+        let simulated = TestPlan { mode: Mode::Sim, direct: true, ..TestPlan::default() };
+        assert_eq!(simulated.check().unwrap_err().setting, Some("direct"));
+        let real = TestPlan { mode: Mode::Real, no_invariants: true, ..TestPlan::default() };
+        assert_eq!(real.check().unwrap_err().setting, Some("no-invariants"));
     }
 
     #[test]

@@ -1,14 +1,16 @@
 //! The [`TestPlan`]: all settings of a test as one value.
 //!
-//! The command line, the cells of a campaign, `run.json` and `sim.json` are all converted to and from it.
+//! Flags, the cells of a campaign and the defaults of a target file all fill a plan, and `run.json` stores it.
 //! [`TestPlan::command`] writes the command that repeats the test.
 //!
 //! | part | content |
 //! |---|---|
-//! | `plan`, `check` | the test plan, and which values are possible |
+//! | `settings` | the definition of each setting; start here |
+//! | `setting`, `stored` | a setting by its name, and a plan in files |
+//! | `test_plan`, `check` | the defaults of a plan, its command, and which values are possible |
 //! | `target` | a target as text: `kv --reads lease --bug NAME` |
 //! | `command` | a command line for a shell |
-//! | `concurrency`, `rate`, `seeds`, [`span`], [`bytes`] | values in the format of files and of the command line |
+//! | `concurrency`, `rate`, `seeds`, `values`, [`span`], [`bytes`] | values in the format of files and of the command line |
 //! | `text` | values that are written as text in files |
 //! | `unknown` | the message for an unknown name |
 //!
@@ -22,11 +24,15 @@ mod error;
 mod mode;
 mod rate;
 mod seeds;
+mod setting;
+mod settings;
 pub mod span;
+mod stored;
 mod target;
 mod test_plan;
 mod text;
 mod unknown;
+mod values;
 
 pub use command::Command;
 pub use concurrency::Concurrency;
@@ -34,5 +40,7 @@ pub use error::PlanError;
 pub use mode::Mode;
 pub use rate::Rate;
 pub use seeds::Seeds;
-pub use test_plan::TestPlan;
+pub use setting::{Section, Setting, Spec};
+pub use settings::{SETTINGS, TestPlan};
+pub use stored::SettingsTable;
 pub use unknown::unknown;

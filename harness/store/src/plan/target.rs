@@ -70,20 +70,6 @@ impl TestPlan {
         target.ends_with(".yaml") || target.ends_with(".yml")
     }
 
-    /// A copy of the plan that takes the load and the fault interval from `usual` where it has none of its own.
-    #[must_use]
-    pub fn or_usual(self, usual: &Self) -> Self {
-        Self {
-            concurrency: self.concurrency.or(usual.concurrency),
-            rate: self.rate.or(usual.rate),
-            keys: self.keys.or(usual.keys),
-            client_timeout: self.client_timeout.or(usual.client_timeout),
-            fault_interval: self.fault_interval.or(usual.fault_interval.filter(|_| self.schedule.is_none())),
-            faults: self.faults.or(usual.faults.clone().filter(|_| self.schedule.is_none())),
-            ..self
-        }
-    }
-
     /// The target as text, with its options in the order of their names.
     pub fn target_words(&self) -> String {
         let mut words = crate::plan::Command::new([self.target.as_str()]);

@@ -1,144 +1,55 @@
-//! The test plan.
+//! The defaults of a test plan, and the command that runs it.
 
-use std::collections::BTreeMap;
-use std::path::PathBuf;
 use std::time::Duration;
 
 use ordalia_generator::LoadShape;
 use ordalia_history::verdict::Budget;
-use serde::{Deserialize, Serialize};
 
-use crate::plan::span::{self, milliseconds};
-use crate::plan::{Command, Concurrency, Mode, Rate, Seeds};
-
-/// The settings of a test, or of several tests that differ only in their seed. Absent settings are open: a simulated
-/// test draws them from its seed, a real test does so only with `draw`, and otherwise uses the defaults of this type.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct TestPlan {
-    /// Whether the test is simulated or runs real processes.
-    pub mode: Mode,
-    /// The target's name.
-    pub target: String,
-    /// The given options of the target.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub options: BTreeMap<String, String>,
-    /// The names of the bugs that are planted in the target.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub bugs: Vec<String>,
-    /// Another build of the program, which runs the nodes of a real test.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub executable: Option<PathBuf>,
-    /// The host of each node of a real test: a destination of `ssh`, which may be followed by `=` and the node's IPv4 address.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub hosts: Vec<String>,
-    /// The name of the workload. Absent for the target's default.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub workload: Option<String>,
-    /// The faults, as on the command line: `kill,partition`, or `none`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub faults: Option<String>,
-    /// The number of nodes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub nodes: Option<u16>,
-    /// The length of the load.
-    #[serde(
-        rename = "time_limit_ms",
-        default,
-        skip_serializing_if = "Option::is_none",
-        with = "milliseconds"
-    )]
-    pub time_limit: Option<Duration>,
-    /// The number of clients.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub concurrency: Option<Concurrency>,
-    /// Operations per second over all clients.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub rate: Option<Rate>,
-    /// The number of objects on which the clients work at a time.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub keys: Option<u64>,
-    /// The length of written values, in bytes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub value_bytes: Option<u64>,
-    /// The most reads and writes in one transaction.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub max_txn_length: Option<u64>,
-    /// The most writes of one key.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub max_writes_per_key: Option<u64>,
-    /// The mean time between the starts of two faults.
-    #[serde(
-        rename = "fault_interval_ms",
-        default,
-        skip_serializing_if = "Option::is_none",
-        with = "milliseconds"
-    )]
-    pub fault_interval: Option<Duration>,
-    /// How long a client waits for a reply.
-    #[serde(
-        rename = "client_timeout_ms",
-        default,
-        skip_serializing_if = "Option::is_none",
-        with = "milliseconds"
-    )]
-    pub client_timeout: Option<Duration>,
-    /// The time limit for the cluster to elect a leader and reply again after all faults were healed.
-    #[serde(rename = "liveness_ms", default, skip_serializing_if = "Option::is_none", with = "milliseconds")]
-    pub liveness: Option<Duration>,
-    /// The file of a fault schedule, which is used instead of a generated one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub schedule: Option<PathBuf>,
-    /// The CRC-32 of that file, in hexadecimal. A changed schedule is a different plan.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub schedule_checksum: Option<String>,
-    /// Whether faults may violate the assumptions of the target.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub beyond_assumptions: bool,
-    /// The number of nodes that a Byzantine fault affects.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub byzantine_nodes: Option<u16>,
-    /// Whether a simulated test checks only the history, and not the invariants of the nodes.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub no_invariants: bool,
-    /// The only invariant that a simulated test checks. Otherwise the first one that fails hides the others.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub invariant: Option<String>,
-    /// Whether the nodes of a real test communicate without proxies. Then link faults are not possible.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub direct: bool,
-    /// Whether a real test draws its open settings from its seed, as a simulated one always does.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub draw: bool,
-    /// Whether a real test ends at the first violation that is found while it runs.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub fail_fast: bool,
-    /// Whether each node of a real test leads in turn in the final phase, and answers the final reads.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub leaders_in_turn: bool,
-    /// Whether a real test reads acknowledged writes back from the nodes that may have missed them.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub aimed_reads: bool,
-    /// The time limit of the checkers. Beyond it the verdict is unknown.
-    #[serde(
-        rename = "check_time_ms",
-        default,
-        skip_serializing_if = "Option::is_none",
-        with = "milliseconds"
-    )]
-    pub check_time: Option<Duration>,
-    /// The memory limit of the checkers, in bytes. Beyond it the verdict is unknown.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub check_memory: Option<u64>,
-    /// The seeds, one for each test.
-    #[serde(default)]
-    pub seeds: Seeds,
-}
+use super::{Command, Concurrency, Mode, PlanError, Rate, SETTINGS, Setting, TestPlan};
 
 impl TestPlan {
     /// The shape of the load. A plan has no bursts.
     pub fn load_shape(&self) -> LoadShape {
-        let Self { keys, value_bytes, max_txn_length, max_writes_per_key, .. } = *self;
-        LoadShape { keys, value_bytes, max_txn_length, max_writes_per_key, bursts: None }
+        let Self { keys, value_size, max_txn_length, max_writes_per_key, .. } = *self;
+        LoadShape { keys, value_bytes: value_size, max_txn_length, max_writes_per_key, bursts: None }
+    }
+
+    /// Sets a setting by its name, from the text that its flag would get: `plan.set("client-timeout", "300ms")`.
+    ///
+    /// # Errors
+    /// Fails if there is no such setting, or if it cannot have this value.
+    pub fn set(&mut self, name: &str, text: &str) -> Result<(), PlanError> {
+        let setting = Setting::require(name).map_err(PlanError::together)?;
+        let name = setting.spec.name;
+        setting.set(self, text).map_err(|why| PlanError::new(name, format!("{name}: {why}")))
+    }
+
+    /// The settings that are not open, each with its value as text.
+    pub fn given(&self) -> impl Iterator<Item = (&'static Setting, String)> {
+        SETTINGS.iter().filter_map(|setting| Some((setting, setting.get(self)?)))
+    }
+
+    /// A copy of the plan that takes its open settings from `defaults`, unless they conflict with a setting that it has.
+    #[must_use]
+    pub fn or_defaults(&self, defaults: &Self) -> Self {
+        let mut plan = self.clone();
+        for setting in SETTINGS {
+            let is_open = setting.get(self).is_none();
+            if is_open && !self.given().any(|(given, _)| given.conflicts_with(setting)) {
+                setting.copy(&mut plan, defaults);
+            }
+        }
+        plan
+    }
+
+    /// The same test in another mode, without the settings that this mode cannot honour.
+    #[must_use]
+    pub fn in_mode(&self, mode: Mode) -> Self {
+        let mut plan = Self { mode, ..self.clone() };
+        for setting in SETTINGS.iter().filter(|setting| !setting.applies_to(mode)) {
+            setting.copy(&mut plan, &Self::default());
+        }
+        plan
     }
 
     /// The length of the load, or its default.
@@ -213,57 +124,26 @@ impl TestPlan {
         let mut command =
             Command::new([program, if self.mode == Mode::Sim { "sim" } else { "run" }, &self.target]);
         self.write_target(&mut command);
-        self.write_load(&mut command);
+        self.write_settings(&mut command);
         match self.seeds.range() {
             None => {}
             Some(one) if one.end - one.start == 1 => command.flag("--seed", one.start),
             Some(more) => command.flag("--seeds", format!("{}..{}", more.start, more.end)),
         }
-        if self.direct {
-            command.word("--direct");
-        }
-        if self.draw && self.mode == Mode::Real {
-            command.word("--draw");
-        }
-        if self.fail_fast && self.mode == Mode::Real {
-            command.word("--fail-fast");
-        }
-        if self.leaders_in_turn && self.mode == Mode::Real {
-            command.word("--leaders-in-turn");
-        }
-        if self.aimed_reads && self.mode == Mode::Real {
-            command.word("--aimed-reads");
-        }
-        command.flag_if("--invariant", self.invariant.as_ref());
-        if self.no_invariants {
-            command.word("--no-invariants");
-        }
         command
     }
 
-    /// Adds the workload, the size, the load, the faults and the limits of the checkers: everything that several
-    /// targets can share.
-    pub fn write_load(&self, command: &mut Command) {
-        command.flag_if("-w", self.workload.as_ref());
-        command.flag_if("-n", self.nodes);
-        command.flag_if("-c", self.concurrency);
-        command.flag_if("-r", self.rate);
-        command.flag_if("--keys", self.keys);
-        command.flag_if("--value-size", self.value_bytes);
-        command.flag_if("--max-txn-length", self.max_txn_length);
-        command.flag_if("--max-writes-per-key", self.max_writes_per_key);
-        command.flag_if("-t", self.time_limit.map(span::text));
-        command.flag_if("--client-timeout", self.client_timeout.map(span::text));
-        command.flag_if("--faults", self.faults.as_ref());
-        command.flag_if("--fault-interval", self.fault_interval.map(span::text));
-        command.flag_if("--schedule", self.schedule.as_ref().map(|path| path.display()));
-        command.flag_if("--byzantine-nodes", self.byzantine_nodes);
-        if self.beyond_assumptions {
-            command.word("--beyond-assumptions");
+    /// Adds a flag for each setting that is not open.
+    pub fn write_settings(&self, command: &mut Command) {
+        for (setting, text) in self.given() {
+            match setting.spec.short {
+                Some(letter) => command.word(format!("-{letter}")),
+                None => command.word(format!("--{}", setting.spec.name)),
+            }
+            if setting.spec.value_name.is_some() {
+                command.word(text);
+            }
         }
-        command.flag_if("--liveness", self.liveness.map(span::text));
-        command.flag_if("--check-time", self.check_time.map(span::text));
-        command.flag_if("--check-memory", self.check_memory);
     }
 }
 
@@ -301,7 +181,26 @@ mod tests {
     fn open_settings_are_not_written_to_files() {
         let text = serde_json::to_string(&plan()).unwrap();
         assert_eq!(serde_json::from_str::<TestPlan>(&text).unwrap(), plan());
-        let expected = r#"{"mode":"real","target":"raft-kv","options":{"reads":"lease"},"workload":"register","faults":"kill,partition","nodes":3,"time_limit_ms":1500,"rate":"max","seeds":[7]}"#;
+        let expected = r#"{"mode":"real","target":"raft-kv","options":{"reads":"lease"},"workload":"register","nodes":3,"rate":"max","time-limit":"1.5s","faults":"kill,partition","seeds":[7]}"#;
         assert_eq!(text, expected);
+    }
+
+    #[test]
+    fn defaults_fill_only_open_settings() {
+        let defaults = TestPlan { nodes: Some(9), keys: Some(2), ..TestPlan::default() };
+        assert_eq!(plan().or_defaults(&defaults), TestPlan { keys: Some(2), ..plan() });
+    }
+
+    #[test]
+    fn a_default_yields_to_a_setting_that_conflicts_with_it() {
+        let recorded = TestPlan { schedule: Some("schedule.json".into()), ..TestPlan::default() };
+        assert_eq!(recorded.or_defaults(&plan()).faults, None);
+        assert_eq!(plan().or_defaults(&recorded).schedule, None);
+    }
+
+    #[test]
+    fn another_mode_drops_the_settings_that_it_cannot_honour() {
+        let real = TestPlan { direct: true, aimed_reads: true, ..plan() };
+        assert_eq!(real.in_mode(Mode::Sim), TestPlan { mode: Mode::Sim, aimed_reads: true, ..plan() });
     }
 }

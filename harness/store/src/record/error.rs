@@ -31,6 +31,18 @@ pub enum RecordError {
         /// The error of the parser.
         source: serde_json::Error,
     },
+    /// A run is stored in another format than that of this program.
+    #[error(
+        "{}: this run is in another format, which Ordalia {version} wrote; this program reads only the format {}, and has left the run as it is",
+        path.display(),
+        crate::record::RunFormat::CURRENT
+    )]
+    OtherFormat {
+        /// The path of its `run.json`.
+        path: PathBuf,
+        /// The version of the program that wrote it.
+        version: String,
+    },
     /// The file, or one of its lines, is larger than what is read.
     #[error("{}: expected {expected}, found more", path.display())]
     TooLarge {

@@ -46,7 +46,7 @@ pub fn judge_faults(info: &RunInfo, schedule: &Schedule, records: &[FaultRecord]
         *effective.entry(kind_of(fault)).or_default() += u64::from(shown.get(&fault.id) == Some(&true));
     }
     if info.heal.is_some() && info.ended_early.is_none() {
-        let may_miss = |fault: &TimedFault| schedule.seed.is_some() && fault.at_ms < info.time_limit_ms;
+        let may_miss = |fault: &TimedFault| schedule.seed.is_some() && fault.at_ms < info.time_limit_ms();
         let missed = |fault: &&TimedFault| !shown.contains_key(&fault.id) && !may_miss(fault);
         name_missed(schedule.faults.iter().filter(missed), records, &mut judgement);
     }
@@ -186,12 +186,19 @@ fn describe(record: &FaultRecord) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use ordalia_nemesis::{Kill, Pause, Targets, Upgrade, Version};
     use ordalia_node::NodeId;
     use serde_json::Value;
 
     use super::*;
+    use crate::plan::TestPlan;
     use crate::record::HealInfo;
+
+    fn short_load() -> TestPlan {
+        TestPlan { time_limit: Some(Duration::from_millis(100)), ..TestPlan::default() }
+    }
 
     fn kill(at_ms: u64) -> TimedFault {
         TimedFault::new(at_ms, 1, Kill { targets: Targets::Nodes(vec![NodeId::new(1)]) })
@@ -221,7 +228,7 @@ mod tests {
         let schedule = Schedule::new(3, seed, faults.to_vec());
         [true, false].map(|simulated| {
             let heal = Some(HealInfo::default());
-            let info = RunInfo { simulated, heal, time_limit_ms: 100, ..RunInfo::default() };
+            let info = RunInfo { simulated, heal, plan: short_load(), ..RunInfo::default() };
             let judgement = judge_faults(&info, &schedule, records);
             assert_eq!(judgement.valid == Verdict::Valid, judgement.reasons().is_empty());
             judgement.reasons()
@@ -297,7 +304,7 @@ mod tests {
     fn a_trigger_that_never_fired_is_named() {
         let faults = vec![kill(1).on("snapshot", 0), kill(2).on("election", 0), kill(3).on("election", 0)];
         let begun = FaultRecord { phase: FaultPhase::Start, ..record(2, Some(true)) };
-        let info = RunInfo { heal: Some(HealInfo::default()), time_limit_ms: 100, ..RunInfo::default() };
+        let info = RunInfo { heal: Some(HealInfo::default()), plan: short_load(), ..RunInfo::default() };
         let judgement = judge_faults(&info, &Schedule::new(3, Some(7), faults), &[begun]);
         assert_eq!(judgement.details[NEVER_FIRED], serde_json::json!(["snapshot"]));
     }

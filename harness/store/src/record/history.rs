@@ -2,16 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-use ordalia_history::{Event, Process, ReadError, Recorded, decompress, jsonl};
+use ordalia_history::{Event, ReadError, Recorded, decompress, jsonl};
 
 use crate::record::{ConfinedPath, RecordError, plain_or_compressed};
 use ordalia_history::numbers::MOST;
-
-/// The first process number of external services, in runs of earlier versions where all processes are numbers.
-const FIRST_SERVICE: u64 = 1_000_000_000;
-
-/// The first process number of nodes, in runs of earlier versions where all processes are numbers.
-const FIRST_NODE: u64 = 2_000_000_000;
 
 /// Reads the history of a run, `history.jsonl` of its directory.
 ///
@@ -32,12 +26,11 @@ pub(crate) fn stream_history(
     let mut late = None;
     let unreadable = |source| ReadError::Io { path: path.to_owned(), source };
     let recorded =
-        jsonl::stream(file.open().and_then(decompress).map_err(unreadable)?, path, &mut |mut block| {
+        jsonl::stream(file.open().and_then(decompress).map_err(unreadable)?, path, &mut |block| {
             late = late.or_else(|| {
                 block.iter().find(|event| event.time > MOST).map(|event| (event.index, event.time))
             });
             if late.is_none() {
-                type_processes(path, &mut block);
                 take(block);
             }
         })?;
@@ -68,48 +61,4 @@ pub fn history_file(named: &Path) -> Result<PathBuf, RecordError> {
         }
     }
     Ok(path.path().to_owned())
-}
-
-/// Sets the types of the processes in a history of an earlier version, where nodes and services were numbers. `path` is
-/// the file of the history.
-///
-/// This is done only for a file in the directory of a run. In any other file all numbers are clients.
-pub fn type_processes(path: &Path, events: &mut [Event]) {
-    if !path.with_file_name("run.json").is_file() {
-        return;
-    }
-    for event in events {
-        if let Process::Client(number) = event.process {
-            event.process = match number {
-                ..FIRST_SERVICE => continue,
-                FIRST_SERVICE..FIRST_NODE => Process::Service(number - FIRST_SERVICE),
-                FIRST_NODE.. => Process::Node(number - FIRST_NODE),
-            };
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn large_process_numbers_are_nodes_only_in_the_directory_of_a_run() {
-        let directory = tempfile::tempdir().unwrap();
-        let path = ConfinedPath::new(directory.path()).join("history.jsonl");
-        let line = |index: u64, process: &str| {
-            format!(r#"{{"index":{index},"time":0,"process":{process},"type":"invoke","f":"read"}}"#)
-        };
-        let processes = ["3", "1000000000", "2000000005", "\"node:1\""];
-        let lines: Vec<String> = (0..).zip(processes).map(|(index, process)| line(index, process)).collect();
-        std::fs::write(&path, lines.join("\n") + "\n").unwrap();
-        let read = || -> Vec<Process> {
-            read_history(&path).unwrap().events.iter().map(|event| event.process).collect()
-        };
-        let client = Process::Client;
-        let node = Process::Node;
-        assert_eq!(read(), [client(3), client(1_000_000_000), client(2_000_000_005), node(1)]);
-        std::fs::write(directory.path().join("run.json"), "{}").unwrap();
-        assert_eq!(read(), [client(3), Process::Service(0), node(5), node(1)]);
-    }
 }

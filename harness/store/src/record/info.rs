@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::time::Duration;
 
-use ordalia_history::verdict::{Budget, Finding, Message, wording};
+use ordalia_history::verdict::{Budget, Finding};
 use ordalia_node::{Assertions, NodeId};
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Serialize};
 
-use crate::record::{Ending, NodeLog, Reported, Retry, StateHash};
+use crate::plan::{TestPlan, span};
+use crate::record::{ConfinedPath, Ending, NodeLog, RecordError, Reported, Retry, StateHash, read_json};
 use ordalia_history::numbers::bounded;
 
 /// The target and how it was started.
@@ -73,11 +73,6 @@ pub struct Phase {
 impl Phase {
     /// The name of the phase after the heal, in which clients read the final state.
     pub const FINAL: &str = "final";
-
-    /// Whether this is the final phase, which had another name in earlier versions.
-    pub fn is_final(&self) -> bool {
-        [Self::FINAL, "closing"].contains(&self.name.as_str())
-    }
 }
 
 /// How the cluster recovered after all faults were healed.
@@ -91,23 +86,6 @@ pub struct HealInfo {
     /// Links without traffic after the heal. They are proxies of the harness, so this is not the cluster's fault.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub network_problems: Vec<String>,
-}
-
-/// Reads the findings of a run. Earlier versions stored only a time and a sentence for each.
-fn findings<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Finding>, D::Error> {
-    #[derive(Deserialize)]
-    #[serde(untagged, expecting = "expected a finding with a property, a kind and a message")]
-    enum Stored {
-        Typed(Box<Finding>),
-        Sentence { property: String, kind: String, time: u64, reason: String },
-    }
-    let typed = |stored| match stored {
-        Stored::Typed(finding) => *finding,
-        Stored::Sentence { property, kind, time, reason } => {
-            Finding::violation(&property, &kind, Message::from(reason).with([wording::at(time)]))
-        }
-    };
-    Ok(Vec::deserialize(deserializer)?.into_iter().map(typed).collect())
 }
 
 /// A process that ended by itself.
@@ -128,6 +106,8 @@ pub struct NodeDeath {
 /// The content of `run.json`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct RunInfo {
+    /// The version of the format of the run's files.
+    pub format: RunFormat,
     /// The version of Ordalia that made the run.
     pub version: String,
     /// The CRC-32 of the executable's build ID, in hexadecimal. It distinguishes builds of the same version.
@@ -147,34 +127,13 @@ pub struct RunInfo {
     pub seed: u64,
     /// The number of nodes.
     pub nodes: u16,
-    /// The number of client threads.
-    pub concurrency: usize,
-    /// The target rate in operations per second; absent for no limit.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub rate: Option<f64>,
-    /// The number of objects in use at a time; absent for that of the workload.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub keys: Option<u64>,
-    /// The length of written values, in bytes; absent for that of the workload.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub value_bytes: Option<u64>,
-    /// The most reads and writes in one transaction; absent for the default of the workload.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub max_txn_length: Option<u64>,
-    /// The most writes of one key; absent for the default of the workload.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub max_writes_per_key: Option<u64>,
-    /// The duration of the load, in milliseconds.
-    pub time_limit_ms: u64,
-    /// How long a client waits for an answer, in milliseconds.
-    pub client_timeout_ms: u64,
+    /// The plan of the test, with the defaults and the drawn settings filled in.
+    pub plan: TestPlan,
     /// The names of the fault profile; `schedule` if a schedule was given; empty for no faults.
     pub faults: Vec<String>,
     /// Whether the seed of a real run has chosen the kinds of fault, and not the user.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_drawn_kinds: bool,
-    /// The mean time between faults, in milliseconds.
-    pub fault_interval_ms: u64,
     /// Whether the nodes were connected through proxies.
     pub proxied: bool,
     /// Whether each node had a network namespace instead.
@@ -189,28 +148,10 @@ pub struct RunInfo {
     /// The workload, the model and the checkers that this file names.
     #[serde(default, skip_serializing_if = "crate::record::Programs::is_empty")]
     pub programs: crate::record::Programs,
-    /// The time limit for the recovery after the last heal, in milliseconds; absent in runs of earlier versions.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub liveness_ms: Option<u64>,
-    /// The time limit of the checkers, in milliseconds; absent for the default.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub check_time_ms: Option<u64>,
-    /// The memory limit of the checkers, in bytes; absent for the default.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub check_memory_bytes: Option<u64>,
-    /// Whether the run was to end at its first violation.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub fail_fast: bool,
-    /// Whether each node of a real run was to lead in turn in the final phase.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub leaders_in_turn: bool,
-    /// The nodes that then led after a round of final reads, in that order.
+    /// The nodes that led in turn, each during a round of final reads, in that order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub final_leaders: Vec<NodeId>,
-    /// Whether the run was to read acknowledged writes back from the nodes that may have missed them.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub aimed_reads: bool,
-    /// The number of these reads in a real run.
+    /// The number of aimed reads in a real run that has them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reads_aimed: Option<u64>,
     /// Whether the run was simulated, with virtual time.
@@ -222,8 +163,8 @@ pub struct RunInfo {
     /// The recovery after the faults; absent if the run ended before.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub heal: Option<HealInfo>,
-    /// What each node served after the final phase. Absent if the cluster did not recover, if the load invoked no
-    /// operation, and in runs of earlier versions.
+    /// What each node served after the final phase. Absent if the cluster did not recover, or if the load invoked no
+    /// operation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub probe: Option<ordalia_history::verdict::Probed>,
     /// The processes that ended by themselves.
@@ -233,7 +174,7 @@ pub struct RunInfo {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub restarts: Vec<NodeDeath>,
     /// Violations that were found during the run, and not by a checker of the history.
-    #[serde(default, deserialize_with = "findings", skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub findings: Vec<Finding>,
     /// The first violation that a checker found in the history while it grew.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -260,7 +201,7 @@ pub struct RunInfo {
     /// Why the run ended early, if it did.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ended_early: Option<String>,
-    /// The assumptions under which the target's claims hold, in words; absent in runs of earlier versions.
+    /// The assumptions under which the target's claims hold, in words.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub assumptions: Option<String>,
     /// The kinds of fault in the schedule that break an assumption. Under them the target claims nothing, and a finding is
@@ -292,24 +233,89 @@ pub struct RunInfo {
 }
 
 impl RunInfo {
-    /// The budget of the checkers. It is recorded so that judging the run again gives the same verdict.
-    pub fn budget(&self) -> Budget {
-        let default = Budget::default();
-        Budget {
-            time: self.check_time_ms.map_or(default.time, Duration::from_millis),
-            memory_bytes: self.check_memory_bytes.unwrap_or(default.memory_bytes),
+    /// Reads a `run.json`.
+    ///
+    /// # Errors
+    /// Fails with [`RecordError::OtherFormat`] if another version of Ordalia wrote the file in another format, and otherwise
+    /// if the file cannot be read or is malformed.
+    pub fn read(file: &ConfinedPath) -> Result<Self, RecordError> {
+        /// The members that all formats have.
+        #[derive(Deserialize)]
+        struct Header {
+            version: String,
+            format: Option<serde_json::Value>,
         }
+        let info = read_json(file, "the settings of a run");
+        if info.is_err()
+            && let Ok(Header { version, format }) = read_json(file, "a version")
+            && format != Some(RunFormat::CURRENT.into())
+        {
+            return Err(RecordError::OtherFormat { path: file.path().to_owned(), version });
+        }
+        info
+    }
+
+    /// The number of client threads.
+    pub fn concurrency(&self) -> usize {
+        self.plan.real_concurrency().total(self.nodes)
+    }
+
+    /// The offered rate in operations per second. `None` for no limit.
+    pub fn rate(&self) -> Option<f64> {
+        self.plan.real_rate().0
+    }
+
+    /// The duration of the load, in milliseconds.
+    pub fn time_limit_ms(&self) -> u64 {
+        span::in_ms(self.plan.time_limit())
+    }
+
+    /// How long a client waits for an answer, in milliseconds.
+    pub fn client_timeout_ms(&self) -> u64 {
+        span::in_ms(self.plan.real_client_timeout())
+    }
+
+    /// The time limit for the recovery after the last heal, in milliseconds.
+    pub fn liveness_ms(&self) -> u64 {
+        span::in_ms(self.plan.liveness())
     }
 
     /// Whether a violation has ended the run during its load. Then it has no recovery and no final phase.
     pub fn has_failed_fast(&self) -> bool {
-        self.fail_fast && self.live_violation.is_some() && self.heal.is_none() && self.ended_early.is_none()
+        self.plan.fail_fast
+            && self.live_violation.is_some()
+            && self.heal.is_none()
+            && self.ended_early.is_none()
     }
 
-    /// Records the budget of the checkers.
+    /// Records the budget of the checkers, so that judging the run again gives the same verdict.
     pub fn set_budget(&mut self, budget: &Budget) {
-        self.check_time_ms = Some(u64::try_from(budget.time.as_millis()).unwrap_or(u64::MAX));
-        self.check_memory_bytes = Some(budget.memory_bytes);
+        self.plan.check_time = Some(budget.time);
+        self.plan.check_memory = Some(budget.memory_bytes);
+    }
+}
+
+/// The format in which this program stores runs. In `run.json` it is a number, and no other number can be read.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(into = "u64", try_from = "u64")]
+pub struct RunFormat;
+
+impl RunFormat {
+    /// The number of the format.
+    pub const CURRENT: u64 = 1;
+}
+
+impl From<RunFormat> for u64 {
+    fn from(_: RunFormat) -> Self {
+        RunFormat::CURRENT
+    }
+}
+
+impl TryFrom<u64> for RunFormat {
+    type Error = String;
+
+    fn try_from(number: u64) -> Result<Self, String> {
+        if number == Self::CURRENT { Ok(Self) } else { Err(format!("unknown format {number}")) }
     }
 }
 
@@ -319,12 +325,26 @@ mod tests {
 
     use super::*;
 
+    fn read(content: &serde_json::Value) -> Result<RunInfo, RecordError> {
+        let directory = tempfile::tempdir().unwrap();
+        let file = ConfinedPath::new(directory.path()).join("run.json");
+        file.write(content.to_string()).unwrap();
+        RunInfo::read(&file)
+    }
+
     #[test]
-    fn the_findings_of_an_earlier_version_keep_their_time_and_sentence() {
-        let mut stored = json!(RunInfo::default());
-        stored["findings"] =
-            json!([{"property": "vote-rule", "kind": "broken", "time": 7, "reason": "n1 voted twice"}]);
-        let [finding] = &RunInfo::deserialize(stored).unwrap().findings[..] else { panic!("one finding") };
-        assert_eq!((finding.time_ns(), finding.to_string()), (Some(7), "n1 voted twice".to_owned()));
+    fn a_run_in_another_format_is_not_read() {
+        let mut later = json!(RunInfo::default());
+        assert_eq!(read(&later).unwrap(), RunInfo::default());
+        later["format"] = json!(RunFormat::CURRENT + 1);
+        for content in [later, json!({"version": "0.0.1", "time_limit_ms": 1})] {
+            assert!(matches!(read(&content), Err(RecordError::OtherFormat { .. })), "{content}");
+        }
+    }
+
+    #[test]
+    fn a_damaged_run_in_this_format_is_malformed() {
+        let damaged = json!({"version": "0.1.0", "format": RunFormat::CURRENT});
+        assert!(matches!(read(&damaged), Err(RecordError::Shape { .. })));
     }
 }

@@ -75,8 +75,8 @@ pub use fits::{
     ACCESS_DENIED, CLIENT_ASSERTION, CLIENT_CONNECTION, CLIENT_ENDED, CLIENT_EXCEPTION, Doubt, Fits,
     MALFORMED_ANSWER,
 };
-pub use history::{history_file, read_history, type_processes};
-pub use info::{HealInfo, NodeDeath, Phase, Placed, PlacementKind, RunInfo, TargetSettings};
+pub use history::{history_file, read_history};
+pub use info::{HealInfo, NodeDeath, Phase, Placed, PlacementKind, RunFormat, RunInfo, TargetSettings};
 pub use journal::Journal;
 pub use judge::{
     ASSERTIONS, CLIENTS, EXCEPTIONS, JUDGEMENTS, JudgeError, LEFT_OUT, LIVENESS, NOT_COMPARED,

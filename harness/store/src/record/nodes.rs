@@ -24,7 +24,7 @@ pub enum Ending {
     },
     /// A simulated node refused to start, for this reason.
     StartFailed(String),
-    /// Only a description is known, as in the runs of earlier versions.
+    /// Only a description is known.
     #[serde(untagged)]
     Described(String),
 }

@@ -91,7 +91,7 @@ pub enum Happened {
         event: String,
         /// The details of the trace event, as free text.
         detail: String,
-        /// The term of the node at that time, if it has terms. Earlier versions did not record it.
+        /// The term of the node at that time, if it has terms.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         term: Option<u64>,
     },

@@ -22,8 +22,8 @@ ordalia_node::named! {
         NegativeBalances = "--negative-balances",
         Algorithm = "--algorithm",
         Level = "--level",
-        TimeLimit = "--time-limit",
-        Memory = "--memory",
+        TimeLimit = "--check-time",
+        Memory = "--check-memory",
         Certificate = "--certificate",
         Minimal = "--minimal",
     }
@@ -66,8 +66,7 @@ impl Unclaimed {
             negative_balances,
             algorithm,
             level_name,
-            time_limit,
-            memory,
+            limits,
             certificate,
             minimal,
         } = args;
@@ -78,8 +77,8 @@ impl Unclaimed {
             (Flag::NegativeBalances, *negative_balances),
             (Flag::Algorithm, algorithm.is_some()),
             (Flag::Level, level_name.is_some()),
-            (Flag::TimeLimit, time_limit.is_some()),
-            (Flag::Memory, memory.is_some_and(|bytes| !ImportArgs::raises_limit(bytes))),
+            (Flag::TimeLimit, limits.check_time.is_some()),
+            (Flag::Memory, limits.check_memory.is_some_and(|bytes| !ImportArgs::raises_limit(bytes))),
             (Flag::Certificate, certificate.is_some()),
             (Flag::Minimal, minimal.is_some()),
         ];

@@ -8,10 +8,8 @@ use ordalia_checker::History;
 use ordalia_checker::transactions::{Assumptions, Builder, Transactions};
 use ordalia_history::verdict::text::{many, value};
 use ordalia_history::{
-    Dropped, Event, Import, Outcome, PackedEvents, PairError, Process, ReadError, Recorded, Streamed, Value,
-    too_large,
+    Dropped, Event, Import, Outcome, PackedEvents, PairError, ReadError, Recorded, Streamed, Value, too_large,
 };
-use ordalia_store::record::type_processes;
 
 use super::{flags, keys};
 use crate::streams::note;
@@ -91,19 +89,14 @@ pub fn demand_plain_sessions(source: &Recorded) -> Result<(), Failure> {
 
 /// Reads all events, and prints what was repaired or ignored.
 pub fn recorded(file: &Path, import: &Import) -> Result<Recorded, Failure> {
-    let mut recorded = import.read(file).map_err(failure)?;
-    type_processes(file, &mut recorded.events);
+    let recorded = import.read(file).map_err(failure)?;
     tell(file, &recorded);
     Ok(recorded)
 }
 
 /// Reads all events like [`recorded`], and leaves them packed.
 fn packed(file: &Path, import: &Import) -> Result<(PackedEvents, Recorded), Failure> {
-    let (mut events, recorded) = import.read_packed(file).map_err(failure)?;
-    // Only the runs of earlier versions have nodes among their clients, and with very high numbers.
-    if !has_ties(file) && events.heads().any(|head| matches!(head.process, Process::Client(1_000_000..))) {
-        events.edit(&mut |event| type_processes(file, std::slice::from_mut(event)));
-    }
+    let (events, recorded) = import.read_packed(file).map_err(failure)?;
     tell(file, &recorded);
     Ok((events, recorded))
 }

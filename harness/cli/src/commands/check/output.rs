@@ -216,7 +216,7 @@ fn hints(judgement: &Judgement, args: &CheckArgs) -> Vec<String> {
             });
         }
         Verdict::Unknown if number(&judgement.details, "unknown_key_count").is_some_and(|keys| keys > 0) => {
-            let mut more = vec!["try a higher --memory or --time-limit"];
+            let mut more = vec!["try a higher --check-memory or --check-time"];
             if args.algorithm() != "auto" {
                 more.push("--algorithm auto is often faster");
             }

@@ -79,7 +79,7 @@ pub fn sim(catalog: &Catalog, args: &SimArgs) -> Outcome {
 /// Shrinks a stored simulated run for at most `time`, and stores the result beside it.
 pub fn shrink_stored(catalog: &Catalog, run: &RunDirectory, time: Duration) -> Outcome {
     let test = SimTest::read(catalog, run.root())?;
-    let budget = info_of(run)?.budget();
+    let budget = info_of(run)?.plan.budget();
     let verdict = test.check(&budget)?.0;
     let worst = not_valid(&verdict).into_iter().find(|worst| worst.verdict == Verdict::Invalid);
     let not_invalid =

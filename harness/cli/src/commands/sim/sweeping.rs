@@ -34,7 +34,7 @@ const LISTED: usize = 3;
 /// Runs all seeds of a range, then shrinks and stores the first failing test.
 pub fn sweep(catalog: &Catalog, tests: &SimTests, seeds: Range<u64>, args: &SimArgs) -> Outcome {
     let jobs = args.jobs.or(None);
-    let fail_fast = args.fail_fast;
+    let fail_fast = args.fails_fast();
     let check_determinism = args.check_determinism;
     let time = args.time;
     let demands_points = args.demand_points;
@@ -49,7 +49,7 @@ pub fn run_shard(tests: &SimTests, seeds: Range<u64>, own: Shard, args: &SimArgs
     let settings = SweepSettings {
         plan: args.plan(),
         seeds,
-        fail_fast: args.fail_fast,
+        fail_fast: args.fails_fast(),
         check_determinism: args.check_determinism,
         demands_points: args.demand_points,
         shrink_time: args.shrink_time,

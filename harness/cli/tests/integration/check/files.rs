@@ -217,8 +217,8 @@ fn a_flag_without_an_effect_is_an_error() {
         (&registers, "--checker sequential --algorithm auto"),
         (&registers, "--checker set-full --initial 0"),
         (&registers, "--checker counter --initial empty"),
-        (&registers, "--checker counter --time-limit 1s"),
-        (&registers, "--checker counter --memory 1GB"),
+        (&registers, "--checker counter --check-time 1s"),
+        (&registers, "--checker counter --check-memory 1GB"),
         (&registers, "--model barrier --minimal m"),
         (&registers, "--map time=when"),
         (&registers, "--plain-keys"),
@@ -234,7 +234,7 @@ fn a_flag_without_an_effect_is_an_error() {
     ] {
         expect(history, flags, 254, "has no effect");
     }
-    expect(&registers, "--checker sequential --initial 0 --time-limit 9s", 0, "valid");
+    expect(&registers, "--checker sequential --initial 0 --check-time 9s", 0, "valid");
 }
 
 #[test]

@@ -149,7 +149,7 @@ fn an_interrupted_check_is_unknown() {
     let end = clients.map(|at| event(40 + at, at, "ok", "append", format!("{at} ").into()));
     let read = [event(80, 0, "invoke", "get", Value::Null), event(81, 0, "ok", "get", "?".into())];
     fs::write(&path, begin.chain(end).chain(read).collect::<String>()).unwrap();
-    let args = ["--algorithm", "wgl", "--memory", "1000GB", "--time-limit", "1h", "--plain"];
+    let args = ["--algorithm", "wgl", "--check-memory", "1000GB", "--check-time", "1h", "--plain"];
     let mut command = ordalia();
     command.arg("check").arg(&path).args(args).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut running = command.spawn().unwrap();
@@ -212,9 +212,10 @@ fn an_unsupported_operation_is_unknown_in_every_model() {
 #[test]
 fn a_check_beyond_its_limits_is_unknown_and_has_hints() {
     let (_directory, path) = history(&STALE);
-    let (status, stdout, _) = check(&path, &["--algorithm", "wgl", "--memory", "1B"]);
+    let (status, stdout, _) = check(&path, &["--algorithm", "wgl", "--check-memory", "1B"]);
     assert_eq!(status, 2, "{stdout}");
-    for part in ["unknown", "the memory limit of 1 bytes", "higher --memory", "--algorithm auto", "--key KEY"]
+    for part in
+        ["unknown", "the memory limit of 1 bytes", "higher --check-memory", "--algorithm auto", "--key KEY"]
     {
         assert!(stdout.contains(part), "expected {part:?} in: {stdout}");
     }

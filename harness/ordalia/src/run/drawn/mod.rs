@@ -10,11 +10,11 @@ use std::time::Duration;
 use ordalia_nemesis::{Profile, Scope};
 use ordalia_runner::check_leaders_in_turn;
 use ordalia_runner::target::Target;
-use ordalia_store::plan::{Concurrency, Rate, TestPlan};
+use ordalia_store::plan::{Concurrency, Mode, Rate, TestPlan};
 use profiles::TestProfile;
 
 use super::real::generate;
-use super::{SimTests, real_scope, with_usual_rate};
+use super::{SimTests, real_scope, with_default_rate};
 use crate::catalog::{Startable, TargetEntry};
 use crate::{Catalog, Failure};
 
@@ -62,7 +62,7 @@ pub(super) fn draw(
     seed: u64,
 ) -> Result<(TestPlan, Chosen), Failure> {
     let draws = Draws(seed);
-    let mut plan = entry.with_usual(given.clone());
+    let mut plan = entry.with_defaults(given.clone());
     if let Startable::Own(own) = entry {
         plan = with_cluster(catalog, own, plan, seed);
     }
@@ -96,7 +96,7 @@ pub(super) fn draw(
         plan.max_writes_per_key.or(draws.pick("writes-per-key", profile.writes_per_key));
     plan.client_timeout = plan.client_timeout.or(draws.millis("client-timeout", profile.client_timeouts_ms));
     let workload = catalog.find_workload(plan.workload.as_deref().unwrap_or(entry.workload()))?;
-    let mut plan = with_usual_rate(plan, &workload);
+    let mut plan = with_default_rate(plan, &workload);
     plan.rate = plan.rate.or(draws.pick("rate", profile.rates).map(|rate| Rate(Some(rate as f64))));
     let name = |profile: &TestProfile| if has_faults { profile.load } else { profile.name };
     Ok((plan, Chosen { profile: name(profile), among: profiles.into_iter().map(name).collect() }))
@@ -108,7 +108,8 @@ fn with_cluster(catalog: &Catalog, own: &TargetEntry, plan: TestPlan, seed: u64)
     // With a rate, no option gets an extreme that is too slow for the load of the real test.
     let time_limit = Some(plan.time_limit());
     let rate = plan.rate.or(Some(Rate(None)));
-    let simulated = TestPlan { time_limit, rate, executable: None, hosts: Vec::new(), ..plan.clone() };
+    let simulated =
+        TestPlan { time_limit, rate, executable: None, hosts: Vec::new(), ..plan.in_mode(Mode::Sim) };
     let Ok(tests) =
         SimTests::with_all_workloads(catalog, &simulated).map(|tests| tests.with_at_most(MAX_NODES))
     else {

@@ -126,12 +126,12 @@ fn info() -> RunInfo {
         workload: "register".into(),
         seed: 42,
         nodes: 5,
-        concurrency: CLIENTS as usize,
-        rate: Some(400.0),
-        time_limit_ms: 20_000,
-        client_timeout_ms: 1_000,
+        plan: serde_json::from_value(serde_json::json!({
+            "mode": "real", "target": "raft-kv", "concurrency": CLIENTS, "rate": 400, "time-limit": "20s",
+            "client-timeout": "1s", "fault-interval": "3s",
+        }))
+        .unwrap(),
         faults: vec!["kill".into(), "pause".into(), "partition".into(), "delay".into()],
-        fault_interval_ms: 3_000,
         proxied: true,
         phases: vec![phase("load", 0, 20_000), phase("heal", 20_000, 20_180), phase("final", 20_180, 20_700)],
         heal: Some(HealInfo { took_ms: 180, ..HealInfo::default() }),

@@ -110,10 +110,10 @@ type Setting = (&'static str, fn(&RunInfo) -> String);
 const SETTINGS: [Setting; 7] = [
     ("the workload", |info| info.workload.clone()),
     ("the number of nodes", |info| info.nodes.to_string()),
-    ("the number of clients", |info| info.concurrency.to_string()),
-    ("the rate", |info| info.rate.map_or("max".to_owned(), |rate| rate.to_string())),
-    ("the time limit in milliseconds", |info| info.time_limit_ms.to_string()),
-    ("the client timeout in milliseconds", |info| info.client_timeout_ms.to_string()),
+    ("the number of clients", |info| info.concurrency().to_string()),
+    ("the rate", |info| info.rate().map_or("max".to_owned(), |rate| rate.to_string())),
+    ("the time limit in milliseconds", |info| info.time_limit_ms().to_string()),
+    ("the client timeout in milliseconds", |info| info.client_timeout_ms().to_string()),
     ("whether it is simulated", |info| info.simulated.to_string()),
 ];
 
@@ -143,10 +143,10 @@ pub(super) fn conditions(names: &[String], entries: &[Entry]) -> Result<Conditio
     Ok(Conditions {
         workload: info.workload.clone(),
         nodes: info.nodes,
-        concurrency: info.concurrency,
-        rate: info.rate,
-        time_limit_ms: info.time_limit_ms,
-        client_timeout_ms: info.client_timeout_ms,
+        concurrency: info.concurrency(),
+        rate: info.rate(),
+        time_limit_ms: info.time_limit_ms(),
+        client_timeout_ms: info.client_timeout_ms(),
         simulated: info.simulated,
         seeds,
     })

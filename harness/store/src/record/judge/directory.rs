@@ -55,7 +55,7 @@ pub fn judge_directory(
     budget: &Budget,
 ) -> Result<TestVerdict, JudgeError> {
     let directory = &directory.locked()?;
-    let info: RunInfo = read_json(&directory.run_json(), "the settings of a run")?;
+    let info = RunInfo::read(&directory.run_json())?;
     let schedule: Schedule = read_json(&directory.schedule(), "a fault schedule")?;
     let faults = read_fault_records(&directory.faults())?;
     // The runner has done this already, unless it was killed.

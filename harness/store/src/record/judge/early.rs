@@ -47,7 +47,8 @@ mod tests {
     /// The verdict of a run in which `safe` was violated early, if the stored history has these verdicts.
     fn judged(fail_fast: bool, stored: &[(&str, Verdict)]) -> TestVerdict {
         let live_violation = Some(Finding::violation("safe", "stale", "n2 read an old value"));
-        let info = RunInfo { fail_fast, live_violation, ..RunInfo::default() };
+        let plan = crate::plan::TestPlan { fail_fast, ..Default::default() };
+        let info = RunInfo { plan, live_violation, ..RunInfo::default() };
         let stored = stored.iter().map(|(name, valid)| ((*name).to_owned(), Judgement::new(*valid)));
         let mut verdict = TestVerdict::compose(stored.collect());
         account_for_live_check(&info, &[Box::new(Stats::default())], &mut verdict);

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use ordalia_history::verdict::objects_shown;
 use ordalia_history::{Operation, Outcome, Value};
 
-use crate::record::{Programs, RunInfo};
+use crate::record::{Phase, Programs, RunInfo};
 
 /// The operations of clients from the start of the final phase. Times are in nanoseconds since the start of the load.
 #[derive(Default)]
@@ -27,7 +27,7 @@ pub(super) struct FinalPhase {
 impl FinalPhase {
     /// Starts without operations.
     pub fn new(info: &RunInfo) -> Self {
-        let phase = info.phases.iter().find(|phase| phase.is_final());
+        let phase = info.phases.iter().find(|phase| phase.name == Phase::FINAL);
         let are_all_reads = info.workload == Programs::WORKLOAD;
         Self { start_ns: phase.map(|phase| phase.start_ns), are_all_reads, ..Self::default() }
     }

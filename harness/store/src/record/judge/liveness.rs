@@ -9,30 +9,29 @@ use ordalia_node::ErrorCode;
 use super::final_phase::FinalPhase;
 use super::names::LIVENESS;
 use super::probe::{ERROR_LENGTH, judge_probe};
-use crate::record::{CLIENT_ASSERTION, CLIENT_EXCEPTION, HealInfo, Programs, RunInfo};
+use crate::record::{CLIENT_ASSERTION, CLIENT_EXCEPTION, HealInfo, Phase, Programs, RunInfo};
 
 /// The kind of finding for a cluster that was not ready after the heal.
 pub(super) const NOT_SETTLED: &str = "not-settled";
 /// The kind of finding for a cluster that was ready only after the time limit.
 pub(super) const SETTLED_LATE: &str = "settled-late";
 
-/// Judges whether the cluster recovered within the time limit after the last heal. `None` for runs of earlier versions,
-/// which recorded no limit.
+/// Judges whether the cluster recovered within the time limit after the last heal.
 pub(super) fn judge_liveness(
     info: &RunInfo,
     final_phase: &FinalPhase,
     history: &dyn OperationSource,
-) -> Option<Judgement> {
-    let limit_ms = info.liveness_ms?;
+) -> Judgement {
+    let limit_ms = info.liveness_ms();
     let mut judgement = Judgement::new(Verdict::Valid);
     judgement.detail("limit_ms", limit_ms);
     if info.findings.iter().any(|finding| finding.property == LIVENESS) {
         // The run ended with this finding, so there is no recovery time.
-        return Some(judgement);
+        return judgement;
     }
     let Some(heal) = &info.heal else {
         judgement.unknown("ended-early", "the run ended before the faults were healed");
-        return Some(judgement);
+        return judgement;
     };
     judgement.detail("settled_ms", heal.took_ms);
     judge_heal(heal, limit_ms, &mut judgement);
@@ -53,7 +52,7 @@ pub(super) fn judge_liveness(
         judgement.valid =
             judgement.findings.iter().map(|finding| finding.valid).max().unwrap_or(Verdict::Valid);
     }
-    Some(judgement)
+    judgement
 }
 
 /// Whether the answers are missing because of errors that a client of the user has reported for the user's own operations. Any
@@ -104,7 +103,7 @@ fn judge_final_reads(final_phase: &FinalPhase, judgement: &mut Judgement) {
 
 /// Checks that operations of the final phase, in which there are no faults, were answered in time.
 fn judge_answers(info: &RunInfo, limit_ms: u64, final_phase: &FinalPhase, judgement: &mut Judgement) {
-    let Some(phase) = info.phases.iter().find(|phase| phase.is_final()) else {
+    let Some(phase) = info.phases.iter().find(|phase| phase.name == Phase::FINAL) else {
         return judgement.unknown("ended-early", "the run ended before its final phase");
     };
     // A workload may wait before its first operation. That is not the cluster's time.

@@ -68,7 +68,7 @@ fn conclude(
     if let Some(judgement) = malformed.judge(run.history) {
         verdict.add(ANSWERS, judgement);
     }
-    if let Some(judgement) = client_errors.judge(run.history, run.info.concurrency as u64) {
+    if let Some(judgement) = client_errors.judge(run.history, run.info.concurrency() as u64) {
         verdict.add(CLIENTS, judgement);
     }
     verdict.metrics = metrics(run.info, whole, checkers);
@@ -76,9 +76,7 @@ fn conclude(
     judge_traffic(run, &verdict, &mut faults);
     verdict.add("faults", faults);
     verdict.add("run", run::judge_run(run.info, run.is_torn));
-    if let Some(judgement) = liveness::judge_liveness(run.info, &final_phase, run.history) {
-        verdict.add(LIVENESS, judgement);
-    }
+    verdict.add(LIVENESS, liveness::judge_liveness(run.info, &final_phase, run.history));
     for invariant in &run.info.invariants {
         verdict.add(invariant, Judgement::new(Verdict::Valid));
     }
@@ -142,7 +140,7 @@ fn mark_expected(info: &RunInfo, verdict: &mut TestVerdict) {
 fn add_context(run: &Replayed<'_>, verdict: &mut TestVerdict) {
     let windows = LazyCell::new(|| run.history.faults());
     for finding in verdict.checkers.values_mut().flat_map(|judgement| &mut judgement.findings) {
-        finding.concurrency = Some(run.info.concurrency as u64);
+        finding.concurrency = Some(run.info.concurrency() as u64);
         if finding.valid == Verdict::Invalid {
             let causes = windows.iter().filter(|fault| finding.can_be_caused_by(fault));
             finding.faults = causes.map(|fault| fault.fault).collect();

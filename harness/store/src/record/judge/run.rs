@@ -44,11 +44,7 @@ pub(super) fn judge_run(info: &RunInfo, is_torn: bool) -> Judgement {
     }
     match &info.heal {
         Some(heal) => {
-            // If liveness is judged, problems of the cluster are reported there.
-            let problems = heal.problems.iter().filter(|_| info.liveness_ms.is_none());
-            for problem in problems {
-                judgement.unknown("not-healed", format!("after everything was healed: {problem}"));
-            }
+            // Problems of the cluster are findings of the judgement of liveness.
             if !heal.network_problems.is_empty() {
                 let problems = listed(&heal.network_problems);
                 judgement.unknown(NETWORK_NOT_HEALED, message!("after everything was healed: {}", problems));

@@ -108,7 +108,7 @@ impl<'a> Evidence<'a> {
     }
 
     pub fn timeout_ns(&self) -> u64 {
-        self.info.client_timeout_ms.saturating_mul(MS)
+        self.info.client_timeout_ms().saturating_mul(MS)
     }
 
     fn timed_out(&self, op: &Operation) -> bool {
@@ -147,7 +147,7 @@ impl<'a> Evidence<'a> {
         let phase = self.info.phases.iter().find(|phase| phase.name == "heal")?;
         let window = Interval { start_ns: phase.start_ns, end_ns: phase.end_ns };
         let own_ms = self.info.heal.as_ref()?.took_ms.saturating_sub(self.stalled_ns(window) / MS);
-        let was_in_time = is_late && self.info.liveness_ms.is_some_and(|limit_ms| own_ms <= limit_ms);
+        let was_in_time = is_late && own_ms <= self.info.liveness_ms();
         if was_in_time || self.stalled_much(window) {
             return Some(Cause::Stall);
         }
@@ -156,7 +156,7 @@ impl<'a> Evidence<'a> {
 
     /// A cause of any missing answer after the heal. The node that it concerns may be a leader, or be needed for a quorum.
     pub fn lasting_fault(&self) -> Option<Cause> {
-        let limit_ms = self.info.liveness_ms.unwrap_or(u64::MAX);
+        let limit_ms = self.info.liveness_ms();
         let is_far = |timed: &TimedFault| matches!(&timed.fault, Fault::Clock(clock) if u64::try_from(clock.jump_ms).is_ok_and(|ms| ms >= limit_ms));
         let clock = self.schedule.faults.iter().any(is_far).then_some(Cause::Clock);
         // A proxy is also silent if the system sends nothing.
@@ -195,7 +195,7 @@ impl<'a> Evidence<'a> {
     }
 
     fn is_late_answer(&self, retry: &Retry) -> bool {
-        retry.answered && retry.waited_ms >= self.info.client_timeout_ms
+        retry.answered && retry.waited_ms >= self.info.client_timeout_ms()
     }
 
     fn stalled_ns(&self, window: Interval) -> u64 {

@@ -17,8 +17,11 @@ fn info(healed_ms: u64, stalls_ms: &[(u64, u64)]) -> RunInfo {
         end_ns: end_ms * MS,
     };
     RunInfo {
-        client_timeout_ms: 1_000,
-        liveness_ms: Some(10_000),
+        plan: crate::plan::TestPlan {
+            client_timeout: Some(std::time::Duration::from_secs(1)),
+            liveness: Some(std::time::Duration::from_secs(10)),
+            ..Default::default()
+        },
         phases: vec![
             phase("load", 0, 10_000),
             phase("heal", 10_000, healed_ms),

@@ -1,0 +1,215 @@
+//! One setting of a test, as flags and files see it: a name, and a value that is written as text.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use super::{Concurrency, Mode, Rate, SETTINGS, TestPlan, span, unknown};
+
+/// A setting of a test. [`SETTINGS`] lists all of them.
+#[derive(Clone, Copy, Debug)]
+pub struct Setting {
+    /// The name of the setting, and how it is presented.
+    pub spec: Spec,
+    pub(super) documentation: &'static str,
+    pub(super) read: fn(&TestPlan) -> Option<String>,
+    pub(super) write: fn(&mut TestPlan, &str) -> Result<(), String>,
+    pub(super) copy: fn(&mut TestPlan, &TestPlan),
+}
+
+impl Setting {
+    /// Looks up a setting. An underscore counts as a hyphen, because names in Python and Rust cannot have hyphens.
+    pub fn find(name: &str) -> Option<&'static Self> {
+        let name = name.replace('_', "-");
+        SETTINGS.iter().find(|setting| setting.spec.name == name)
+    }
+
+    /// Looks up a setting like [`Setting::find`].
+    ///
+    /// # Errors
+    /// Fails if there is no such setting. The message suggests the nearest name.
+    pub fn require(name: &str) -> Result<&'static Self, String> {
+        let names = SETTINGS.iter().map(|setting| setting.spec.name);
+        Self::find(name).ok_or_else(|| unknown("setting", &name.replace('_', "-"), names))
+    }
+
+    /// The help text, as one line without a final period.
+    pub fn help(&self) -> &'static str {
+        self.documentation.trim().trim_end_matches('.')
+    }
+
+    /// The value that a plan gives to this setting, as text. `None` if the setting is open, or is a switch that is off.
+    pub fn get(&self, plan: &TestPlan) -> Option<String> {
+        (self.read)(plan)
+    }
+
+    /// Parses a value, and stores it in a plan. The values of a switch are `true` and `false`.
+    ///
+    /// # Errors
+    /// Fails if the setting cannot have this value. The message says what was expected, and does not name the setting.
+    pub fn set(&self, plan: &mut TestPlan, text: &str) -> Result<(), String> {
+        (self.write)(plan, text)
+    }
+
+    /// Gives this setting the value that it has in `source`.
+    pub fn copy(&self, plan: &mut TestPlan, source: &TestPlan) {
+        (self.copy)(plan, source);
+    }
+
+    /// True if a test of this mode can honour the setting.
+    pub fn applies_to(&self, mode: Mode) -> bool {
+        self.spec.only.is_none_or(|only| only == mode)
+    }
+
+    /// True if the two settings cannot be given together.
+    pub fn conflicts_with(&self, other: &Self) -> bool {
+        self.spec.excludes.contains(&other.spec.name) || other.spec.excludes.contains(&self.spec.name)
+    }
+}
+
+ordalia_node::named! {
+    /// The heading under which the help lists a setting.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum Section {
+        /// The test as a whole.
+        Test = "Test",
+        /// What the clients do.
+        Load = "Load",
+        /// What happens to the nodes and the network.
+        Faults = "Faults",
+        /// What is required of the system, and the limits of checking it.
+        Checkers = "Checkers",
+    }
+}
+
+/// The name of a setting, and how it is presented.
+#[derive(Clone, Copy, Debug)]
+pub struct Spec {
+    /// The name of the flag without its dashes, which is also the key in files: `client-timeout`.
+    pub name: &'static str,
+    /// The letter of the short flag.
+    pub short: Option<char>,
+    /// The placeholder of the value in the help. `None` for a switch.
+    pub value_name: Option<&'static str>,
+    /// The heading in the help.
+    pub section: Section,
+    /// The default of a real test, in words.
+    pub real_default: Option<&'static str>,
+    /// The default of a simulated test, in words.
+    pub simulated_default: Option<&'static str>,
+    /// The settings that cannot be given together with this one.
+    pub excludes: &'static [&'static str],
+    /// The only mode that can honour the setting. `None` if both can.
+    pub only: Option<Mode>,
+}
+
+impl Spec {
+    pub(super) const fn switch(name: &'static str, section: Section) -> Self {
+        Self {
+            name,
+            short: None,
+            value_name: None,
+            section,
+            real_default: None,
+            simulated_default: None,
+            excludes: &[],
+            only: None,
+        }
+    }
+
+    pub(super) const fn value(name: &'static str, value_name: &'static str, section: Section) -> Self {
+        Self { value_name: Some(value_name), ..Self::switch(name, section) }
+    }
+
+    pub(super) const fn short(self, letter: char) -> Self {
+        Self { short: Some(letter), ..self }
+    }
+
+    pub(super) const fn default(self, words: &'static str) -> Self {
+        self.defaults(words, words)
+    }
+
+    pub(super) const fn defaults(self, real: &'static str, simulated: &'static str) -> Self {
+        Self { real_default: Some(real), simulated_default: Some(simulated), ..self }
+    }
+
+    pub(super) const fn excludes(self, excludes: &'static [&'static str]) -> Self {
+        Self { excludes, ..self }
+    }
+
+    pub(super) const fn only(self, mode: Mode) -> Self {
+        Self { only: Some(mode), ..self }
+    }
+}
+
+/// The type of a setting's field in [`TestPlan`].
+pub(super) trait Field {
+    /// What the parser of the setting returns.
+    type Value;
+
+    fn store(&mut self, value: Self::Value);
+
+    /// The value in the form that the parser reads. `None` if the setting is open or off.
+    fn text(&self) -> Option<String>;
+}
+
+impl Field for bool {
+    type Value = bool;
+
+    fn store(&mut self, value: bool) {
+        *self = value;
+    }
+
+    fn text(&self) -> Option<String> {
+        self.then(|| "true".to_owned())
+    }
+}
+
+/// Implements [`Field`] for the `Option` of each type, with the function that formats a value.
+macro_rules! optional_fields {
+    ($($type:ty => $format:expr,)+) => {$(
+        impl Field for Option<$type> {
+            type Value = $type;
+
+            fn store(&mut self, value: $type) {
+                *self = Some(value);
+            }
+
+            fn text(&self) -> Option<String> {
+                self.as_ref().map($format)
+            }
+        }
+    )+};
+}
+
+optional_fields! {
+    String => String::clone,
+    u16 => u16::to_string,
+    u64 => u64::to_string,
+    Concurrency => Concurrency::to_string,
+    Rate => Rate::to_string,
+    Duration => |duration| span::text(*duration),
+    PathBuf => |path| path.display().to_string(),
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_may_have_underscores() {
+        assert_eq!(Setting::find("client_timeout").unwrap().spec.name, "client-timeout");
+    }
+
+    #[test]
+    fn an_unknown_name_gets_the_nearest_one() {
+        let error = Setting::require("client_timout").unwrap_err();
+        assert!(error.contains("did you mean \"client-timeout\"?"), "{error}");
+    }
+
+    #[test]
+    fn settings_exclude_only_settings() {
+        for name in SETTINGS.iter().flat_map(|setting| setting.spec.excludes) {
+            assert!(Setting::find(name).is_some(), "{name}");
+        }
+    }
+}

@@ -1,0 +1,40 @@
+//! Parsers for the values of settings that have no type of their own. Each error says what was expected.
+
+use std::path::PathBuf;
+
+use super::TestPlan;
+
+pub(super) fn switch(text: &str) -> Result<bool, String> {
+    text.parse().map_err(|_| format!("expected true or false, found {text:?}"))
+}
+
+/// Parses a number from 1 to `MAX`.
+pub(super) fn up_to<const MAX: u64>(text: &str) -> Result<u64, String> {
+    match text.parse() {
+        Ok(number) if (1..=MAX).contains(&number) => Ok(number),
+        _ => Err(format!("expected 1 to {MAX}, found {text}")),
+    }
+}
+
+pub(super) fn nodes(text: &str) -> Result<u16, String> {
+    let nodes = up_to::<{ TestPlan::MAX_NODES as u64 }>(text)?;
+    Ok(nodes as u16)
+}
+
+/// Takes any name. The catalog knows which names exist.
+pub(super) fn name(text: &str) -> Result<String, String> {
+    Ok(text.to_owned())
+}
+
+/// Takes a comma-separated list of names, and removes the spaces around them.
+pub(super) fn names(text: &str) -> Result<String, String> {
+    let names: Vec<&str> = text.split(',').map(str::trim).collect();
+    Ok(names.join(","))
+}
+
+pub(super) fn path(text: &str) -> Result<PathBuf, String> {
+    if text.is_empty() {
+        return Err("expected the path of a file, found nothing".to_owned());
+    }
+    Ok(PathBuf::from(text))
+}
