@@ -9,7 +9,7 @@ use ordalia_history::verdict::{Probed, operation_kind};
 use ordalia_history::{Event, EventType, Process, Value};
 use ordalia_node::NodeId;
 
-use crate::{AimedReads, Completion, Context, Generator, Next, Op, Probe, Thread};
+use crate::{AimedReads, Completion, Context, FinalReads, Generator, Next, Op, Probe, Thread};
 
 /// What the driver must do now.
 #[derive(Clone, Debug, PartialEq)]
@@ -88,6 +88,8 @@ pub struct Interpreter<'g> {
     source: Option<Source<'g>>,
     /// Reads that come before the operations of the source.
     aim: Option<AimedReads>,
+    /// What the phase has read, if that is tracked.
+    reads: Option<FinalReads>,
     /// Whether the phase invokes no more operations. Its generator still gets the completions.
     is_over: bool,
     /// The kinds of operation that the phase has invoked, and whether any operation was answered.
@@ -106,6 +108,7 @@ impl<'g> Interpreter<'g> {
             free: (0..threads).collect(),
             source: None,
             aim: None,
+            reads: None,
             is_over: true,
             kinds: BTreeMap::new(),
             was_answered: false,
@@ -129,6 +132,7 @@ impl<'g> Interpreter<'g> {
         self.is_over = false;
         self.was_answered = false;
         self.aim = None;
+        self.reads = None;
         self.kinds.clear();
     }
 
@@ -140,6 +144,16 @@ impl<'g> Interpreter<'g> {
     /// The aimed reads of this phase, if it has any. The driver tells them of each request and each acknowledged write.
     pub fn aimed_reads(&mut self) -> Option<&mut AimedReads> {
         self.aim.as_mut()
+    }
+
+    /// Notes from now on which keys the phase reads.
+    pub fn track_reads(&mut self) {
+        self.reads = Some(FinalReads::default());
+    }
+
+    /// Takes what the phase has read since [`Interpreter::track_reads`].
+    pub fn take_reads(&mut self) -> FinalReads {
+        self.reads.take().unwrap_or_default()
     }
 
     /// Takes the load after it has finished. `None` if the last phase was the probe, or if there was none.
@@ -204,6 +218,9 @@ impl<'g> Interpreter<'g> {
         self.free.insert(at, thread);
         if let Some(aim) = &mut self.aim {
             aim.note_end(thread);
+        }
+        if let Some(reads) = &mut self.reads {
+            reads.note(&op, kind);
         }
         self.was_answered |= event.is_answer();
         if let Some(Source::Probe(probe)) = &mut self.source {

@@ -8,6 +8,7 @@
 //! operations, whatever the cluster replies. Only the client and the time of an operation can differ.
 
 mod aimed_reads;
+mod final_reads;
 mod generator;
 pub mod generators;
 mod interpreter;
@@ -17,6 +18,7 @@ mod shape;
 mod workload;
 
 pub use aimed_reads::AimedReads;
+pub use final_reads::FinalReads;
 pub use generator::{Context, Generator, Next, Op, Thread};
 pub use interpreter::{Interpreter, Invocation, Poll, SuspendedLoad};
 pub use probe::Probe;

@@ -5,9 +5,7 @@ use thiserror::Error;
 
 use crate::check::check_damage;
 use crate::definition::Trait;
-use crate::{
-    Fault, FaultKind, Preset, Role, Schedule, Support, TimedFault, Upgrade, Version, Versions, coarse,
-};
+use crate::{Fault, FaultKind, Preset, Role, Schedule, Support, TimedFault, Upgrade, Version, Versions};
 
 /// The kinds of fault that a target supports, each list in the order of [`FaultKind::ALL`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -48,7 +46,7 @@ pub enum ScopeError {
     NoFiles,
     /// The target supports the kind, but not this form of it. The text says what it cannot do.
     #[error("the simulator of this target cannot {0}")]
-    TooFine(&'static str),
+    UnsupportedVariant(&'static str),
     /// The fault changes the version of nodes, but the target has only one.
     #[error(
         "a change of the version needs a second version: [upgrade] in a target file, or --executable for a built-in target in a real run; \
@@ -164,18 +162,16 @@ impl Scope {
             && (kind != FaultKind::Byzantine || self.tolerates_byzantine())
     }
 
-    /// Whether sweeps use a kind by default. In a coarse simulator a kill keeps the unsynced data, so they need power losses too.
+    /// Whether sweeps use a kind by default.
     pub fn sweeps(&self, kind: FaultKind) -> bool {
-        kind.is_swept() || self.support.is_coarse && kind == FaultKind::PowerLoss
+        kind.is_swept() || self.support.swept.contains(&kind)
     }
 
     /// Reduces a drawn schedule, so that no more nodes are down at a time than the scope allows, and each fault has a
     /// possible form.
     pub fn fit(&self, mut schedule: Schedule) -> Schedule {
-        if self.support.is_coarse {
-            for timed in &mut schedule.faults {
-                coarse::fit(&mut timed.fault);
-            }
+        for timed in &mut schedule.faults {
+            self.support.variants.fit(&mut timed.fault);
         }
         match self.crash_limit {
             Some(limit) => schedule.limited(limit),
@@ -204,9 +200,7 @@ impl Scope {
         {
             return Err(ScopeError::NoFiles);
         }
-        if self.support.is_coarse {
-            coarse::check_variant(kind, variant)?;
-        }
+        self.support.variants.check_name(kind, variant)?;
         if kind == FaultKind::Upgrade {
             self.check_versions(Versions::of_variant(variant))?;
         }
@@ -244,9 +238,7 @@ impl Scope {
             return Err(ScopeError::NoLeader);
         }
         self.check(timed.fault.kind())?;
-        if self.support.is_coarse {
-            coarse::check(&timed.fault)?;
-        }
+        self.support.variants.check(&timed.fault)?;
         match &timed.fault {
             Fault::Disk(disk) if self.support.is_simulated && disk.fault.needs_files() => {
                 Err(ScopeError::NoFiles)
@@ -275,9 +267,6 @@ impl Scope {
         }
         let is_built_in = self.possible.contains(&FaultKind::Crash);
         let hint = match kind {
-            _ if self.support.is_coarse => {
-                " in its simulator, which has kill, power-loss, partition and delay"
-            }
             _ if kind.is_of_disks() && is_built_in => ", because its nodes store nothing",
             _ if kind.is_of_links() && !self.has_links => ", because its nodes exchange no messages",
             FaultKind::Loss | FaultKind::Duplicate | FaultKind::Reorder | FaultKind::Replay
@@ -294,7 +283,7 @@ impl Scope {
             FaultKind::ClientCut if self.support.is_simulated => " in the simulator; use ordalia run",
             _ => "",
         };
-        Err(ScopeError::Impossible { kind, hint })
+        Err(ScopeError::Impossible { kind, hint: self.support.missing_kind_hint.unwrap_or(hint) })
     }
 }
 

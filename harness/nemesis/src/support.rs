@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::{CustomKind, FaultKind};
+use crate::{CustomKind, FaultKind, Variants};
 
 /// What the names in a list of faults mean for one target. The default suits real processes of a built-in target.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -22,8 +22,12 @@ pub struct Support {
     pub damaged_nodes: Option<u16>,
     /// Whether the disks hold records, and no files.
     pub is_simulated: bool,
-    /// Whether a cut can only hold messages, and a power loss can only lose all that was not synced, as in turmoil.
-    pub is_coarse: bool,
+    /// The forms of partitions and power losses that can be injected.
+    pub variants: Variants,
+    /// The kinds that sweeps use by default in addition to the usual ones.
+    pub swept: Vec<FaultKind>,
+    /// The end of the error for a kind that is not possible, if the reason is the same for all kinds.
+    pub missing_kind_hint: Option<&'static str>,
 }
 
 /// Between which versions the nodes of a target can change. Each variant allows all that the earlier ones allow.
@@ -64,7 +68,9 @@ impl Support {
         self.usual_variants.retain(|kind, variants| other.usual_variants.get(kind) == Some(variants));
         self.damaged_nodes = self.damaged_nodes.min(other.damaged_nodes);
         self.is_simulated |= other.is_simulated;
-        self.is_coarse |= other.is_coarse;
+        self.variants.intersect(&other.variants);
+        self.swept.retain(|kind| other.swept.contains(kind));
+        self.missing_kind_hint = self.missing_kind_hint.or(other.missing_kind_hint);
         self
     }
 }

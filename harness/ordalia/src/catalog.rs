@@ -18,17 +18,18 @@ use ordalia_store::record::{Programs, TargetSettings};
 use crate::Failure;
 
 mod check;
-mod engine;
 #[cfg(feature = "real")]
 mod real;
 mod reports;
+mod simulator;
 #[cfg(feature = "real")]
 mod startable;
 mod workload;
 
-pub use engine::{Engine, Simulator};
 #[cfg(feature = "real")]
 pub use real::{ENSEMBLE, Files, MakeMixed, MixedEntry, RunNode, StoreEntry, SystemEntry};
+use simulator::NodeSimulator;
+pub use simulator::{Abilities, Simulator};
 #[cfg(feature = "real")]
 pub use startable::{Startable, is_required};
 pub use workload::{MakeWorkload, WorkloadEntry};
@@ -69,7 +70,9 @@ pub struct TargetEntry {
     #[cfg(feature = "real")]
     pub store: Option<StoreEntry>,
     /// What simulates its tests.
-    pub simulator: Simulator,
+    pub simulator: &'static dyn Simulator,
+    /// Whether this program can also run the nodes as real processes.
+    pub has_real_nodes: bool,
     /// Checks that the nodes of a cluster of this size accept their options.
     pub check_options: fn(TargetSettings, u16) -> Result<(), String>,
     /// The names of the workloads that test the target. The first one is the default.
@@ -96,7 +99,8 @@ impl TargetEntry {
             own_transport: None,
             #[cfg(feature = "real")]
             store: None,
-            simulator: Simulator::Own(ordalia_sim::simulate::<N>),
+            simulator: const { &NodeSimulator(ordalia_sim::simulate::<N>) },
+            has_real_nodes: true,
             check_options: ordalia_sim::check_options::<N>,
             workloads: N::WORKLOADS,
             shown_by: N::SHOWN_BY,

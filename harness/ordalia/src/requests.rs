@@ -16,7 +16,7 @@ use ordalia_store::plan::TestPlan;
 
 use crate::Catalog;
 use crate::Failure;
-use crate::catalog::{Simulator, TargetEntry, WorkloadEntry};
+use crate::catalog::{TargetEntry, WorkloadEntry};
 use crate::run::SimTests;
 
 /// The length of each recorded test.
@@ -77,10 +77,10 @@ fn record(
     target: &TargetEntry,
     workload: &WorkloadEntry,
 ) -> Result<BTreeSet<String>, Failure> {
-    let Simulator::Own(simulate) = target.simulator else {
+    if !target.simulator.abilities().is_in_process {
         // The requests are made in another process, so the workload's declaration stands for them.
         return Ok(workload.requires.iter().cloned().collect());
-    };
+    }
     let plan = TestPlan {
         target: target.info.name.to_owned(),
         workload: Some(workload.name.clone()),
@@ -93,7 +93,7 @@ fn record(
     for seed in SEEDS {
         let test = tests.test(seed);
         let recorder = Recorder { workload: test.workload(), made: Mutex::default() };
-        simulate(&test.settings, &recorder, Watch::default());
+        target.simulator.simulate(&test.settings, &workload.name, &recorder, Watch::default())?;
         made.append(&mut recorder.made.into_inner().unwrap_or_else(PoisonError::into_inner));
         if workload.requires.iter().all(|name| made.contains(name)) {
             break;

@@ -18,7 +18,7 @@
 //! | `testing` | tools for tests of nodes |
 //!
 //! # The simulator and the runner share their decisions
-//! There is only one implementation of the choice of a node by clients (`generator::Routing`), of finding the leader (in
+//! There is only one implementation of the phases (`ordalia-driver`), of the choice of a node by clients (`generator::Routing`), of finding the leader (in
 //! `nemesis`), and of what a run proves (`record::judge`).
 
 mod choices;

@@ -21,23 +21,23 @@
 //! | `cluster` | one run: nodes, links, clients and faults, between the steps of turmoil |
 //!
 //! # Async code runs in turmoil, and each run has a process of its own
-//! A catalog knows only the trait `Engine`, which turns `SimSettings` into a `SimRun`; sweeps, shrinking and reports are the
+//! A catalog knows only the trait `Simulator`, which turns `SimSettings` into a `SimRun`; sweeps, shrinking and reports are the
 //! same for both simulators. `ordalia-turmoil` drives the one nemesis and the one interpreter between the steps of turmoil.
 //! It replaces the clocks and `getrandom` of the C library, and tokio and `rand` keep seeds in globals, so a second run in
 //! one process would differ. The crate is outside the workspace, because turmoil turns on `test-util` in tokio for every
 //! crate that is built with it.
 
 mod cluster;
-mod engine;
 mod process;
 mod sandbox;
 mod service;
+mod simulator;
 
-pub use engine::target;
 /// The library of Ordalia, so that a service needs only this crate.
 pub use ordalia;
 use ordalia::{Catalog, Simulated, Test};
 pub use service::{DATA, Service};
+pub use simulator::target;
 /// The version of turmoil that runs the service. Its sockets and files must be from this one.
 pub use turmoil;
 

@@ -65,7 +65,6 @@ pub(super) fn support(file: &Description, options: &Values) -> Support {
     let disk = ["slow", "restart", "full", "error"].into_iter().chain(file.disk.as_ref().map(|_| "flip"));
     let custom = file.faults.custom.iter();
     Support {
-        is_coarse: false,
         on_request: with(false),
         declared: with(true),
         versions,
@@ -78,7 +77,7 @@ pub(super) fn support(file: &Description, options: &Values) -> Support {
         ]
         .into(),
         damaged_nodes: file.disk.as_ref().and_then(|disk| disk.damaged_nodes),
-        is_simulated: false,
+        ..Support::default()
     }
 }
 

@@ -130,9 +130,9 @@ impl<Driver> Test<Driver> {
 
     /// The command that runs the running test function again with only this seed.
     fn repeat_command(&self, seed: u64) -> String {
-        // A service for another engine is usually behind a feature. Without it, cargo would run no test, and succeed.
-        let has_engine = self.catalog.targets().iter().any(|target| target.engine().is_some());
-        let features = if has_engine { "--all-features " } else { "" };
+        // A service for another simulator is usually behind a feature. Without it, cargo would run no test, and succeed.
+        let is_only_simulated = self.catalog.targets().iter().any(|target| !target.has_real_nodes);
+        let features = if is_only_simulated { "--all-features " } else { "" };
         format!("{SEED}={seed} cargo test {features}{}", test_function()).trim_end().to_owned()
     }
 

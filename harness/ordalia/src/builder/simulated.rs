@@ -107,10 +107,10 @@ impl Test<Simulated> {
         ];
         let schedule: String = faults.iter().flat_map(|fault| ["  ", fault, "\n"]).collect();
         let summary = self.report(&kept.directory, seed)?;
-        let real = match self.catalog.find_target(&self.plan.target)?.engine() {
-            Some(_) => format!("\nreal        {}", command_for_file(kept.directory.root())?),
-            None => String::new(),
-        };
+        let mut real = String::new();
+        if !self.catalog.find_target(&self.plan.target)?.has_real_nodes {
+            real = format!("\nreal        {}", command_for_file(kept.directory.root())?);
+        }
         Ok(format!(
             "{title} {}\n{schedule}  with {}\n\n{summary}repeat      {command}{real}",
             sizes.join(", "),

@@ -1,14 +1,14 @@
 //! Which faults a test can have: they must be possible, in the simulator or with real processes, and the target must
 //! claim to tolerate them.
 
-use ordalia_nemesis::{FaultKind, Injector, Schedule, Scope, Support};
+use ordalia_nemesis::{FaultKind, Schedule, Scope};
 use ordalia_node::{Group, NodeConfig, NodeId, Reconfigure};
 #[cfg(feature = "real")]
 use ordalia_runner::target::Target;
 use ordalia_store::plan::TestPlan;
 
 use crate::Failure;
-use crate::catalog::TargetEntry;
+use crate::catalog::{Abilities, TargetEntry};
 
 /// The faults that a target can have in the simulator.
 pub(crate) fn simulated(entry: &TargetEntry, plan: &TestPlan) -> Scope {
@@ -23,17 +23,14 @@ pub(crate) fn simulated(entry: &TargetEntry, plan: &TestPlan) -> Scope {
     };
     let assumes = (topology.fault_model)(&plan.options).assumes;
     let groups = (topology.groups)(most, &plan.options);
-    let own = || Injector::kinds(&[Injector::Simulator]);
-    let mut kinds = entry.engine().map_or_else(own, |engine| engine.faults().to_vec());
+    let Abilities { faults: mut kinds, mut support, .. } = entry.simulator.abilities();
     kinds.retain(|kind| topology.has_records || !kind.is_of_disks());
     // A node that takes any request has not promised to understand this one.
     let changes_members = entry.info.supports.contains(&Reconfigure::TYPE);
     kinds.retain(|kind| changes_members || *kind != FaultKind::Membership);
-    let declared = Vec::from_iter(changes_members.then_some(FaultKind::Membership));
-    let support = match entry.engine() {
-        None => Support { declared, ..Support::of_simulator() },
-        Some(_) => Support { is_coarse: true, ..Support::default() },
-    };
+    if changes_members {
+        support.declared.push(FaultKind::Membership);
+    }
     Scope::new(&kinds, assumes, nodes.iter().any(has_neighbours))
         .supporting(support)
         .electing(!Group::electing(&groups).is_empty())

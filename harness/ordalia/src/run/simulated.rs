@@ -21,7 +21,7 @@ use super::{
 };
 use crate::Catalog;
 use crate::Failure;
-use crate::catalog::{Simulator, TargetEntry, WorkloadEntry};
+use crate::catalog::{TargetEntry, WorkloadEntry};
 
 /// The content of `sim.json`: everything that is needed to repeat a simulated test exactly.
 #[derive(Debug, Serialize, Deserialize)]
@@ -87,8 +87,12 @@ impl SimTest {
         let nodes = Some(settings.nodes);
         let plan = TestPlan { workload, nodes, ..target_of(&settings.target) };
         let (target, Resolved { workload, .. }) = resolve_simulated(catalog, &plan)?;
-        if target.engine().is_some() {
-            check_schedule(&simulated_scope(&target, &plan), &settings.schedule)?;
+        // The test may be beyond the assumptions of the target, but not beyond the abilities of its simulator.
+        if !target.has_real_nodes {
+            check_schedule(
+                &simulated_scope(&target, &TestPlan { beyond_assumptions: true, ..plan }),
+                &settings.schedule,
+            )?;
         }
         Ok(Self { target, workload, settings, command })
     }
@@ -136,14 +140,15 @@ impl SimTest {
     /// Simulates the test without checking it. `watch` selects what is recorded in addition to the history.
     ///
     /// # Errors
-    /// Fails if the [engine](crate::catalog::Engine) of the target fails. Our own simulator never does.
+    /// Fails if the [simulator](crate::catalog::Simulator) of the target fails. Ours never does.
     pub fn run(&self, watch: Watch) -> Result<SimRun, Failure> {
-        let mut run = match self.target.simulator {
-            Simulator::Own(simulate) => simulate(&self.settings, self.workload().as_ref(), watch),
-            Simulator::Engine(engine) => engine
-                .simulate(&self.settings, &self.workload.name, watch)
-                .with_context(|| format!("seed {}", self.settings.seed))?,
-        };
+        let simulated = self.target.simulator.simulate(
+            &self.settings,
+            &self.workload.name,
+            self.workload().as_ref(),
+            watch,
+        );
+        let mut run = simulated.with_context(|| format!("seed {}", self.settings.seed))?;
         run.info.workload = self.workload.name.clone();
         Ok(run)
     }
@@ -158,7 +163,7 @@ impl SimTest {
             self.run(Watch { status: true, trace }).map(|run| SimRun { output: String::new(), ..run })
         };
         let compare = |trace| Ok::<_, Failure>(first_difference(&run(trace)?, &run(trace)?));
-        if self.target.engine().is_none() {
+        if self.target.simulator.abilities().is_in_process {
             return compare(true);
         }
         // The trace of another process costs several times the run, and its checksum covers all packets.
@@ -344,8 +349,8 @@ impl SimTests {
         };
         let command = Some(explicit.command(&self.program).to_string());
         let mut test = SimTest { target: self.target, workload, settings: self.swarm.test(seed), command };
-        if self.target.engine().is_some() {
-            // Its hosts share one clock, and the test must not claim otherwise.
+        if !self.target.simulator.abilities().has_clock_drift {
+            // The stored test must not claim a drift that it did not have.
             test.settings.environment.drift_ppm = 0;
         }
         if plan.client_timeout.is_none() {
@@ -382,7 +387,7 @@ fn check_faults(swarm: &Swarm) -> Result<(), Failure> {
 /// Checks that the target has all triggers of a schedule.
 fn check_triggers(target: &TargetEntry, plan: &TestPlan, schedule: &Schedule) -> Result<(), Failure> {
     let declared = (target.topology.fault_model)(&plan.options).triggers.iter().map(|trigger| trigger.name);
-    let simulated = TimedFault::SIMULATED_TRIGGERS.into_iter().filter(|_| target.engine().is_none());
+    let simulated = target.simulator.abilities().triggers.iter().copied();
     let names = Vec::from_iter(declared.chain([TimedFault::NEW_LEADER]).chain(simulated));
     let mut used = schedule.faults.iter().flat_map(|timed| timed.triggers().map(|name| (timed.id, name)));
     let Some((id, name)) = used.find(|(_, name)| !names.contains(name)) else { return Ok(()) };

@@ -65,7 +65,7 @@ pub fn plan_of(info: &RunInfo) -> TestPlan {
     }
 }
 
-/// The command that repeats the stored run of an [engine](crate::catalog::Engine) with the real build of its service. It has
+/// The command that repeats the stored run of another [simulator](crate::catalog::Simulator) with the real build of its service. It has
 /// `FILE.toml` in place of the target file, which also gives that build its bugs and options.
 ///
 /// # Errors

@@ -2,17 +2,13 @@
 
 pub(crate) mod clients;
 pub(crate) mod counts;
-pub(crate) mod final_reads;
 
 use std::cell::RefCell;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ordalia_generator::{
-    AimedReads, Generator, Interpreter, Invocation, Op, Poll, Probe, Routing, Thread, Workload,
-};
-use ordalia_history::verdict::Probed;
+use ordalia_generator::{Interpreter, Invocation, Op, Poll, Routing, Thread, Workload};
 use ordalia_history::{Event, EventType};
 use ordalia_node::NodeId;
 use tokio::sync::watch;
@@ -22,7 +18,6 @@ use crate::blame::audit::Audit;
 use crate::blame::timeouts::Timeouts;
 use crate::load::clients::{Clients, Done, Job};
 use crate::load::counts::Counts;
-use crate::load::final_reads::FinalReads;
 use crate::world::World;
 use crate::world::monitor::SharedView;
 use crate::{Recorder, lock};
@@ -43,56 +38,15 @@ pub(crate) struct Load<'a> {
     pub(crate) invoked: u64,
     /// The aimed reads so far.
     pub(crate) aimed: u64,
-    /// What the latest final phase has read, if the nodes lead in turn.
-    pub(crate) final_reads: Option<FinalReads>,
 }
 
-impl<'a> Load<'a> {
-    /// Runs the operations of a generator until it is finished, the time limit is over or `stop` becomes true. Then
-    /// waits for the operations in progress, which end at their timeout at the latest.
+impl Load<'_> {
+    /// Runs the operations that the interpreter has begun, until they are finished, the time limit is over or `stop` becomes true.
+    /// Then waits for the operations in progress, which end at their timeout at the latest.
     ///
     /// # Errors
     /// Fails if the history cannot be written.
-    pub(crate) async fn run(
-        &mut self,
-        generator: Box<dyn Generator + 'a>,
-        limit: Duration,
-        stop: &mut watch::Receiver<bool>,
-    ) -> io::Result<()> {
-        self.interpreter.begin(generator, self.recorder.now_ns());
-        self.run_phase(limit, stop).await
-    }
-
-    /// Runs the load of the workload like [`Self::run`], with aimed reads if they are wanted.
-    ///
-    /// # Errors
-    /// Fails if the history cannot be written.
-    pub(crate) async fn run_load(
-        &mut self,
-        has_aimed_reads: bool,
-        limit: Duration,
-        stop: &mut watch::Receiver<bool>,
-    ) -> io::Result<()> {
-        self.interpreter.begin(self.workload.load(), self.recorder.now_ns());
-        if has_aimed_reads {
-            self.interpreter.aim(AimedReads::new(self.world.for_clients.clone(), self.leader()));
-        }
-        self.run_phase(limit, stop).await
-    }
-
-    /// Runs the probe to its end. The history must be [closed](Recorder::close) before.
-    ///
-    /// # Errors
-    /// Fails if the history cannot be flushed.
-    pub(crate) async fn probe(&mut self, probe: Probe<'a>) -> io::Result<Option<Probed>> {
-        // The probe has time limits of its own.
-        const NO_LIMIT: Duration = Duration::from_secs(u32::MAX as u64);
-        self.interpreter.begin_probe(probe, self.recorder.now_ns());
-        self.run_phase(NO_LIMIT, &mut watch::channel(false).1).await?;
-        Ok(self.interpreter.end_probe())
-    }
-
-    async fn run_phase(&mut self, limit: Duration, stop: &mut watch::Receiver<bool>) -> io::Result<()> {
+    pub(crate) async fn run(&mut self, limit: Duration, stop: &mut watch::Receiver<bool>) -> io::Result<()> {
         let end = Instant::now() + limit;
         let mut ending = *stop.borrow();
         loop {
@@ -166,9 +120,6 @@ impl<'a> Load<'a> {
         let latency_ns = now.saturating_sub(job.invoked_ns);
         self.audit.inspect(&job, &mut completion, now);
         self.timeouts.note(self.world, &job, served, latency_ns);
-        if let Some(reads) = &mut self.final_reads {
-            reads.note(&job.op, completion.kind);
-        }
         self.counts.borrow_mut().count(completion.kind, latency_ns);
         if completion.kind == EventType::Ok {
             self.note_acknowledged(thread, &job.op);
@@ -192,7 +143,7 @@ impl<'a> Load<'a> {
     }
 
     /// The leader at the last poll of the status.
-    fn leader(&self) -> Option<NodeId> {
+    pub(crate) fn leader(&self) -> Option<NodeId> {
         lock(&self.view.electing).roles().leader
     }
 

@@ -1,9 +1,10 @@
-//! Runs the phases of one test.
+//! Runs one test: starts the cluster, lets the driver run the phases, stops the cluster, and records all of it.
 
+pub(crate) mod check;
 mod checking;
+mod engine;
 pub(crate) mod node_state;
 pub(crate) mod observer;
-pub(crate) mod rotation;
 pub(crate) mod settings;
 mod under_faults;
 
@@ -13,13 +14,14 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ordalia_generator::{Interpreter, Probe, Routing, SuspendedLoad, Workload, generators};
+use ordalia_driver::Driver;
+use ordalia_generator::{Interpreter, Routing, Workload};
 use ordalia_history::verdict::text::many;
-use ordalia_nemesis::{FaultKind, Schedule, TimedFault};
-use ordalia_store::plan::{Concurrency, Mode, TestPlan, unknown};
+use ordalia_nemesis::{FaultKind, Schedule};
+use ordalia_store::plan::{Mode, TestPlan};
 use ordalia_store::record::{
-    HealInfo, NodeEventsInfo, NodeLog, Phase, PlacementKind, RunDirectory, RunInfo, TargetSettings,
-    binary_checksum, is_optimised, merge_node_events, read_assertions, time_stamp, time_text, write_json,
+    NodeEventsInfo, NodeLog, PlacementKind, RunDirectory, RunInfo, binary_checksum, is_optimised,
+    merge_node_events, read_assertions, time_stamp, time_text, write_json,
 };
 use tokio::sync::watch;
 
@@ -30,10 +32,10 @@ use crate::load::Load;
 use crate::load::clients::Clients;
 use crate::recording::journal::Journal;
 use crate::recording::logs::compact_logs;
+use crate::run::engine::ProcessEngine;
 use crate::run::observer::Observer;
 use crate::service::{Server, ServiceEvents};
-use crate::target::{Target, TargetInfo, Transport};
-use crate::world::heal::heal;
+use crate::target::{Target, Transport};
 use crate::world::monitor::{Monitor, SharedView, mark_logs};
 use crate::world::wires::has_router;
 use crate::world::{POLL_INTERVAL, World};
@@ -75,7 +77,7 @@ pub async fn run_test(
     observer: &dyn Observer,
     interrupt: watch::Receiver<bool>,
 ) -> Result<RunDirectory, RunError> {
-    check_test(target, settings)?;
+    check::check_test(target, settings)?;
     let info = describe(target, settings);
     checking::check_fail_fast(&workload.checkers_for(&info.target.options), settings)?;
     workload.prepare().map_err(RunError::Target)?;
@@ -257,7 +259,7 @@ impl Test<'_> {
         let view = SharedView::default();
         let threads = self.settings.threads();
         let timeout = self.settings.plan.real_client_timeout();
-        let mut load = Load {
+        let load = Load {
             world,
             view: &view,
             workload: self.workload,
@@ -270,142 +272,27 @@ impl Test<'_> {
             timeouts: Timeouts::new(timeout),
             invoked: 0,
             aimed: 0,
-            final_reads: None,
         };
         let path = self.directory.status().path().to_owned();
         let mut monitor = Monitor::new(world, &view, recorder, &path).map_err(recording(&path))?;
         let directory = self.directory.clone();
         let workload = self.workload;
+        let schedule = self.schedule.clone();
+        let groups = self.target.layout().groups(schedule.nodes);
+        let election_timeout = world.info.fault_model.election_timeout;
+        let mut engine = ProcessEngine::new(self, load);
+        let phases = Box::pin(Driver::new(&mut engine, workload, &schedule, groups, election_timeout).run());
+        // The other futures watch the cluster while the phases run, and end only with an error.
         tokio::select! {
             Err(error) = mark_logs(world, recorder, &directory) => Err(recording(directory.root())(error)),
             Err(error) = monitor.watch() => Err(recording(&path)(error)),
             never = world.probe_stopped() => match never {},
             never = crate::faults::watchdog(world) => match never {},
             outcome = wait_for_mistake(world, workload) => outcome,
-            outcome = self.phases(world, &mut load, &view) => outcome.and_then(|()| check_programs(world, workload)),
+            outcome = phases => outcome.and_then(|()| check_programs(world, workload)),
         }?;
         // A run can end between two polls, just after the last fault has brought a new leader.
         monitor.poll().await.map_err(recording(&path))
-    }
-
-    async fn phases(
-        &mut self,
-        world: &World<'_>,
-        load: &mut Load<'_>,
-        view: &SharedView,
-    ) -> Result<(), RunError> {
-        let recorder = Arc::clone(load.recorder);
-        self.observer.phase("load and faults");
-        let flow = self.load_under_faults(world, load, view).await?;
-        if *self.interrupt.borrow() {
-            self.info.ended_early = Some("it was interrupted".to_owned());
-        }
-        self.end_phase("load", 0, &recorder);
-        load.audit.end_load();
-        world.check_target()?;
-        if flow.is_break() {
-            // All faults have ended. Whether the cluster recovers would not change the verdict.
-            self.info.findings.extend(self.target.inspector().findings());
-            return Ok(());
-        }
-        let suspended = load.interpreter.suspend(recorder.now_ns());
-
-        self.observer.phase("healing");
-        let begun = recorder.now_ns();
-        self.info.heal = Some(self.heal(world).await?);
-        if self.workload.converges() {
-            tokio::time::sleep(world.info.timing.settle).await;
-        }
-        self.end_phase("heal", begun, &recorder);
-
-        self.observer.phase("final phase");
-        let begun = recorder.now_ns();
-        self.info.reads_aimed = self.settings.plan.aimed_reads.then_some(load.aimed);
-        let invoked = load.invoked;
-        self.run_final_phase(load, invoked).await?;
-        if self.settings.plan.leaders_in_turn && self.has_recovered() {
-            Box::pin(self.lead_in_turn(world, load, invoked)).await?;
-        }
-        self.end_phase(Phase::FINAL, begun, &recorder);
-        load.audit.end_final_phase();
-        world.check_target()?;
-        // The target counts requests too, and the probe and the retries are not part of the test.
-        self.info.findings.extend(self.target.inspector().findings());
-        self.end_records(world, &recorder).await?;
-        self.record_states(world).await;
-        if let Some(suspended) = suspended {
-            self.probe(world, load, suspended).await?;
-        }
-        self.retry_timeouts(world, &mut load.timeouts).await;
-        Ok(())
-    }
-
-    async fn record_states(&mut self, world: &World<'_>) {
-        let (states, error) = world.states().await;
-        error.as_ref().inspect(|error| self.observer.note(error));
-        self.info.states = states;
-        self.info.state_error = error;
-    }
-
-    /// Finds out whether the nodes that timed out are slow, or hang. Built-in nodes are left alone, because they could add the
-    /// effect of a repeated request to the history.
-    async fn retry_timeouts(&mut self, world: &World<'_>, timeouts: &mut Timeouts) {
-        if world.is_external() && self.info.ended_early.is_none() {
-            self.info.retries = timeouts.retry(world, self.settings.plan.liveness()).await;
-        }
-        if !timeouts.has_answers {
-            self.info.unresponsive = world.unresponsive_to(&self.info.retries).await;
-        }
-    }
-
-    /// Asks each node for each kind of operation, unless the run cannot be valid anyway.
-    async fn probe<'a>(
-        &mut self,
-        world: &World<'_>,
-        load: &mut Load<'a>,
-        suspended: SuspendedLoad<'a>,
-    ) -> Result<(), RunError> {
-        if !self.has_recovered() || self.info.ended_early.is_some() || load.interpreter.got_no_answer() {
-            return Ok(());
-        }
-        let limit_ns = u64::try_from(self.settings.plan.liveness().as_nanos()).unwrap_or(u64::MAX);
-        let groups = world.target.layout().groups(self.info.nodes);
-        if let Some(probe) = Probe::new(load.workload, suspended, &groups, |_| true, limit_ns) {
-            self.observer.phase("asking each node");
-            self.info.probe = load.probe(probe).await.map_err(recording(self.directory.history().path()))?;
-        }
-        Ok(())
-    }
-
-    fn has_recovered(&self) -> bool {
-        self.info.heal.as_ref().is_some_and(|heal| heal.problems.is_empty())
-    }
-
-    /// Runs the final operations. A cluster that has recovered must answer them within the liveness limit. `invoked` is the
-    /// number of operations of the load.
-    async fn run_final_phase(&self, load: &mut Load<'_>, invoked: u64) -> Result<(), RunError> {
-        let within = if self.has_recovered() { self.settings.plan.liveness() } else { Duration::ZERO };
-        let within_ns = u64::try_from(within.as_nanos()).unwrap_or(u64::MAX);
-        load.final_reads = self.settings.plan.leaders_in_turn.then(Default::default);
-        let operations = generators::final_phase(load.workload, invoked, within_ns);
-        // An interrupt does not end the final phase: without it the rest has little meaning.
-        let (_sender, mut never) = watch::channel(false);
-        let outcome = load.run(Box::new(operations), self.settings.final_limit(), &mut never).await;
-        outcome.map_err(recording(self.directory.history().path()))
-    }
-
-    /// Heals all faults, and reports what did not recover.
-    async fn heal(&self, world: &World<'_>) -> Result<HealInfo, RunError> {
-        let healed = heal(world, self.settings.heal_limit()).await?;
-        for problem in healed.problems.iter().chain(&healed.network_problems) {
-            self.observer.note(&format!("after all faults were healed: {problem}"));
-        }
-        Ok(healed)
-    }
-
-    fn end_phase(&mut self, name: &str, start_ns: u64, recorder: &Recorder) {
-        let end_ns = recorder.now_ns();
-        self.info.phases.push(Phase { name: name.to_owned(), start_ns, end_ns });
     }
 }
 
@@ -413,76 +300,6 @@ impl Test<'_> {
 fn recording(path: &Path) -> impl Fn(std::io::Error) -> RunError + use<> {
     let path = path.to_owned();
     move |source| RunError::Recording { path: path.clone(), source }
-}
-
-/// Checks the settings before anything is started.
-///
-/// # Errors
-/// Fails if the settings are not possible with this target, or contradict each other.
-pub fn check_test(target: &dyn Target, settings: &TestSettings) -> Result<(), RunError> {
-    let wrong = |text: String| Err(RunError::Settings(text));
-    let TargetInfo { settings: TargetSettings { name, .. }, faults, fault_model, .. } = target.info();
-    let observed = Vec::from_iter(target.info().triggers().into_iter().map(|trigger| trigger.name));
-    let results = std::path::absolute(&settings.results);
-    if let Some(path) = results.ok().filter(|path| path.to_str().is_none()) {
-        // Nodes get the paths of their files as text.
-        return wrong(format!("expected a directory for results whose path is UTF-8, found {path:?}"));
-    }
-    let nodes = settings.schedule.nodes;
-    let clients = settings.threads();
-    if nodes == 0 || !(1..=Concurrency::MOST).contains(&clients) {
-        let expected = format!("expected at least one node, and 1 to {} clients", Concurrency::MOST);
-        return wrong(format!("{expected}, found {nodes} and {clients}"));
-    }
-
-    if let Some(hosts) =
-        Some(settings.plan.hosts.len()).filter(|hosts| (1..usize::from(nodes)).contains(hosts))
-    {
-        return wrong(format!("--hosts: expected a host for each of the {nodes} nodes, found {hosts}"));
-    }
-    let fits = settings.schedule.check_fits(settings.plan.nodes.unwrap_or(nodes));
-    fits.map_err(|error| RunError::Settings(error.to_string()))?;
-    if settings.plan.leaders_in_turn {
-        rotation::check_leaders_in_turn(target, nodes)
-            .or_else(|why| wrong(format!("--leaders-in-turn: {why}")))?;
-        if settings.plan.direct {
-            return wrong("--leaders-in-turn: expected proxies, which --direct leaves out".to_owned());
-        }
-    }
-    for fault in &settings.schedule.faults {
-        let kind = fault.fault.kind();
-        if !faults.contains(&kind) {
-            return wrong(format!(
-                "fault {} is a {} fault, which {name} does not support",
-                fault.id,
-                kind.name()
-            ));
-        }
-        let is_observed =
-            |name: &str| name == TimedFault::NEW_LEADER || observed.iter().any(|known| known == name);
-        if let Some(trigger) = fault.triggers().find(|name| !is_observed(name)) {
-            let is_simulated = TimedFault::SIMULATED_TRIGGERS.contains(&trigger)
-                || fault_model.triggers.iter().any(|known| known.name == trigger);
-            let why = match is_simulated {
-                true => "this trigger cannot be observed in real processes; use the simulator: ordalia sim"
-                    .to_owned(),
-                false => unknown(
-                    "trigger",
-                    trigger,
-                    observed.iter().map(String::as_str).chain([TimedFault::NEW_LEADER]),
-                ),
-            };
-            return wrong(format!("fault {} waits for {trigger}: {why}", fault.id));
-        }
-        if settings.plan.direct && kind.is_of_links() {
-            return wrong(format!(
-                "fault {} is a {} fault, which needs proxies between the nodes",
-                fault.id,
-                kind.name()
-            ));
-        }
-    }
-    Ok(())
 }
 
 /// Fails if the programs of the user do not work as they must. That says nothing about the system.

@@ -48,21 +48,4 @@ impl TestSettings {
 
     /// The longest wait for a leader before the load begins.
     pub(crate) const SETTLE_LIMIT: Duration = Duration::from_secs(10);
-
-    /// The shortest time limit for the recovery after all faults were healed. It is longer than the liveness limit,
-    /// so that the verdict can say how late the cluster recovered.
-    const HEAL_LIMIT: Duration = Duration::from_secs(15);
-
-    /// The shortest time limit of the final phase.
-    const FINAL_LIMIT: Duration = Duration::from_secs(20);
-
-    /// The time limit for the recovery after all faults were healed.
-    pub(crate) fn heal_limit(&self) -> Duration {
-        self.plan.liveness().max(Self::HEAL_LIMIT)
-    }
-
-    /// The time limit of the final phase.
-    pub(crate) fn final_limit(&self) -> Duration {
-        self.plan.liveness().max(Self::FINAL_LIMIT)
-    }
 }

@@ -47,7 +47,7 @@ impl Test<'_> {
         self.observer.schedule(&self.schedule);
         let loading = async {
             let outcome = tokio::select! {
-                outcome = load.run_load(plan.aimed_reads, plan.time_limit(), &mut ended) => outcome.map(ControlFlow::Continue),
+                outcome = load.run(plan.time_limit(), &mut ended) => outcome.map(ControlFlow::Continue),
                 // The open operations stay without a completion, because each could take until its timeout.
                 () = self.wait_for_violation() => Ok(ControlFlow::Break(())),
             };

@@ -2,12 +2,10 @@
 
 use std::time::Duration;
 
-use ordalia_generator::{
-    AimedReads, Generator, Interpreter, Invocation, Op, Poll, Probe, Reply, Routing, Thread,
-};
+use ordalia_generator::{Interpreter, Invocation, Op, Poll, Reply, Routing, Thread};
 use ordalia_history::nanos;
 use ordalia_history::{Event, EventType, OpError};
-use ordalia_node::{Body, Group, NodeId, Refusal, Ticket, process};
+use ordalia_node::{Body, NodeId, Refusal, Ticket, process};
 
 use super::{World, WorldEvent};
 use crate::SimSettings;
@@ -75,22 +73,11 @@ impl Clients<'_> {
     }
 }
 
-impl<'a> World<'a> {
-    /// Begins a phase of the workload with these operations.
-    pub(super) fn begin_phase(&mut self, generator: Box<dyn Generator + 'a>) {
-        let now = self.load_ns();
-        self.clients.interpreter.begin(generator, now);
+impl World<'_> {
+    /// Lets the clients begin with the phase that the interpreter has begun.
+    pub(super) fn wake_clients(&mut self) {
         self.clients.finished = false;
         self.poll_clients();
-    }
-
-    /// Adds aimed reads to the phase that has begun, if the test has them.
-    pub(super) fn aim_reads(&mut self) {
-        if self.settings.aimed_reads {
-            let groups = (self.topology.groups)(self.settings.nodes, &self.settings.target.options);
-            let reads = AimedReads::new(Group::for_clients(&groups), self.leader());
-            self.clients.interpreter.aim(reads);
-        }
     }
 
     /// Tells the aimed reads of an acknowledged operation. The leader is the one that a probe of the status would show.
@@ -104,13 +91,10 @@ impl<'a> World<'a> {
     }
 
     /// Runs the probe to its end. It has time limits of its own.
-    pub(super) fn run_probe(&mut self, probe: Probe<'a>) {
-        let now = self.load_ns();
+    pub(super) fn run_probe(&mut self) {
         // A node whose peer stays down with a damaged disk may be slow for good. That is not the same as never answering.
         self.clients.timeout = self.clients.timeout.max(self.settings.liveness / 10);
-        self.clients.interpreter.begin_probe(probe, now);
-        self.clients.finished = false;
-        self.poll_clients();
+        self.wake_clients();
         while !self.clients.finished && self.advance(u64::MAX) {}
     }
 

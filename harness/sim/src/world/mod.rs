@@ -1,13 +1,13 @@
 //! The simulated world of one test: nodes, links, disks, clients and faults, driven by one event queue.
 
 mod clients;
+mod engine;
 mod external;
 mod invariants;
 mod nemesis;
 pub(crate) mod options;
 mod phases;
 mod process;
-mod rotation;
 mod stepping;
 pub(crate) mod testing;
 

@@ -1,109 +1,48 @@
-//! Runs one test, with the same phases as a test with real processes.
+//! The start of a simulated test, its recovery, and its records. The driver decides on their order.
 
-use ordalia_generator::{Probe, SuspendedLoad, generators};
-use ordalia_history::nanos;
-use ordalia_history::verdict::{Message, MessageCounts, Probed, only_reads, wording};
+use ordalia_driver::Driver;
+use ordalia_history::verdict::{Message, MessageCounts, wording};
 use ordalia_node::NodeId;
-use ordalia_store::record::{DiskTotals, Finding, HealInfo, LIVENESS, LinkTotals, Phase, RunInfo};
+use ordalia_store::record::{DiskTotals, Finding, HealInfo, LIVENESS, LinkTotals};
 
 use super::World;
+use super::engine::SimEngine;
 use super::process::SimNode;
 use crate::SimRun;
 
 /// The longest wait for a leader before the load begins.
 const READY_LIMIT_NS: u64 = 10_000_000_000;
 
-/// The shortest time limit for the recovery after all faults were healed. It is longer than the liveness limit, so
-/// that the verdict can say how late the cluster recovered.
-const HEAL_LIMIT_NS: u64 = 15_000_000_000;
-
 /// The shortest time limit for removed nodes to become members again, once the cluster has a leader. It does not count
 /// for the liveness limit: the cluster works while they catch up, which can take minutes with small batches on slow links.
 const JOIN_LIMIT_NS: u64 = 300_000_000_000;
 
-/// The shortest time limit of the final phase.
-const FINAL_LIMIT_NS: u64 = 20_000_000_000;
-
 /// How often the simulator checks whether the nodes agree.
 const CHECK_INTERVAL_NS: u64 = 10_000_000;
 
-impl<'a> World<'a> {
+impl World<'_> {
     /// Runs the test.
     pub(crate) fn run(mut self) -> SimRun {
-        let mut info = self.settings.info((self.topology.fault_model)(&self.settings.target.options).assumes);
-        for node in NodeId::all(self.settings.nodes) {
+        let World { settings, workload, .. } = self;
+        let options = &settings.target.options;
+        let fault_model = (self.topology.fault_model)(options);
+        let groups = (self.topology.groups)(settings.nodes, options);
+
+        for node in NodeId::all(settings.nodes) {
             self.start(node);
         }
         self.wait_until(READY_LIMIT_NS, |world| world.is_ready());
         self.begin_load();
-        self.schedule_faults();
-        if self.watch.status {
-            self.sample_status();
-        }
-        self.begin_phase(self.workload.load());
-        self.aim_reads();
-        self.run_operations(nanos(self.settings.time_limit), self.settings.max_operations);
-        self.end_phase(&mut info, "load", 0);
-        let load = self.clients.interpreter.suspend(self.load_ns());
-        info.messages = Some(self.sent);
-        if self.invariants.violation().is_none() {
-            self.heal_and_finish(&mut info);
-        }
-        let mut run = self.take_records(info);
-        if run.info.heal.as_ref().is_some_and(|heal| heal.problems.is_empty()) {
-            run.info.probe = load.and_then(|load| self.probe(load));
-        }
-        self.conclude(run)
-    }
 
-    /// Asks each node for each kind of operation. `None` if the run has ended, or if the cluster answers nothing anyway.
-    fn probe(&mut self, load: SuspendedLoad<'a>) -> Option<Probed> {
-        if self.stop_reason.is_some() || self.clients.interpreter.got_no_answer() {
-            return None;
-        }
-        let groups = (self.topology.groups)(self.settings.nodes, &self.settings.target.options);
-        let can_run = |node: NodeId| !self.nodes[node.index()].disk.is_damaged();
-        let probe = Probe::new(self.workload, load, &groups, can_run, nanos(self.settings.liveness))?;
-        self.run_probe(probe);
-        self.clients.interpreter.end_probe().filter(|_| self.stop_reason.is_none())
-    }
+        let mut engine = SimEngine { world: self, info: settings.info(fault_model.assumes), records: None };
+        let driver =
+            Driver::new(&mut engine, workload, &settings.schedule, groups, fault_model.election_timeout);
+        let Ok(()) = driver.run_simulated();
 
-    /// Heals all faults, waits until the cluster has recovered, and runs the final phase.
-    fn heal_and_finish(&mut self, info: &mut RunInfo) {
-        let begun = self.load_ns();
-        let heal = self.heal();
-        self.end_phase(info, "heal", begun);
-        if self.invariants.violation().is_some() {
-            // The cluster had no time to recover, so there is nothing to say about its liveness.
-            return;
-        }
-        let is_ready = info.heal.insert(heal).problems.is_empty();
-        let begun = self.load_ns();
-        self.run_final_phase(is_ready);
-        self.end_phase(info, Phase::FINAL, begun);
-        if is_ready {
-            self.check_end();
-        }
-    }
-
-    /// Runs the final operations. A cluster that has recovered must answer them within the liveness limit.
-    fn run_final_phase(&mut self, is_ready: bool) {
-        let liveness_ns = nanos(self.settings.liveness);
-        let within_ns = if is_ready { liveness_ns } else { 0 };
-        let invoked = self.clients.invoked;
-        let before = self.history.len();
-        let run = |world: &mut Self| {
-            let operations = generators::final_phase(world.workload, invoked, within_ns);
-            world.begin_phase(Box::new(operations));
-            world.run_operations(liveness_ns.max(FINAL_LIMIT_NS), None);
-        };
-        run(self);
-        // Other final operations, such as those that drain a queue, cannot be repeated.
-        let finals = &self.history[before..];
-        let are_reads = !finals.is_empty() && finals.iter().all(|event| only_reads(&event.f, &event.value));
-        if self.settings.leaders_in_turn && is_ready && are_reads {
-            self.lead_in_turn(run);
-        }
+        // After a violation the driver does not close the history.
+        let SimEngine { mut world, info, records } = engine;
+        let records = records.unwrap_or_else(|| world.take_records());
+        world.conclude(SimRun { info, ..records })
     }
 
     /// Starts the clock of the load. Events before it have the time 0.
@@ -117,7 +56,8 @@ impl<'a> World<'a> {
 
     /// Runs the phase that has begun until it is finished, the time limit is over, or `max_operations` were
     /// invoked. Then waits for the operations in progress, which end at their timeout at the latest.
-    fn run_operations(&mut self, limit_ns: u64, max_operations: Option<u64>) {
+    pub(super) fn run_operations(&mut self, limit_ns: u64, max_operations: Option<u64>) {
+        self.wake_clients();
         let end_ns = self.now_ns.saturating_add(limit_ns);
         let max_operations = max_operations.unwrap_or(u64::MAX);
         while !self.clients.is_finished() && self.clients.invoked < max_operations && self.advance(end_ns) {}
@@ -132,7 +72,7 @@ impl<'a> World<'a> {
     }
 
     /// Heals all faults, starts all nodes that are down, and waits until the cluster has recovered.
-    fn heal(&mut self) -> HealInfo {
+    pub(super) fn heal(&mut self, limit_ns: u64) -> HealInfo {
         self.stop_faults();
         let begun_ns = self.now_ns;
         self.healed_at_messages = self.messages;
@@ -142,7 +82,6 @@ impl<'a> World<'a> {
                 self.start(node);
             }
         }
-        let limit_ns = nanos(self.settings.liveness).max(HEAL_LIMIT_NS);
         self.wait_until(limit_ns, |world| world.is_ready());
         let took_ms = (self.now_ns - begun_ns) / 1_000_000;
         if self.is_ready() && self.open_change().is_some() {
@@ -157,10 +96,19 @@ impl<'a> World<'a> {
     pub(super) fn wait_until(&mut self, limit_ns: u64, holds: impl Fn(&mut Self) -> bool) {
         let end_ns = self.now_ns.saturating_add(limit_ns);
         while self.stop_reason.is_none() && !holds(self) && self.now_ns < end_ns {
-            let until_ns = self.now_ns + CHECK_INTERVAL_NS;
-            while self.advance(until_ns) {}
-            self.now_ns = self.now_ns.max(until_ns);
+            self.tick();
         }
+    }
+
+    /// Advances time to the next look at the nodes.
+    pub(super) fn tick(&mut self) {
+        let until_ns = self.now_ns + CHECK_INTERVAL_NS;
+        while self.advance(until_ns) {}
+        self.now_ns = self.now_ns.max(until_ns);
+    }
+
+    pub(super) fn leader(&self) -> Option<NodeId> {
+        self.cluster_view().roles().leader
     }
 
     /// Whether the nodes that elect agree on a leader, and all other nodes run.
@@ -210,10 +158,6 @@ impl<'a> World<'a> {
         format!("the nodes do not agree on a leader ({}; {progress})", nodes.join(", "))
     }
 
-    fn end_phase(&self, info: &mut RunInfo, name: &str, start_ns: u64) {
-        info.phases.push(Phase { name: name.to_owned(), start_ns, end_ns: self.load_ns() });
-    }
-
     /// The finding for a run that stopped early. The cluster is the cause.
     fn livelock(&self, why: &str) -> Finding {
         Finding::violation(LIVENESS, "livelock", Message::from(why).with([wording::at(self.load_ns())]))
@@ -223,7 +167,11 @@ impl<'a> World<'a> {
     fn conclude(self, mut run: SimRun) -> SimRun {
         let info = &mut run.info;
         info.deaths.clone_from(&self.deaths);
-        info.ended_early.clone_from(&self.stop_reason);
+        if self.stop_reason.is_some() {
+            info.ended_early.clone_from(&self.stop_reason);
+            // A probe that was cut short shows nothing.
+            info.probe = None;
+        }
         info.invariants = self.invariants.names();
         info.assertions.clone_from(&self.assertions);
         info.findings = match self.invariants.violation() {
@@ -239,7 +187,7 @@ impl<'a> World<'a> {
     }
 
     /// Takes the history and the measurements. They end before the probe.
-    fn take_records(&mut self, info: RunInfo) -> SimRun {
+    pub(super) fn take_records(&mut self) -> SimRun {
         let link = |(from, to, [_, delivered, affected]): (NodeId, NodeId, [u64; 3])| LinkTotals {
             from: from.to_string(),
             to: to.to_string(),
@@ -258,7 +206,6 @@ impl<'a> World<'a> {
         };
         SimRun {
             disks: self.nodes.iter().map(disk).collect(),
-            info,
             events: std::mem::take(&mut self.history),
             faults: std::mem::take(&mut self.faults),
             status: std::mem::take(&mut self.status),

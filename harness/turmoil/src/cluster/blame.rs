@@ -67,7 +67,7 @@ impl Blame {
 
 impl Cluster<'_> {
     /// Sends the requests that have timed out last once more, with ten times the timeout. That tells a slow node from one that hangs.
-    pub(super) fn retry_timeouts(&mut self) -> Result<Vec<Retry>> {
+    pub(super) fn retry_requests(&mut self) -> Result<Vec<Retry>> {
         let usual = self.settings.client_timeout;
         let timeout = usual.saturating_mul(10).min(self.settings.liveness).max(usual);
         let timed_out = std::mem::take(&mut self.blame.timed_out);

@@ -46,7 +46,7 @@ impl Clients<'_> {
 impl Cluster<'_> {
     /// Invokes the operations of the phase that the interpreter has begun, until it is finished, `limit` is over, or the run has
     /// `most` operations. Then waits for those in progress, which end at their timeout at the latest.
-    pub(super) fn run_operations(&mut self, limit: Duration, most: u64) -> Result {
+    pub(super) fn run_clients(&mut self, limit: Duration, most: u64) -> Result {
         let end_ns = self.log.load_ns().saturating_add(nanos(limit));
         loop {
             if self.log.load_ns() >= end_ns || self.log.run.effort.operations >= most {
@@ -110,7 +110,7 @@ impl Cluster<'_> {
         let node = *node;
         let is_aimed = self.settings.aimed_reads && completion.kind == EventType::Ok;
         if let Some(read) = is_aimed.then(|| self.workload.read_back(&open.op)).flatten() {
-            let leader = self.leader();
+            let leader = self.view().roles().leader;
             if let Some(aim) = self.clients.interpreter.aimed_reads() {
                 aim.note_write(thread, &read, leader);
             }

@@ -3,11 +3,10 @@
 mod blame;
 mod calls;
 mod clients;
+mod engine;
 mod nemesis;
 mod network;
 mod nodes;
-mod phases;
-mod rotation;
 mod status;
 
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -25,7 +24,7 @@ use ordalia::node::{Group, NodeId};
 use ordalia_sim::{Happened, SimRun, SimSettings, TraceEvent, Watch};
 use status::Statuses;
 
-use crate::{Service, engine, sandbox};
+use crate::{Service, sandbox, simulator};
 
 /// The virtual time of one step. No packet is faster. Half of it would nearly double the cost of a quiet cluster.
 const TICK: Duration = Duration::from_millis(2);
@@ -75,20 +74,20 @@ impl<'a> Cluster<'a> {
             calls.perform::<S>().await;
             Ok(())
         });
-        let run = SimRun { info: settings.info(engine::fault_model::<S>().assumes), ..SimRun::default() };
+        let run = SimRun { info: settings.info(simulator::fault_model::<S>().assumes), ..SimRun::default() };
         Self {
             network: Network::new(&sim, settings),
             sim,
             settings,
             workload,
-            groups: engine::groups::<S>(settings.nodes),
+            groups: simulator::groups::<S>(settings.nodes),
             election_timeout: S::ELECTION_TIMEOUT,
             hosts,
             clients: Clients::new(settings, caller),
             blame: Blame::default(),
             statuses,
             faults: Faults::new(&settings.schedule),
-            log: Log { run, watch, digest: DefaultHasher::new(), has_load_begun: false },
+            log: Log { run, watch, digest: DefaultHasher::new(), has_load_begun: false, closed_at: None },
         }
     }
 
@@ -140,6 +139,8 @@ struct Log {
     watch: Watch,
     digest: DefaultHasher,
     has_load_begun: bool,
+    /// The numbers of events and of statuses at the end of the history, once it is closed.
+    closed_at: Option<(usize, usize)>,
 }
 
 impl Log {
@@ -171,7 +172,12 @@ impl Log {
         (self.now_ns(), what).hash(&mut self.digest);
     }
 
+    /// Takes the records, without what came after the end of the history.
     fn take(&mut self) -> SimRun {
+        if let Some((events, statuses)) = self.closed_at {
+            self.run.events.truncate(events);
+            self.run.status.truncate(statuses);
+        }
         SimRun { digest: self.digest.finish(), ..std::mem::take(&mut self.run) }
     }
 }

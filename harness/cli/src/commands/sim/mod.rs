@@ -46,8 +46,7 @@ impl<'a> Storing<'a> {
 
 /// Runs tests in the simulator.
 pub fn sim(catalog: &Catalog, args: &SimArgs) -> Outcome {
-    if args.real > 0 && catalog.find_target(&args.plan().target).is_ok_and(|target| target.engine().is_some())
-    {
+    if args.real > 0 && catalog.find_target(&args.plan().target).is_ok_and(|target| !target.has_real_nodes) {
         return Err(Failure::usage(
             "--real: this program has only the simulated build; a finding prints the command for the real one",
         ));
@@ -140,7 +139,7 @@ fn repeat(
     note!("to repeat it exactly: {}", repeat_command(catalog, directory.root()));
     let plan = repeated(directory.root())?;
     let target = catalog.find_target(&plan.target)?;
-    if target.engine().is_some() {
+    if !target.has_real_nodes {
         note!(
             "to repeat it with the real build, from its target file: {}",
             command_for_file(directory.root())?

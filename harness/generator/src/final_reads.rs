@@ -2,13 +2,14 @@
 
 use std::collections::HashMap;
 
-use ordalia_generator::Op;
 use ordalia_history::verdict::only_reads;
 use ordalia_history::{EventType, Value};
 
+use crate::Op;
+
 /// The completed operations of one round.
 #[derive(Debug, Default)]
-pub(crate) struct FinalReads {
+pub struct FinalReads {
     /// For each key, whether a read of it has succeeded. The keys of a transaction are in its value, and count as one.
     is_read: HashMap<Value, bool>,
     has_others: bool,
@@ -22,12 +23,12 @@ impl FinalReads {
     }
 
     /// Whether there were reads, and nothing else. Other operations, such as those that drain a queue, cannot be repeated.
-    pub(crate) fn can_be_repeated(&self) -> bool {
+    pub fn can_be_repeated(&self) -> bool {
         !self.has_others && !self.is_read.is_empty()
     }
 
     /// The number of keys of which no read has succeeded.
-    pub(crate) fn unread(&self) -> usize {
+    pub fn unread(&self) -> usize {
         self.is_read.values().filter(|is_read| !**is_read).count()
     }
 }
@@ -53,7 +54,11 @@ mod tests {
 
     #[test]
     fn transactions_can_be_repeated_if_they_only_read() {
-        let txn = |verb, key: u64| Op { f: "txn", key: None, value: serde_json::json!([[verb, key, null]]) };
+        let txn = |verb: &str, key: u64| Op {
+            f: "txn",
+            key: None,
+            value: Value::from(vec![vec![Value::from(verb), key.into(), Value::Null]]),
+        };
         let mut reads = FinalReads::default();
         reads.note(&txn("r", 1), EventType::Ok);
         reads.note(&txn("r", 2), EventType::Fail);

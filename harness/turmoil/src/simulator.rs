@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use ordalia::Catalog;
-use ordalia::catalog::{Engine, TargetEntry};
+use ordalia::catalog::{Abilities, Simulator, TargetEntry};
 use ordalia::generator::Workload;
 use ordalia::node::{FaultModel, Group, Topology, at_least};
-use ordalia_nemesis::FaultKind;
+use ordalia_nemesis::{CutMode, FaultKind, Support, Unsynced, Variants};
 use ordalia_sim::{SimRun, SimSettings, Watch};
 
 use crate::process::{Job, Launcher};
@@ -32,7 +32,7 @@ pub fn target<S: Service>() -> TargetEntry {
         workloads: S::WORKLOADS,
         nodes: S::SIZES.first().copied().unwrap_or(1),
         // Entries can be copied, and a program makes only a few.
-        ..TargetEntry::of_engine(S::INFO, topology::<S>(), Box::leak(Box::new(engine)))
+        ..TargetEntry::simulated(S::INFO, topology::<S>(), Box::leak(Box::new(engine)))
     }
 }
 
@@ -94,14 +94,38 @@ impl Turmoil {
     }
 }
 
-impl Engine for Turmoil {
-    fn faults(&self) -> &[FaultKind] {
-        &[FaultKind::Kill, FaultKind::PowerLoss, FaultKind::Partition, FaultKind::Delay]
+impl Simulator for Turmoil {
+    fn abilities(&self) -> Abilities {
+        let support = Support {
+            variants: Variants {
+                cuts: vec![CutMode::Drop],
+                losses: vec![Unsynced::Everything],
+                always_loses_names: true,
+            },
+            // A kill keeps the unsynced data, so sweeps need power losses too.
+            swept: vec![FaultKind::PowerLoss],
+            missing_kind_hint: Some(" in its simulator, which has kill, power-loss, partition and delay"),
+            ..Support::default()
+        };
+        Abilities {
+            faults: vec![FaultKind::Kill, FaultKind::PowerLoss, FaultKind::Partition, FaultKind::Delay],
+            support,
+            triggers: &[],
+            // All hosts share one clock.
+            has_clock_drift: false,
+            is_in_process: false,
+        }
     }
 
-    fn simulate(&self, settings: &SimSettings, workload: &str, watch: Watch) -> anyhow::Result<SimRun> {
+    fn simulate(
+        &self,
+        settings: &SimSettings,
+        name: &str,
+        _: &dyn Workload,
+        watch: Watch,
+    ) -> anyhow::Result<SimRun> {
         let test = self.test();
-        let workload = workload.to_owned();
+        let workload = name.to_owned();
         self.launcher.run(&Job { test, workload, settings: settings.clone(), watch })
     }
 

@@ -1,0 +1,216 @@
+//! In the final phase, each node leads in turn and answers the final reads.
+//!
+//! Usually only the leader answers from its state. So a follower can have a wrong state for the whole test, and no client sees it.
+
+use std::time::Duration;
+
+use ordalia_generator::FinalReads;
+use ordalia_history::verdict::text::many;
+use ordalia_history::{FaultPhase, Value, nanos};
+use ordalia_nemesis::{FaultKind, FaultRecord, Link};
+use ordalia_node::{Group, NodeId};
+
+use crate::{Driver, Engine};
+
+/// One of two nodes cannot be elected without the other.
+const MIN_CANDIDATES: usize = 3;
+
+/// How often the leader is replaced for the sake of one node. Among three nodes, the other follower wins half of the elections.
+const MAX_ATTEMPTS: usize = 5;
+
+/// The wait for an election if the target does not declare its election timeout.
+const DEFAULT_ELECTION_LIMIT: Duration = Duration::from_secs(15);
+
+impl<'a, E: Engine<'a>> Driver<'a, '_, E> {
+    /// Lets each other node lead, and then the present leader again, and repeats the final reads under each. The last round shows
+    /// a write that only the leader before it has. `reads` are those of the first round.
+    pub(crate) async fn rotate_leaders(&mut self, reads: &FinalReads) -> Result<(), E::Error> {
+        if !reads.can_be_repeated() {
+            self.engine
+                .show_note("the nodes do not lead in turn: that needs a workload that ends with reads alone");
+            return Ok(());
+        }
+        let mut candidates = Group::electing(&self.groups);
+        candidates.retain(|node| self.engine.can_run(*node));
+        if candidates.len() < MIN_CANDIDATES {
+            return Ok(());
+        }
+        let Some(first) = self.engine.leader().await else {
+            return Ok(());
+        };
+        if !self.require_all_read(first, reads) {
+            return Ok(());
+        }
+
+        candidates.retain(|node| *node != first);
+        candidates.push(first);
+        for candidate in candidates {
+            let is_responsive = self.try_to_elect(candidate).await?;
+            if self.engine.is_stopping() || !self.has_recovered() || !self.read_under_leader().await? {
+                return Ok(());
+            }
+            if !is_responsive {
+                // The same cuts would not move this leader for the next candidate either.
+                break;
+            }
+        }
+
+        if let [only] = self.engine.info().final_leaders[..] {
+            self.end_early(format!("{only} stayed the leader, so no other node has shown its state"));
+        }
+        Ok(())
+    }
+
+    /// Replaces the leader until `candidate` leads, or the attempts are used up. Returns false if no attempt had any effect.
+    async fn try_to_elect(&mut self, candidate: NodeId) -> Result<bool, E::Error> {
+        let mut has_changed = false;
+        for _ in 0..MAX_ATTEMPTS {
+            if self.engine.is_stopping() || !self.has_recovered() {
+                break;
+            }
+            match self.engine.leader().await {
+                Some(leader) if leader == candidate => return Ok(true),
+                Some(leader) => has_changed |= self.replace(leader, candidate).await?,
+                // An election is under way, and the heal waits for its result.
+                None => {}
+            }
+            let heal = self.heal().await?;
+            if !heal.problems.is_empty() || !heal.network_problems.is_empty() {
+                self.engine.info().heal = Some(heal);
+            }
+        }
+        Ok(has_changed)
+    }
+
+    /// Cuts all links but those between `hub` and the other followers, until there is a new leader. Returns whether there is one.
+    ///
+    /// The history has the cut, because it may be the cause of a finding. The schedule does not, because a repetition makes its own.
+    async fn replace(&mut self, leader: NodeId, hub: NodeId) -> Result<bool, E::Error> {
+        let fault = self.next_fault;
+        self.next_fault = fault.saturating_add(1);
+        let label = format!("partition to replace the leader {leader}");
+        let links = Link::for_succession(&Group::electing(&self.groups), leader, hub);
+
+        self.engine.show_activity(&label);
+        self.record_cut(fault, FaultPhase::Start, &label)?;
+        self.engine.cut(fault, &links).await;
+
+        let deadline_ns = self.engine.now_ns().saturating_add(nanos(self.election_limit()));
+        let is_replaced = loop {
+            let is_replaced = self.engine.leader().await.is_some_and(|present| present != leader);
+            if is_replaced || self.engine.is_stopping() || self.engine.now_ns() >= deadline_ns {
+                break is_replaced;
+            }
+            self.engine.tick().await?;
+        };
+
+        self.engine.restore(fault, &links).await;
+        self.record_cut(fault, FaultPhase::Healed, &label)?;
+        Ok(is_replaced)
+    }
+
+    /// The longest wait for an election: at least ten timeouts. A busy machine stretches short timeouts, so they get up to a hundred.
+    fn election_limit(&self) -> Duration {
+        match self.election_timeout {
+            Some(timeout) => {
+                DEFAULT_ELECTION_LIMIT.clamp(timeout.saturating_mul(10), timeout.saturating_mul(100))
+            }
+            None => DEFAULT_ELECTION_LIMIT,
+        }
+    }
+
+    /// Repeats the final reads at the present leader. Returns false if the rotation must end.
+    async fn read_under_leader(&mut self) -> Result<bool, E::Error> {
+        let Some(leader) = self.engine.leader().await else {
+            return Ok(true);
+        };
+        // A follower may answer by itself, so only reads that go to the leader show its state.
+        self.engine.routing().prefer(Some(leader));
+        let reads = self.run_final_operations().await?;
+        self.engine.routing().prefer(None);
+        if self.engine.is_stopping() || !self.require_all_read(leader, &reads) {
+            return Ok(false);
+        }
+        let leaders = &mut self.engine.info().final_leaders;
+        if !leaders.contains(&leader) {
+            leaders.push(leader);
+        }
+        Ok(true)
+    }
+
+    /// Returns whether each key was read while `leader` led. Otherwise the rotation must end, because the next leader would answer
+    /// the reads, and hide that this one does not.
+    fn require_all_read(&mut self, leader: NodeId, reads: &FinalReads) -> bool {
+        let unread = reads.unread();
+        if unread > 0 {
+            self.end_early(format!("while {leader} led, no final read of {} succeeded", many(unread, "key")));
+        }
+        unread == 0
+    }
+
+    /// Makes the run unknown at best.
+    fn end_early(&mut self, why: String) {
+        self.engine.info().ended_early.get_or_insert(why);
+    }
+
+    fn record_cut(&mut self, fault: u64, phase: FaultPhase, label: &str) -> Result<(), E::Error> {
+        let kind = FaultKind::Partition;
+        let record = FaultRecord {
+            time: self.engine.now_ns(),
+            fault,
+            kind: kind.name().to_owned(),
+            phase,
+            label: label.to_owned(),
+            effects: if phase == FaultPhase::Start { kind.effects().to_vec() } else { Vec::new() },
+            resolved: Value::Null,
+            effective: None,
+            evidence: Value::Null,
+            error: None,
+        };
+        self.engine.record(record.event())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::FakeEngine;
+
+    fn rotating() -> FakeEngine {
+        let mut engine = FakeEngine::new();
+        engine.info.plan.leaders_in_turn = true;
+        engine
+    }
+
+    #[test]
+    fn each_node_leads_and_the_first_leader_comes_last() {
+        let engine = rotating().run();
+        assert_eq!(engine.info.final_leaders, [2, 3, 1].map(NodeId::new));
+        assert_eq!(engine.info.ended_early, None);
+    }
+
+    #[test]
+    fn the_history_has_the_start_and_the_end_of_each_cut() {
+        assert_eq!(rotating().run().recorded.len(), 2 * 3);
+    }
+
+    #[test]
+    fn a_leader_that_is_never_replaced_makes_the_run_unknown() {
+        let engine = FakeEngine { holds_elections: false, ..rotating() }.run();
+        assert!(engine.info.ended_early.unwrap().starts_with("n1 stayed the leader"));
+        assert_eq!(engine.recorded.len(), 2 * MAX_ATTEMPTS);
+    }
+
+    #[test]
+    fn a_leader_that_answers_no_read_ends_the_rotation() {
+        let engine = FakeEngine { mute_leader: Some(NodeId::new(2)), ..rotating() }.run();
+        assert!(engine.info.ended_early.unwrap().starts_with("while n2 led"));
+        assert_eq!(engine.leader, NodeId::new(2));
+    }
+
+    #[test]
+    fn a_cluster_that_does_not_recover_from_a_cut_has_not_healed() {
+        let engine = FakeEngine { recoveries: 1, ..rotating() }.run();
+        assert!(!engine.info.heal.unwrap().problems.is_empty());
+    }
+}

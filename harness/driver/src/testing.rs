@@ -1,0 +1,186 @@
+//! An engine without nodes, for the tests of the driver.
+
+use std::convert::Infallible;
+use std::time::Duration;
+
+use ordalia_generator::{Completion, Generator, Interpreter, Op, Poll, Reply, Routing, Workload, generators};
+use ordalia_history::verdict::Checker;
+use ordalia_history::{Event, OpError, Value};
+use ordalia_nemesis::{Link, Schedule};
+use ordalia_node::{Body, Group, NodeId};
+use ordalia_store::record::{HealInfo, RunInfo};
+
+use crate::{Driver, Engine};
+
+const NODES: u16 = 3;
+const SECOND_NS: u64 = 1_000_000_000;
+
+/// Reads one key again and again, and once more at the end.
+struct Reads;
+
+fn read() -> Op {
+    Op { f: "read", key: Some("x".into()), value: Value::Null }
+}
+
+impl Workload for Reads {
+    fn load(&self) -> Box<dyn Generator> {
+        Box::new(generators::repeat(read()))
+    }
+
+    fn final_phase(&self, _: u64) -> Box<dyn Generator> {
+        Box::new(generators::once(read()))
+    }
+
+    fn request(&self, _: &Op, _: u64) -> Body {
+        unreachable!("the engine sends no requests")
+    }
+
+    fn complete(&self, _: &Op, _: &Body, _: Reply) -> Completion {
+        unreachable!("the engine gets no replies")
+    }
+
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        Vec::new()
+    }
+}
+
+/// Three nodes and one client. Each operation takes a second.
+pub(crate) struct FakeEngine {
+    pub info: RunInfo,
+    pub interpreter: Interpreter<'static>,
+    pub routing: Routing,
+    pub now_ns: u64,
+    pub leader: NodeId,
+    /// The events that the driver has added to the history.
+    pub recorded: Vec<Event>,
+    /// Whether the load finds a violation.
+    pub has_violation: bool,
+    /// How many more heals succeed.
+    pub recoveries: u32,
+    /// Whether a cut makes the next node the leader.
+    pub holds_elections: bool,
+    /// A node under which all operations fail.
+    pub mute_leader: Option<NodeId>,
+}
+
+impl FakeEngine {
+    pub(crate) fn new() -> Self {
+        Self {
+            info: RunInfo::default(),
+            interpreter: Interpreter::new(1),
+            routing: Routing::new(NodeId::all(NODES), 1),
+            now_ns: 0,
+            leader: NodeId::new(1),
+            recorded: Vec::new(),
+            has_violation: false,
+            recoveries: u32::MAX,
+            holds_elections: true,
+            mute_leader: None,
+        }
+    }
+
+    /// Lets the driver run a test.
+    pub(crate) fn run(mut self) -> Self {
+        let driver = Driver::new(&mut self, &Reads, &Schedule::empty(NODES), Group::of_all(NODES), None);
+        let Ok(()) = driver.run_simulated();
+        self
+    }
+}
+
+pub(crate) fn phase_names(engine: &FakeEngine) -> Vec<&str> {
+    engine.info.phases.iter().map(|phase| phase.name.as_str()).collect()
+}
+
+impl Engine<'static> for FakeEngine {
+    type Error = Infallible;
+
+    fn info(&mut self) -> &mut RunInfo {
+        &mut self.info
+    }
+
+    fn interpreter(&mut self) -> &mut Interpreter<'static> {
+        &mut self.interpreter
+    }
+
+    fn routing(&mut self) -> &mut Routing {
+        &mut self.routing
+    }
+
+    fn now_ns(&self) -> u64 {
+        self.now_ns
+    }
+
+    fn invoked(&self) -> u64 {
+        0
+    }
+
+    fn last_known_leader(&self) -> Option<NodeId> {
+        Some(self.leader)
+    }
+
+    fn has_found_violation(&self) -> bool {
+        self.has_violation
+    }
+
+    async fn run_load(&mut self) -> Result<(), Infallible> {
+        self.run_operations(self.info.plan.time_limit()).await
+    }
+
+    async fn run_operations(&mut self, limit: Duration) -> Result<(), Infallible> {
+        let end_ns = self.now_ns + limit.as_secs() * SECOND_NS;
+        while self.now_ns < end_ns {
+            let poll = self.interpreter.poll(self.now_ns);
+            self.now_ns += SECOND_NS;
+            match poll {
+                Poll::Invoke(_) if self.mute_leader == Some(self.leader) => {
+                    self.interpreter.complete(
+                        self.now_ns,
+                        0,
+                        Completion::fail(Value::Null, OpError::new("timeout")),
+                    );
+                }
+                Poll::Invoke(_) => {
+                    self.interpreter.complete(self.now_ns, 0, Completion::ok(Value::Null));
+                }
+                Poll::Wait { .. } => {}
+                Poll::Finished => break,
+            }
+        }
+        Ok(())
+    }
+
+    async fn run_probe(&mut self) -> Result<(), Infallible> {
+        self.run_operations(Duration::from_secs(1_000)).await
+    }
+
+    async fn heal(&mut self, _: Duration) -> Result<HealInfo, Infallible> {
+        let mut heal = HealInfo::default();
+        match self.recoveries.checked_sub(1) {
+            Some(left) => self.recoveries = left,
+            None => heal.problems.push("the nodes do not agree on a leader".to_owned()),
+        }
+        Ok(heal)
+    }
+
+    async fn tick(&mut self) -> Result<(), Infallible> {
+        self.now_ns += SECOND_NS;
+        Ok(())
+    }
+
+    async fn cut(&mut self, _: u64, _: &[Link]) {
+        if self.holds_elections {
+            self.leader = NodeId::new(self.leader.number() % NODES + 1);
+        }
+    }
+
+    async fn restore(&mut self, _: u64, _: &[Link]) {}
+
+    fn record(&mut self, event: Event) -> Result<(), Infallible> {
+        self.recorded.push(event);
+        Ok(())
+    }
+
+    async fn close_history(&mut self) -> Result<(), Infallible> {
+        Ok(())
+    }
+}

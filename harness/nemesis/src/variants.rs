@@ -1,0 +1,128 @@
+//! The variants of faults that an engine supports. Real processes and our simulator have all of them.
+
+use crate::{CutMode, Fault, FaultKind, ScopeError, Unsynced};
+
+/// The forms of partitions and power losses that an engine can inject. The default has all.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Variants {
+    /// How a cut link can treat messages. The first mode replaces those that are missing.
+    pub cuts: Vec<CutMode>,
+    /// Which parts of the unsynced data a power loss can take. The first one replaces those that are missing.
+    pub losses: Vec<Unsynced>,
+    /// Whether each power loss takes the unsynced names in directories too.
+    pub always_loses_names: bool,
+}
+
+impl Default for Variants {
+    fn default() -> Self {
+        Self {
+            cuts: vec![CutMode::Drop, CutMode::Reject],
+            losses: vec![Unsynced::Everything, Unsynced::Suffix, Unsynced::Torn, Unsynced::Blocks],
+            always_loses_names: false,
+        }
+    }
+}
+
+impl Variants {
+    /// Keeps the variants that another engine has too.
+    pub(crate) fn intersect(&mut self, other: &Self) {
+        self.cuts.retain(|mode| other.cuts.contains(mode));
+        self.losses.retain(|loss| other.losses.contains(loss));
+        self.always_loses_names |= other.always_loses_names;
+    }
+
+    /// Changes a drawn fault into one that is supported.
+    pub(crate) fn fit(&self, fault: &mut Fault) {
+        match fault {
+            Fault::Partition(partition) => replace_unless_among(&mut partition.mode, &self.cuts),
+            Fault::PowerLoss(loss) => {
+                replace_unless_among(&mut loss.loses, &self.losses);
+                if self.always_loses_names {
+                    loss.directories = Some(true);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Checks a fault of a recorded schedule.
+    pub(crate) fn check(&self, fault: &Fault) -> Result<(), ScopeError> {
+        match fault {
+            Fault::Partition(partition) => self.check_cut(partition.mode),
+            Fault::PowerLoss(loss) => self.check_loss(loss.loses),
+            _ => Ok(()),
+        }
+    }
+
+    /// Checks a variant that is requested by name.
+    pub(crate) fn check_name(&self, kind: FaultKind, variant: &str) -> Result<(), ScopeError> {
+        match (kind, variant) {
+            (FaultKind::PowerLoss, "torn") => self.check_loss(Unsynced::Torn),
+            (FaultKind::PowerLoss, "blocks") => self.check_loss(Unsynced::Blocks),
+            _ => Ok(()),
+        }
+    }
+
+    fn check_cut(&self, mode: CutMode) -> Result<(), ScopeError> {
+        if self.cuts.contains(&mode) {
+            return Ok(());
+        }
+        Err(ScopeError::UnsupportedVariant(match mode {
+            CutMode::Reject => "reset connections; its cuts hold all packets, which is the mode `drop`",
+            CutMode::Drop => "hold packets; its cuts reset connections, which is the mode `reject`",
+        }))
+    }
+
+    fn check_loss(&self, loss: Unsynced) -> Result<(), ScopeError> {
+        if self.losses.contains(&loss) {
+            return Ok(());
+        }
+        Err(ScopeError::UnsupportedVariant(match self.losses[..] {
+            [Unsynced::Everything] => "keep a part of the unsynced data; its power losses lose everything",
+            _ => "lose this part of the unsynced data",
+        }))
+    }
+}
+
+fn replace_unless_among<T: Copy + PartialEq>(value: &mut T, supported: &[T]) {
+    if !supported.contains(value)
+        && let Some(first) = supported.first()
+    {
+        *value = *first;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Profile, Scope, Support, generate};
+
+    fn limited() -> Scope {
+        let variants = Variants {
+            cuts: vec![CutMode::Drop],
+            losses: vec![Unsynced::Everything],
+            always_loses_names: true,
+        };
+        Scope::everything().supporting(Support { variants, ..Support::default() })
+    }
+
+    #[test]
+    fn a_schedule_is_refused_until_it_is_fitted() {
+        for (faults, reason) in
+            [("partition", "reset connections"), ("power-loss", "a part of the unsynced data")]
+        {
+            let drawn = generate(1, 3, 300_000, &Profile::parse_for(faults, &limited()).unwrap());
+            let (_, why) = limited().check_schedule(&drawn).unwrap_err();
+            assert!(why.to_string().contains(reason), "{why}");
+            let fitted = limited().fit(drawn.clone());
+            assert_eq!(limited().check_schedule(&fitted), Ok(()));
+            assert_eq!(fitted.faults.len(), drawn.faults.len());
+        }
+    }
+
+    #[test]
+    fn torn_writes_are_refused_by_name() {
+        let why = Profile::parse_for("power-loss:torn", &limited()).unwrap_err().to_string();
+        assert!(why.contains("its power losses lose everything"), "{why}");
+    }
+}

@@ -1,0 +1,111 @@
+//! The simulators of targets: ours, and others such as turmoil. All use the same schedules, workloads, checkers and shrinker.
+
+use std::fmt::Debug;
+
+use ordalia_generator::Workload;
+use ordalia_nemesis::{FaultKind, Injector, Support, TimedFault};
+use ordalia_node::{NodeInfo, Topology};
+use ordalia_sim::{SimRun, SimSettings, Simulate, Watch};
+
+use super::{Catalog, TargetEntry};
+
+/// What a simulator can do.
+#[derive(Clone, Debug)]
+pub struct Abilities {
+    /// The kinds of fault that it can inject.
+    pub faults: Vec<FaultKind>,
+    /// The variants of these kinds that it supports, and which kinds sweeps use.
+    pub support: Support,
+    /// The triggers that it observes for every target.
+    pub triggers: &'static [&'static str],
+    /// Whether the clocks of the nodes can drift apart.
+    pub has_clock_drift: bool,
+    /// Whether tests run in the calling process. Otherwise each gets a new process of this program, which makes its own workload.
+    pub is_in_process: bool,
+}
+
+/// Runs the tests of one target in virtual time.
+pub trait Simulator: Debug + Sync {
+    /// What this simulator can do.
+    fn abilities(&self) -> Abilities;
+
+    /// Simulates one test. A simulator in another process looks up the workload there by its `name`.
+    ///
+    /// # Errors
+    /// Fails if the run says nothing about the system, for example because the user's code has left the simulation.
+    fn simulate(
+        &self,
+        settings: &SimSettings,
+        name: &str,
+        workload: &dyn Workload,
+        watch: Watch,
+    ) -> anyhow::Result<SimRun>;
+
+    /// If [`simulate`](Self::simulate) has started this process for this target and a workload of the catalog, runs that
+    /// test and ends the process. Returns true if it was started for another test, and false in any other process.
+    fn take_over(&self, _catalog: &Catalog) -> bool {
+        false
+    }
+}
+
+/// Our simulator, for one type of [`Node`](ordalia_node::Node).
+#[derive(Debug)]
+pub(super) struct NodeSimulator(pub Simulate);
+
+impl Simulator for NodeSimulator {
+    fn abilities(&self) -> Abilities {
+        Abilities {
+            faults: Injector::kinds(&[Injector::Simulator]),
+            support: Support::of_simulator(),
+            triggers: &TimedFault::SIMULATED_TRIGGERS,
+            has_clock_drift: true,
+            is_in_process: true,
+        }
+    }
+
+    fn simulate(
+        &self,
+        settings: &SimSettings,
+        _: &str,
+        workload: &dyn Workload,
+        watch: Watch,
+    ) -> anyhow::Result<SimRun> {
+        Ok((self.0)(settings, workload, watch))
+    }
+}
+
+impl TargetEntry {
+    /// Creates the entry of a target that is only simulated. It has no workloads yet, and three nodes.
+    pub fn simulated(info: NodeInfo, topology: Topology, simulator: &'static dyn Simulator) -> Self {
+        Self {
+            info,
+            topology,
+            #[cfg(feature = "real")]
+            host: None,
+            #[cfg(feature = "real")]
+            own_transport: None,
+            #[cfg(feature = "real")]
+            store: None,
+            simulator,
+            has_real_nodes: false,
+            check_options: |_, _| Ok(()),
+            workloads: &[],
+            shown_by: &[],
+            shown_under: &[],
+            claims: &[],
+            nodes: 3,
+        }
+    }
+}
+
+impl Catalog {
+    /// Lets each simulator [take over](Simulator::take_over) this process. Returns true if the process was started for a test that
+    /// is not in this catalog; the caller must then do nothing.
+    pub fn hand_over(&self) -> bool {
+        let mut is_for_another_test = false;
+        for target in &self.targets {
+            is_for_another_test |= target.simulator.take_over(self);
+        }
+        is_for_another_test
+    }
+}

@@ -1,0 +1,97 @@
+//! Checks that a target can run a test with the given settings, before anything is started.
+
+use ordalia_nemesis::{FaultKind, TimedFault};
+use ordalia_store::plan::{Concurrency, unknown};
+
+use crate::target::{Target, TargetInfo};
+use crate::{RunError, TestSettings};
+
+/// Checks the settings before anything is started.
+///
+/// # Errors
+/// Fails if the settings are not possible with this target, or contradict each other.
+pub fn check_test(target: &dyn Target, settings: &TestSettings) -> Result<(), RunError> {
+    check_results(settings).map_err(RunError::Settings)?;
+    check_sizes(settings).map_err(RunError::Settings)?;
+    if settings.plan.leaders_in_turn {
+        let checked = check_leaders_in_turn(target, settings.schedule.nodes);
+        checked.map_err(|why| RunError::Settings(format!("--leaders-in-turn: {why}")))?;
+        if settings.plan.direct {
+            let why = "--leaders-in-turn: expected proxies, which --direct leaves out";
+            return Err(RunError::Settings(why.to_owned()));
+        }
+    }
+    let info = target.info();
+    for fault in &settings.schedule.faults {
+        check_fault(&info, fault, settings.plan.direct).map_err(RunError::Settings)?;
+    }
+    Ok(())
+}
+
+/// Nodes get the paths of their files as text, so these must be UTF-8.
+fn check_results(settings: &TestSettings) -> Result<(), String> {
+    match std::path::absolute(&settings.results) {
+        Ok(path) if path.to_str().is_none() => {
+            Err(format!("expected a directory for results whose path is UTF-8, found {path:?}"))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Checks the numbers of nodes, clients and hosts.
+fn check_sizes(settings: &TestSettings) -> Result<(), String> {
+    let nodes = settings.schedule.nodes;
+    let clients = settings.threads();
+    if nodes == 0 || !(1..=Concurrency::MOST).contains(&clients) {
+        let expected = format!("expected at least one node, and 1 to {} clients", Concurrency::MOST);
+        return Err(format!("{expected}, found {nodes} and {clients}"));
+    }
+    let hosts = settings.plan.hosts.len();
+    if hosts > 0 && hosts < usize::from(nodes) {
+        return Err(format!("--hosts: expected a host for each of the {nodes} nodes, found {hosts}"));
+    }
+    settings.schedule.check_fits(settings.plan.nodes.unwrap_or(nodes)).map_err(|error| error.to_string())
+}
+
+/// Checks that a fault can be injected, and that its triggers can be observed.
+fn check_fault(target: &TargetInfo, fault: &TimedFault, is_direct: bool) -> Result<(), String> {
+    let id = fault.id;
+    let kind = fault.fault.kind();
+    if !target.faults.contains(&kind) {
+        return Err(format!("fault {id} is a {kind} fault, which {} does not support", target.settings.name));
+    }
+
+    let triggers = target.triggers();
+    let mut observable: Vec<&str> = triggers.iter().map(|trigger| trigger.name.as_str()).collect();
+    observable.push(TimedFault::NEW_LEADER);
+    if let Some(trigger) = fault.triggers().find(|name| !observable.contains(name)) {
+        let is_declared = target.fault_model.triggers.iter().any(|declared| declared.name == trigger);
+        let why = if is_declared || TimedFault::SIMULATED_TRIGGERS.contains(&trigger) {
+            "this trigger cannot be observed in real processes; use the simulator: ordalia sim".to_owned()
+        } else {
+            unknown("trigger", trigger, observable)
+        };
+        return Err(format!("fault {id} waits for {trigger}: {why}"));
+    }
+
+    if is_direct && kind.is_of_links() {
+        return Err(format!("fault {id} is a {kind} fault, which needs proxies between the nodes"));
+    }
+    Ok(())
+}
+
+/// Checks that the nodes of a cluster of this size can lead in turn.
+///
+/// # Errors
+/// Fails if there is no single leader among at least three nodes, or links cannot be cut. The text says what was expected.
+pub fn check_leaders_in_turn(target: &dyn Target, nodes: u16) -> Result<(), String> {
+    let groups = target.layout().groups(nodes);
+    match groups.iter().filter(|group| group.elects).map(|group| group.nodes.len()).sum() {
+        0 => Err("expected a target with a leader, such as a target file with [leader]".to_owned()),
+        found @ 1..3 => Err(format!("expected at least 3 nodes that elect a leader, found {found}")),
+        _ if !target.info().faults.contains(&FaultKind::Partition) => {
+            Err("expected a target that supports partitions".to_owned())
+        }
+        _ => Ok(()),
+    }
+}

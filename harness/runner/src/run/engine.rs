@@ -1,0 +1,180 @@
+//! Real processes as an engine of the driver.
+
+use std::time::Duration;
+
+use ordalia_driver::Engine;
+use ordalia_generator::{Interpreter, Routing};
+use ordalia_history::Event;
+use ordalia_nemesis::{CutMode, Link, LinkChange};
+use ordalia_node::NodeId;
+use ordalia_store::record::{HealInfo, RunInfo};
+use tokio::sync::watch;
+
+use super::{Test, recording};
+use crate::RunError;
+use crate::load::Load;
+use crate::world::POLL_INTERVAL;
+use crate::world::heal::heal;
+
+/// A time limit that is never reached, and that can still be added to an instant.
+const NO_LIMIT: Duration = Duration::from_secs(u32::MAX as u64);
+
+/// A test whose cluster has started, with its clients.
+pub(super) struct ProcessEngine<'e, 't, 'a> {
+    test: &'e mut Test<'t>,
+    load: Load<'a>,
+    /// Whether the live check has ended the load, as `fail-fast` asks.
+    has_failed_fast: bool,
+}
+
+impl<'e, 't, 'a> ProcessEngine<'e, 't, 'a> {
+    pub(super) fn new(test: &'e mut Test<'t>, load: Load<'a>) -> Self {
+        Self { test, load, has_failed_fast: false }
+    }
+
+    /// Makes the run unknown if the user has interrupted it.
+    fn note_interrupt(&mut self) {
+        if self.is_stopping() {
+            self.test.info.ended_early.get_or_insert_with(|| "it was interrupted".to_owned());
+        }
+    }
+
+    /// Records the violations that the target has seen by itself.
+    fn take_findings(&mut self) {
+        self.test.info.findings.extend(self.test.target.inspector().findings());
+    }
+}
+
+impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
+    type Error = RunError;
+
+    fn info(&mut self) -> &mut RunInfo {
+        &mut self.test.info
+    }
+
+    fn interpreter(&mut self) -> &mut Interpreter<'a> {
+        &mut self.load.interpreter
+    }
+
+    fn routing(&mut self) -> &mut Routing {
+        &mut self.load.routing
+    }
+
+    fn now_ns(&self) -> u64 {
+        self.load.recorder.now_ns()
+    }
+
+    fn invoked(&self) -> u64 {
+        self.load.invoked
+    }
+
+    fn last_known_leader(&self) -> Option<NodeId> {
+        self.load.leader()
+    }
+
+    async fn leader(&mut self) -> Option<NodeId> {
+        self.load.world.cluster_view().await.roles().leader
+    }
+
+    fn has_found_violation(&self) -> bool {
+        self.has_failed_fast
+    }
+
+    fn is_stopping(&self) -> bool {
+        *self.test.interrupt.borrow()
+    }
+
+    async fn run_load(&mut self) -> Result<(), RunError> {
+        let Load { world, view, .. } = self.load;
+        let flow = Box::pin(self.test.load_under_faults(world, &mut self.load, view)).await?;
+        self.note_interrupt();
+        self.test.info.reads_aimed = self.test.info.plan.aimed_reads.then_some(self.load.aimed);
+        self.load.audit.end_load();
+        world.check_target()?;
+
+        self.has_failed_fast = flow.is_break();
+        if self.has_failed_fast {
+            // The history is not closed after a violation.
+            self.take_findings();
+        }
+        Ok(())
+    }
+
+    async fn run_operations(&mut self, limit: Duration) -> Result<(), RunError> {
+        // An interrupt does not end the final operations: without them the load has little meaning.
+        let (_sender, mut never) = watch::channel(false);
+        let outcome = self.load.run(limit, &mut never).await;
+        outcome.map_err(recording(self.test.directory.history().path()))
+    }
+
+    async fn run_probe(&mut self) -> Result<(), RunError> {
+        self.run_operations(NO_LIMIT).await
+    }
+
+    async fn heal(&mut self, limit: Duration) -> Result<HealInfo, RunError> {
+        Box::pin(heal(self.load.world, limit)).await
+    }
+
+    async fn settle(&mut self) {
+        tokio::time::sleep(self.load.world.info.timing.settle).await;
+    }
+
+    async fn tick(&mut self) -> Result<(), RunError> {
+        tokio::time::sleep(POLL_INTERVAL).await;
+        Ok(())
+    }
+
+    async fn cut(&mut self, fault: u64, links: &[Link]) {
+        self.load.world.network.change_links(fault, links, LinkChange::Cut(CutMode::Reject)).await;
+    }
+
+    async fn restore(&mut self, fault: u64, _: &[Link]) {
+        self.load.world.network.end(fault).await;
+    }
+
+    fn record(&mut self, event: Event) -> Result<(), RunError> {
+        self.load.recorder.record(event).map_err(recording(self.test.directory.history().path()))?;
+        Ok(())
+    }
+
+    async fn close_history(&mut self) -> Result<(), RunError> {
+        let world = self.load.world;
+        self.note_interrupt();
+        self.load.audit.end_final_phase();
+        world.check_target()?;
+        // The target counts requests too, and the probe and the retries are not part of the test.
+        self.take_findings();
+        self.test.end_records(world, self.load.recorder).await?;
+
+        let (states, error) = world.states().await;
+        if let Some(error) = &error {
+            self.show_note(error);
+        }
+        self.test.info.states = states;
+        self.test.info.state_error = error;
+        // An interrupt during that wait skips the probe.
+        self.note_interrupt();
+        Ok(())
+    }
+
+    async fn retry_timeouts(&mut self) -> Result<(), RunError> {
+        let world = self.load.world;
+        let info = &mut self.test.info;
+        // Built-in nodes are left alone, because they could add the effect of a repeated request to the history.
+        if world.is_external() && info.ended_early.is_none() {
+            info.retries = self.load.timeouts.retry(world, info.plan.liveness()).await;
+        }
+        if !self.load.timeouts.has_answers {
+            info.unresponsive = world.unresponsive_to(&info.retries).await;
+        }
+        Ok(())
+    }
+
+    fn show_activity(&self, activity: &str) {
+        self.test.observer.phase(activity);
+    }
+
+    fn show_note(&self, note: &str) {
+        self.test.observer.note(note);
+    }
+}

@@ -1,0 +1,131 @@
+//! The hosts of turmoil as an engine of the driver, which runs the same phases as in any other test.
+
+use std::time::Duration;
+
+use ordalia::generator::{Interpreter, Routing};
+use ordalia::history::Event;
+use ordalia::node::NodeId;
+use ordalia_driver::{Driver, Engine};
+use ordalia_nemesis::{CutMode, Link, LinkChange};
+use ordalia_sim::SimRun;
+use ordalia_store::record::{HealInfo, RunInfo};
+
+use super::{Cluster, Result};
+
+/// The longest wait for the cluster before the load.
+const READY_LIMIT: Duration = Duration::from_secs(60);
+
+impl Cluster<'_> {
+    pub(super) fn run(&mut self) -> Result<SimRun> {
+        self.boot()?;
+        let Cluster { settings, workload, election_timeout, .. } = *self;
+        let groups = self.groups.clone();
+        Driver::new(self, workload, &settings.schedule, groups, election_timeout).run_simulated()?;
+        Ok(self.log.take())
+    }
+
+    /// A cluster that does not start without faults is more likely described wrongly than broken, so it gets no verdict.
+    fn boot(&mut self) -> Result {
+        self.start_all();
+        self.wait_until(READY_LIMIT, Self::is_ready)?;
+        if !self.is_ready() {
+            let problems = self.problems().join("; ");
+            return Err(format!(
+                "the cluster was not ready after {READY_LIMIT:?} of virtual time, without any fault: {problems}"
+            ));
+        }
+        self.log.run.load_start_ns = self.log.now_ns();
+        self.log.has_load_begun = true;
+        Ok(())
+    }
+
+    fn start_all(&mut self) {
+        for node in NodeId::all(self.settings.nodes) {
+            self.start(node);
+        }
+    }
+}
+
+impl<'a> Engine<'a> for Cluster<'a> {
+    type Error = String;
+
+    fn info(&mut self) -> &mut RunInfo {
+        &mut self.log.run.info
+    }
+
+    fn interpreter(&mut self) -> &mut Interpreter<'a> {
+        &mut self.clients.interpreter
+    }
+
+    fn routing(&mut self) -> &mut Routing {
+        &mut self.clients.routing
+    }
+
+    fn now_ns(&self) -> u64 {
+        self.log.load_ns()
+    }
+
+    fn invoked(&self) -> u64 {
+        self.log.run.effort.operations
+    }
+
+    fn last_known_leader(&self) -> Option<NodeId> {
+        self.view().roles().leader
+    }
+
+    async fn run_load(&mut self) -> Result {
+        self.sample_status();
+        self.start_faults();
+        self.run_clients(self.settings.time_limit, self.settings.max_operations.unwrap_or(u64::MAX))
+    }
+
+    async fn run_operations(&mut self, limit: Duration) -> Result {
+        self.run_clients(limit, u64::MAX)
+    }
+
+    async fn run_probe(&mut self) -> Result {
+        // A slow answer is not the same as none.
+        self.clients.timeout = self.clients.timeout.max(self.settings.liveness / 10);
+        self.run_clients(Duration::MAX, u64::MAX)
+    }
+
+    async fn heal(&mut self, limit: Duration) -> Result<HealInfo> {
+        self.stop_faults()?;
+        self.start_all();
+        let begun_ns = self.log.now_ns();
+        self.wait_until(limit, Self::is_ready)?;
+        let took_ms = (self.log.now_ns() - begun_ns) / 1_000_000;
+        Ok(HealInfo { took_ms, problems: self.problems(), network_problems: Vec::new() })
+    }
+
+    async fn tick(&mut self) -> Result {
+        self.step()
+    }
+
+    async fn cut(&mut self, fault: u64, links: &[Link]) {
+        self.network.change(links, fault, Some(LinkChange::Cut(CutMode::Drop)));
+    }
+
+    async fn restore(&mut self, fault: u64, links: &[Link]) {
+        self.network.change(links, fault, None);
+    }
+
+    fn record(&mut self, event: Event) -> Result {
+        self.log.record(event);
+        Ok(())
+    }
+
+    async fn close_history(&mut self) -> Result {
+        let run = &mut self.log.run;
+        let has_recovered = run.info.heal.as_ref().is_some_and(|heal| heal.problems.is_empty());
+        self.blame.check_client(!run.info.deaths.is_empty() || !has_recovered)?;
+        run.links = self.network.totals();
+        self.log.closed_at = Some((run.events.len(), run.status.len()));
+        Ok(())
+    }
+
+    async fn retry_timeouts(&mut self) -> Result {
+        self.log.run.info.retries = self.retry_requests()?;
+        Ok(())
+    }
+}
