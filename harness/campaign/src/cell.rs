@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::{CheckerVerdict, Expectation};
+use ordalia_history::verdict::Verdict;
 use ordalia_store::plan::TestPlan;
 
 /// One cell of the matrix.
@@ -13,6 +15,29 @@ pub struct Cell {
     /// The plan of the cell's tests, with their seeds.
     #[serde(flatten)]
     pub plan: TestPlan,
+    /// What the runs must show. Without an expectation, they must be valid.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expect: Option<Expectation>,
+}
+
+impl Cell {
+    /// A cell whose runs must be valid.
+    pub fn new(name: &str, plan: TestPlan) -> Self {
+        Self { name: name.to_owned(), plan, expect: None }
+    }
+
+    /// The expectation of the cell, if it must find a violation.
+    pub fn expected_violation(&self) -> Option<&Expectation> {
+        self.expect.as_ref().filter(|expectation| expectation.violation)
+    }
+
+    /// True if a run whose checkers gave these verdicts has the violation that the cell expects, or else any violation.
+    pub fn is_detected_by(&self, not_valid: &[CheckerVerdict]) -> bool {
+        match self.expected_violation() {
+            Some(expectation) => expectation.is_found_in(not_valid),
+            None => not_valid.iter().any(|found| found.verdict == Verdict::Invalid),
+        }
+    }
 }
 
 /// One test of a plan.

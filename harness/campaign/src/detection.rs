@@ -3,29 +3,32 @@
 use ordalia_history::verdict::Verdict;
 use serde::{Deserialize, Serialize};
 
-use crate::Row;
+use crate::{Cell, Row};
 
-/// The first invalid run of a cell, in the order of the seeds.
+/// The first run of a cell that has found a violation, in the order of the seeds. If the cell expects a violation of certain
+/// checkers, only theirs count.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Detection {
+    /// The seed of the run.
+    pub seed: u64,
     /// The checkers that failed.
     pub checkers: Vec<String>,
-    /// The number of runs up to and including the first invalid one.
+    /// The number of runs up to and including this one.
     pub runs: u64,
-    /// The total time of the runs up to the first invalid one, in milliseconds.
+    /// The total time of these runs, in milliseconds.
     pub wall_ms: u64,
 }
 
 impl Detection {
-    /// `None` if no run is invalid. The runs are sorted by seed.
-    pub(crate) fn among(rows: &[Row]) -> Option<Self> {
+    /// Finds the detection among the runs of a cell, which are sorted by seed.
+    pub(crate) fn find(cell: &Cell, rows: &[Row]) -> Option<Self> {
         let mut wall_ms: u64 = 0;
-        for (result, runs) in rows.iter().zip(1..) {
-            wall_ms = wall_ms.saturating_add(result.wall_ms);
-            if result.verdict == Verdict::Invalid {
-                let failed = result.not_valid.iter().filter(|one| one.verdict == Verdict::Invalid);
-                let checkers = failed.map(|checked| checked.checker.clone()).collect();
-                return Some(Self { checkers, runs, wall_ms });
+        for (row, runs) in rows.iter().zip(1..) {
+            wall_ms = wall_ms.saturating_add(row.wall_ms);
+            if cell.is_detected_by(&row.not_valid) {
+                let failed = row.not_valid.iter().filter(|found| found.verdict == Verdict::Invalid);
+                let checkers = failed.map(|found| found.checker.clone()).collect();
+                return Some(Self { seed: row.job.seed, checkers, runs, wall_ms });
             }
         }
         None

@@ -70,7 +70,7 @@ pub struct CampaignSettings {
 }
 
 fn with_seeds(cell: &Cell, seeds: Seeds) -> Cell {
-    Cell { name: cell.name.clone(), plan: TestPlan { seeds, ..cell.plan.clone() } }
+    Cell { plan: TestPlan { seeds, ..cell.plan.clone() }, ..cell.clone() }
 }
 
 impl CampaignSettings {
@@ -112,6 +112,7 @@ mod tests {
         let cell = |mode, seeds: Range<u64>| Cell {
             name: format!("{seeds:?}"),
             plan: TestPlan { mode, seeds: seeds.into(), ..TestPlan::default() },
+            expect: None,
         };
         let cells = [(Mode::Real, 0..4), (Mode::Sim, 5..7), (Mode::Real, 1..3), (Mode::Sim, 10..17)];
         Plan::new("p", cells.map(|(mode, seeds)| cell(mode, seeds)).into())

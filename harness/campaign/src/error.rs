@@ -1,6 +1,5 @@
 //! Errors of the files of a campaign.
 
-use std::io;
 use std::path::PathBuf;
 
 use thiserror::Error;
@@ -15,13 +14,8 @@ pub enum CampaignError {
         path: PathBuf,
     },
     /// The operating system refused a thread.
-    #[error("cannot start the threads for {threads} parallel tests: {source}")]
-    Threads {
-        /// The number of threads that were needed.
-        threads: usize,
-        /// The error of the operating system.
-        source: io::Error,
-    },
+    #[error(transparent)]
+    Threads(#[from] crate::pool::PoolError),
     /// A file of the record could not be read or written.
     #[error(transparent)]
     Record(#[from] ordalia_store::record::RecordError),

@@ -1,16 +1,21 @@
-//! A campaign runs a matrix of tests, which is defined in a TOML file. It can be resumed after any interruption, and
-//! its results are summarized.
+//! Runs many tests as one batch.
+//!
+//! Every batch takes its threads from the [`pool`], is resumed from a journal, and can be divided into [`shard`]s. A campaign is
+//! the most general batch: a matrix of tests, which is defined in a TOML file.
 //!
 //! | part | content |
 //! |---|---|
-//! | `cell`, `plan` | the tests of a campaign |
+//! | [`pool`] | the threads of every batch |
+//! | `checkpoint` | the journal of a sweep, a search or a comparison |
+//! | `cell`, `plan`, `expectation` | the tests of a campaign, and what they must show |
 //! | `file/` | the TOML file |
 //! | `catalog` | the interface to the targets, workloads and faults, to check the file |
 //! | `executor` | the interface to run one test |
-//! | `work` | the order of the tests, and the threads that run them |
+//! | `work` | the order of the tests, and when they end |
 //! | `directory`, `journal` | the stored campaign, from which it can be resumed |
 //! | `result`, `row`, `detection`, `summary` | the results |
 //! | `division`, `scheduled` | the shards of a campaign, and the resources that a scheduler gives them |
+//! | [`junit`] | the results of a batch as test cases |
 //! | [`gate`] | the comparison with a baseline |
 //! | [`shard`] | the results of tests that ran on several machines, and their merge |
 //!
@@ -18,16 +23,20 @@
 
 mod catalog;
 mod cell;
+mod checkpoint;
 mod detection;
 mod directory;
 mod division;
 mod error;
 mod executor;
+mod expectation;
 #[cfg(feature = "files")]
 mod file;
 pub mod gate;
 mod journal;
+pub mod junit;
 mod plan;
+pub mod pool;
 mod result;
 mod row;
 mod scheduled;
@@ -37,18 +46,20 @@ mod work;
 
 pub use catalog::PlanCatalog;
 pub use cell::{Cell, Job};
+pub use checkpoint::{Checkpoint, UNFINISHED};
+pub use expectation::Expectation;
 pub use detection::Detection;
 pub use directory::{CampaignDirectory, Stored};
 pub use division::{CampaignSettings, Division};
 pub use error::CampaignError;
 pub use executor::{JobExecutor, JobOutcome};
 #[cfg(feature = "files")]
-pub use file::{FileError, parse_plan, read_plan};
+pub use file::{FileError, parse_plan, read_plan, read_schedulers};
 pub use journal::{JobId, Journal, Line, Past, open_journal};
 pub use plan::{Plan, PlanRecord, StopEarly};
 pub use result::{CheckerVerdict, JobResult, not_valid, storable};
 pub use row::{NotReached, Row};
-pub use scheduled::{KubernetesSettings, SlurmSettings, Workers};
+pub use scheduled::{KubernetesSettings, Schedulers, SlurmSettings, Workers};
 pub use summary::{
     CellSummary, Finding, First, PlanId, Results, Run, SUMMARY_VERSION, Spread, Summary, Totals,
 };

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Cell, Job, KubernetesSettings, SlurmSettings};
+use crate::{Cell, Job, Schedulers};
 use ordalia_store::plan::Mode;
 
 /// The estimated time of a real test beyond its load: start, heal, final phase.
@@ -42,10 +42,8 @@ pub struct Plan {
     pub stop_early: StopEarly,
     /// Whether the campaign is valid only if its runs together reach every coverage point that the nodes declare.
     pub demand_points: bool,
-    /// How the campaign runs on Slurm. Absent if its file does not say so.
-    pub slurm: Option<SlurmSettings>,
-    /// How the campaign runs on Kubernetes. Absent if its file does not say so.
-    pub kubernetes: Option<KubernetesSettings>,
+    /// How the campaign runs on a scheduler.
+    pub schedulers: Schedulers,
     /// The cells, in the order of the file's lists, at least one.
     pub cells: Vec<Cell>,
 }
@@ -66,8 +64,7 @@ impl Plan {
             budget: None,
             stop_early: StopEarly::Never,
             demand_points: false,
-            slurm: None,
-            kubernetes: None,
+            schedulers: Schedulers::default(),
             cells,
         }
     }

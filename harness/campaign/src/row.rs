@@ -212,7 +212,7 @@ mod tests {
     fn a_large_campaign_keeps_only_the_text_that_its_summary_quotes() {
         let tests =
             TestPlan { mode: Mode::Sim, seeds: (0..Plan::MAX_LISTED + 1).into(), ..TestPlan::default() };
-        let plan = Plan::new("large", vec![Cell { name: "cell".to_owned(), plan: tests }]);
+        let plan = Plan::new("large", vec![Cell::new("cell", tests)]);
         let invalid = |(seed, checker): (u64, &str)| {
             let found = CheckerVerdict::new(checker, Verdict::Invalid, format!("why {seed}"));
             let metrics = Some(Metrics { ok_per_s: seed as f64, ..Metrics::default() });

@@ -2,6 +2,15 @@
 
 use std::time::Duration;
 
+/// The tables of a file that say how a batch runs on a scheduler.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Schedulers {
+    /// The table `[slurm]`, if the file has it.
+    pub slurm: Option<SlurmSettings>,
+    /// The table `[kubernetes]`, if the file has it.
+    pub kubernetes: Option<KubernetesSettings>,
+}
+
 /// The number of workers, and the resources of each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Workers {

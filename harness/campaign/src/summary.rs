@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use ordalia_history::verdict::Verdict;
+use ordalia_history::verdict::text::many;
 use serde::{Deserialize, Serialize};
 
 use crate::row::METRICS;
@@ -21,7 +22,7 @@ pub struct Summary {
     pub version: u32,
     /// The name of the campaign.
     pub name: String,
-    /// The worst verdict of all runs. At least unknown if not all were run, or a demanded coverage point was not reached.
+    /// The worst verdict of all cells. At least unknown if a shard is missing, or a required coverage point was not reached.
     pub verdict: Verdict,
     /// When the campaign began, as RFC 3339 in UTC.
     pub started: String,
@@ -93,6 +94,13 @@ pub struct CellSummary {
     /// The name and the plan of the cell.
     #[serde(flatten)]
     pub cell: Cell,
+    /// Whether the cell has shown what it is expected to. Without an expected violation, this is the worst verdict of its runs,
+    /// and at least unknown if some were not run.
+    pub verdict: Verdict,
+    /// The number of runs that have found a violation; if the cell expects that of certain checkers, only of theirs.
+    pub found: u64,
+    /// The total time of the runs, in milliseconds.
+    pub wall_ms: u64,
     /// The number of valid runs.
     pub valid: u64,
     /// The number of runs with an unknown verdict.
@@ -192,11 +200,14 @@ impl Summary {
             Some(Run { cell, seed: row.job.seed, result: row.into_result() })
         });
         let not_reached = not_reached.lines();
-        let is_complete = not_reached.is_empty() && gaps.is_empty();
+        let mut verdict = cells.iter().map(|cell| cell.verdict).max().unwrap_or(Verdict::Unknown);
+        if !not_reached.is_empty() || !gaps.is_empty() {
+            verdict = verdict.max(Verdict::Unknown);
+        }
         Self {
             version: SUMMARY_VERSION,
             name: record.name.clone(),
-            verdict: totals.verdict().max(if is_complete { Verdict::Valid } else { Verdict::Unknown }),
+            verdict,
             not_reached,
             gaps,
             started: record.started.clone(),
@@ -219,30 +230,44 @@ impl Summary {
     }
 }
 
-impl Totals {
-    /// The worst verdict. Missing runs count as unknown.
-    fn verdict(&self) -> Verdict {
-        match self {
-            Totals { invalid: 1.., .. } => Verdict::Invalid,
-            Totals { unknown: 1.., .. } => Verdict::Unknown,
-            Totals { jobs, done, .. } if done < jobs => Verdict::Unknown,
-            _ => Verdict::Valid,
-        }
-    }
-}
-
 impl CellSummary {
     fn new(cell: &Cell, rows: &[Row]) -> Self {
         let count = |verdict| rows.iter().filter(|row| row.verdict == verdict).count() as u64;
+        let unknown = count(Verdict::Unknown);
+        let invalid = count(Verdict::Invalid);
+        let found = rows.iter().filter(|row| cell.is_detected_by(&row.not_valid)).count() as u64;
+        let seeds = cell.plan.seeds.len();
+        let undecided = unknown + seeds.saturating_sub(rows.len() as u64);
+        let verdict = match cell.expected_violation() {
+            Some(expectation) => expectation.judge(seeds, found, undecided),
+            None if invalid > 0 => Verdict::Invalid,
+            None if undecided > 0 => Verdict::Unknown,
+            None => Verdict::Valid,
+        };
         Self {
             cell: cell.clone(),
+            verdict,
+            found,
+            wall_ms: rows.iter().map(|row| row.wall_ms).fold(0, u64::saturating_add),
             valid: count(Verdict::Valid),
-            unknown: count(Verdict::Unknown),
-            invalid: count(Verdict::Invalid),
-            detection: Detection::among(rows),
+            unknown,
+            invalid,
+            detection: Detection::find(cell, rows),
             findings: findings(rows),
             metrics: spreads(rows),
         }
+    }
+
+    /// The number of completed runs.
+    pub fn runs(&self) -> u64 {
+        self.valid + self.unknown + self.invalid
+    }
+
+    /// Says in a sentence how the cell has missed the violation that it expects. `None` for all other cells.
+    pub fn missed_expectation(&self) -> Option<String> {
+        let expectation = self.cell.expected_violation().filter(|_| self.verdict != Verdict::Valid)?;
+        let runs = many(self.runs(), "run");
+        Some(format!("expected {expectation}, found it in {} of {runs}", self.found))
     }
 }
 

@@ -5,19 +5,18 @@
 //! two levels. A panic in a job is a finding of that job.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Mutex, PoisonError};
-use std::thread;
 use std::time::{Duration, Instant};
 
 use ordalia_history::verdict::Verdict;
 use serde::{Deserialize, Serialize};
 
 use crate::journal::{Journal, Line, Past};
+use crate::pool::{self, JobSource};
 use crate::{CampaignError, Cell, Job, JobExecutor, JobOutcome, JobResult, Plan, StopEarly};
 use ordalia_store::plan::Mode;
 
-/// Receives the progress of a campaign. It is called from the threads that run the jobs.
+/// Receives the progress of a campaign.
 pub trait Watcher: Sync {
     /// Called with a message for the user.
     fn note(&self, _text: &str) {}
@@ -30,6 +29,9 @@ pub trait Watcher: Sync {
 
     /// Called when a job is done.
     fn done(&self, cell: &Cell, job: Job, result: &JobResult);
+
+    /// Called when this number of jobs need not run, because their cell has found its violation.
+    fn skipped(&self, _cell: &Cell, _jobs: u64) {}
 
     /// A job was interrupted and will be run again.
     fn interrupted(&self, cell: &Cell, job: Job);
@@ -62,7 +64,7 @@ impl Limits {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Ended {
-    /// All requested jobs are done.
+    /// All requested jobs are done, or need not run because their cell has found the violation that it expects.
     All,
     /// The rule of `stop_early` applied, for this reason.
     Stopped(String),
@@ -93,19 +95,22 @@ pub struct Work<'a> {
     pub stop: &'a (dyn Fn() -> bool + Sync),
 }
 
-/// The shared state of the threads.
-struct Workers<'a> {
+/// The jobs of a campaign, as a source for the pool.
+struct Queue<'a> {
     work: &'a Work<'a>,
     limits: Limits,
-    state: Mutex<State>,
-}
-
-struct State {
+    /// The threads of the jobs also write to the journal, when their runs get a directory.
+    journal: &'a Mutex<Journal>,
+    /// The jobs that have not begun. The simulated ones come first.
     waiting: VecDeque<Job>,
-    journal: Journal,
+    /// The mode whose jobs are running now.
+    mode: Mode,
     done: BTreeMap<Job, JobResult>,
-    ended: Ended,
-    broken: Option<CampaignError>,
+    /// Why no more jobs begin. `None` while the campaign goes on.
+    ended: Option<Ended>,
+    is_out_of_time: bool,
+    /// True if jobs were left out because their cell had found a violation that it does not expect.
+    has_stopped_cell: bool,
 }
 
 impl Work<'_> {
@@ -114,6 +119,9 @@ impl Work<'_> {
     ///
     /// # Errors
     /// Fails if the journal cannot be written, or if threads cannot be started. The content of the journal stays valid.
+    ///
+    /// # Panics
+    /// Panics if a job is not one of the plan.
     pub fn run(
         &self,
         jobs: &[Job],
@@ -123,38 +131,52 @@ impl Work<'_> {
     ) -> Result<Worked, CampaignError> {
         let mut journal = journal;
         self.mark_abandoned(&mut journal, past)?;
-        let done = self.done_before(past);
-        let left = jobs.iter().filter(|job| !done.contains_key(job));
-        let left: Vec<&Cell> = left.filter_map(|job| self.plan.cell(*job)).collect();
+        let journal = Mutex::new(journal);
+
+        let done_before = self.done_before(past);
+        let mut waiting: Vec<Job> = jobs.iter().copied().filter(|job| !done_before.contains_key(job)).collect();
+        waiting.sort_by_key(|job| self.cell(*job).plan.mode);
+        let left: Vec<&Cell> = waiting.iter().map(|job| self.cell(*job)).collect();
         self.watcher.starts(jobs.len(), &left, limits);
-        let mut state = State { waiting: VecDeque::new(), journal, done, ended: Ended::All, broken: None };
-        if let Some(why) = state.done.values().find_map(|result| limits.stop_early.because_of(result)) {
-            state.ended = Ended::Stopped(why);
-            return Ok(Worked { done: state.done, ended: state.ended });
+
+        let mut queue = Queue {
+            work: self,
+            limits,
+            journal: &journal,
+            waiting: waiting.into(),
+            mode: Mode::Sim,
+            done: BTreeMap::new(),
+            ended: None,
+            is_out_of_time: false,
+            has_stopped_cell: false,
+        };
+        // The results of earlier processes can end a cell or the campaign, as new ones do.
+        for (job, result) in done_before {
+            queue.add_result(job, result);
         }
-        let workers = Workers { work: self, limits, state: Mutex::new(state) };
         for (mode, threads) in [(Mode::Sim, limits.jobs), (Mode::Real, limits.real_jobs)] {
-            workers.fill(jobs, mode);
-            let run_jobs = || workers.run_jobs();
-            thread::scope(|scope| {
-                let start = |_| thread::Builder::new().spawn_scoped(scope, run_jobs).map(drop);
-                if let Err(source) = (0..threads.max(1)).try_for_each(start) {
-                    workers.state().broken.get_or_insert(CampaignError::Threads { threads, source });
-                }
-            });
+            queue.mode = mode;
+            pool::run(&mut queue, threads, |job| self.execute(*job, &journal))?;
         }
-        let mut state = workers.state.into_inner().unwrap_or_else(PoisonError::into_inner);
-        if jobs.iter().all(|job| state.done.contains_key(job)) {
-            state.ended = Ended::All;
-        } else if jobs.iter().all(|job| state.is_settled(*job, limits)) {
-            state.ended = Ended::Stopped("each cell is done, or has an invalid run".to_owned());
-        } else if state.ended == Ended::All {
-            state.ended = Ended::OutOfTime;
-        }
-        match state.broken {
-            Some(error) => Err(error),
-            None => Ok(Worked { done: state.done, ended: state.ended }),
-        }
+        Ok(queue.conclude(jobs))
+    }
+
+    fn cell(&self, job: Job) -> &Cell {
+        &self.plan.cells[job.cell]
+    }
+
+    /// Runs a job. A panic ends that job, but not the campaign.
+    fn execute(&self, job: Job, journal: &Mutex<Journal>) -> JobOutcome {
+        let cell = self.cell(job);
+        let recording = |directory: &str| {
+            let line = Line::Recording { cell: cell.name.clone(), seed: job.seed, directory: directory.to_owned() };
+            // If the journal is broken, the next line of the queue reports that.
+            let _ = add_line(journal, &line);
+        };
+        pool::catch_panic(|| self.executor.execute(cell, job, &recording)).unwrap_or_else(|why| {
+            let repeat = self.executor.repeat(cell, job);
+            JobOutcome::Done(Box::new(JobResult::failed(why, None, repeat, 0)))
+        })
     }
 
     /// Marks the jobs that were running when an earlier process died.
@@ -184,123 +206,109 @@ impl Work<'_> {
     }
 }
 
-impl Workers<'_> {
-    fn state(&self) -> std::sync::MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+fn add_line(journal: &Mutex<Journal>, line: &Line) -> Result<(), CampaignError> {
+    Ok(journal.lock().unwrap_or_else(PoisonError::into_inner).add(line)?)
+}
+
+impl JobSource for Queue<'_> {
+    type Job = Job;
+    type Outcome = JobOutcome;
+    type Error = CampaignError;
+
+    fn next_job(&mut self) -> Result<Option<Job>, CampaignError> {
+        let Some(&job) = self.waiting.front() else { return Ok(None) };
+        let cell = self.work.cell(job);
+        if self.ended.is_some() || cell.plan.mode != self.mode {
+            return Ok(None);
+        }
+        if (self.work.stop)() {
+            self.ended = Some(Ended::Interrupted);
+            return Ok(None);
+        }
+        // The time for simulated tests ends earlier than that for real tests, which may still begin.
+        if self.limits.is_over(self.mode) {
+            self.is_out_of_time = true;
+            self.waiting.retain(|job| self.work.cell(*job).plan.mode != self.mode);
+            return Ok(None);
+        }
+
+        self.waiting.pop_front();
+        add_line(self.journal, &Line::Begun { cell: cell.name.clone(), seed: job.seed })?;
+        self.work.watcher.begun(cell, job);
+        Ok(Some(job))
     }
 
-    /// Puts the remaining jobs of a mode on the queue.
-    fn fill(&self, jobs: &[Job], mode: Mode) {
-        let mut state = self.state();
-        let of_mode = |job: &Job| self.work.plan.cell(*job).is_some_and(|cell| cell.plan.mode == mode);
-        let waiting =
-            jobs.iter().copied().filter(|job| of_mode(job) && !state.done.contains_key(job)).collect();
-        state.waiting = waiting;
-        // The time for simulated tests ends earlier than that for real tests.
-        if state.ended == Ended::OutOfTime {
-            state.ended = Ended::All;
-        }
-    }
-
-    /// Runs one job after the other, until none is left or none may begin.
-    fn run_jobs(&self) {
-        while let Some((job, cell)) = self.next() {
-            self.work.watcher.begun(cell, job);
-            let outcome = self.execute(job, cell);
-            self.record(job, cell, outcome);
-        }
-    }
-
-    /// Takes the next job, and records its start in the journal.
-    fn next(&self) -> Option<(Job, &Cell)> {
-        let mut state = self.state();
-        while state.waiting.front().is_some_and(|job| state.is_settled(*job, self.limits)) {
-            state.waiting.pop_front();
-        }
-        let job = *state.waiting.front()?;
-        let cell = self.work.plan.cell(job)?;
-        if state.ended == Ended::All && (self.work.stop)() {
-            state.ended = Ended::Interrupted;
-        }
-        if state.ended == Ended::All && self.limits.is_over(cell.plan.mode) {
-            state.ended = Ended::OutOfTime;
-        }
-        if state.ended != Ended::All || state.broken.is_some() {
-            return None;
-        }
-        state.waiting.pop_front();
-        state.note(&Line::Begun { cell: cell.name.clone(), seed: job.seed }).then_some((job, cell))
-    }
-
-    /// Runs a job. A panic ends that job, but not the campaign.
-    fn execute(&self, job: Job, cell: &Cell) -> JobOutcome {
-        let recording = |directory: &str| {
-            let cell = cell.name.clone();
-            let directory = directory.to_owned();
-            self.state().note(&Line::Recording { cell, seed: job.seed, directory });
-        };
-        let outcome = catch_unwind(AssertUnwindSafe(|| self.work.executor.execute(cell, job, &recording)));
-        outcome.unwrap_or_else(|panic| {
-            let message = panic.downcast_ref::<String>().map(String::as_str);
-            let message = message.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("no message");
-            let why = format!("the harness panicked: {message}");
-            JobOutcome::Done(Box::new(JobResult::failed(why, None, self.work.executor.repeat(cell, job), 0)))
-        })
-    }
-
-    /// Records the result of a job.
-    fn record(&self, job: Job, cell: &Cell, outcome: JobOutcome) {
+    fn finish(&mut self, job: Job, outcome: JobOutcome) -> Result<(), CampaignError> {
+        let cell = self.work.cell(job);
         let name = cell.name.clone();
-        let seed = job.seed;
         match outcome {
             JobOutcome::Done(result) => {
-                let mut state = self.state();
-                if !state.note(&Line::Done { cell: name, seed, result: result.clone() }) {
-                    return;
-                }
-                state.done.insert(job, (*result).clone());
-                if let (Ended::All, Some(why)) = (&state.ended, self.limits.stop_early.because_of(&result)) {
-                    state.ended = Ended::Stopped(format!("{} seed {seed} is {why}", cell.name));
-                }
-                drop(state);
+                add_line(self.journal, &Line::Done { cell: name, seed: job.seed, result: result.clone() })?;
                 self.work.watcher.done(cell, job, &result);
+                self.add_result(job, *result);
             }
             JobOutcome::Interrupted(directory) => {
-                let mut state = self.state();
-                state.note(&Line::Abandoned { cell: name, seed, directory });
-                state.ended = Ended::Interrupted;
-                drop(state);
+                add_line(self.journal, &Line::Abandoned { cell: name, seed: job.seed, directory })?;
                 self.work.watcher.interrupted(cell, job);
+                self.ended = Some(Ended::Interrupted);
             }
         }
+        Ok(())
     }
 }
 
-impl State {
-    /// Whether a job need not be run any more: it is done, or its cell ended at an invalid run.
-    fn is_settled(&self, job: Job, limits: Limits) -> bool {
-        let runs = Job { cell: job.cell, seed: 0 }..=Job { cell: job.cell, seed: u64::MAX };
-        let is_found = || self.done.range(runs).any(|(_, result)| result.verdict == Verdict::Invalid);
-        self.done.contains_key(&job) || (limits.stop_early == StopEarly::Cell && is_found())
+impl Queue<'_> {
+    /// Keeps the result of a job, and ends its cell or the campaign if the result calls for that.
+    fn add_result(&mut self, job: Job, result: JobResult) {
+        let cell = self.work.cell(job);
+        let is_detected = cell.is_detected_by(&result.not_valid);
+        match cell.expected_violation() {
+            // A rate needs all seeds. Without a rate, the first violation is enough.
+            Some(expectation) if is_detected && expectation.rate.is_none() => {
+ self.skip_later_seeds(job);
+ }
+            Some(_) => {}
+            None if is_detected && self.limits.stop_early == StopEarly::Cell => {
+                self.has_stopped_cell |= self.skip_later_seeds(job) > 0;
+            }
+            None if self.limits.stop_early.ends_campaign_at(result.verdict) => {
+                let why = format!("{} seed {} is {}", cell.name, job.seed, result.verdict);
+                self.ended.get_or_insert(Ended::Stopped(why));
+            }
+            None => {}
+        }
+        self.done.insert(job, result);
     }
 
-    /// Adds a line to the journal. False if writing has failed. Then no more jobs begin.
-    fn note(&mut self, line: &Line) -> bool {
-        if self.broken.is_none() {
-            self.broken = self.journal.add(line).err().map(CampaignError::from);
-        }
-        self.broken.is_none()
+    /// Removes the waiting jobs of a job's cell that have later seeds, and returns their number. Earlier seeds still run, so
+    /// the first seed with a violation does not depend on when the campaign was interrupted.
+    fn skip_later_seeds(&mut self, last: Job) -> u64 {
+        let before = self.waiting.len();
+        self.waiting.retain(|job| job.cell != last.cell || job.seed < last.seed);
+        let skipped = (before - self.waiting.len()) as u64;
+        self.work.watcher.skipped(self.work.cell(last), skipped);
+        skipped
+    }
+
+    fn conclude(self, jobs: &[Job]) -> Worked {
+        let ended = match self.ended {
+            _ if jobs.iter().all(|job| self.done.contains_key(job)) => Ended::All,
+            Some(ended) => ended,
+            None if self.is_out_of_time => Ended::OutOfTime,
+            None if self.has_stopped_cell => Ended::Stopped("each cell is done, or has an invalid run".to_owned()),
+            None => Ended::All,
+        };
+        Worked { done: self.done, ended }
     }
 }
 
 impl StopEarly {
-    /// The reason why this result ends the campaign, if it does.
-    fn because_of(self, result: &JobResult) -> Option<String> {
-        let bound = match self {
-            StopEarly::Never | StopEarly::Cell => return None,
-            StopEarly::Unknown => Verdict::Unknown,
-            StopEarly::Invalid => Verdict::Invalid,
-        };
-        (result.verdict >= bound).then(|| result.verdict.to_string())
+    /// True if a run with this verdict ends the whole campaign.
+    fn ends_campaign_at(self, verdict: Verdict) -> bool {
+        match self {
+            StopEarly::Never | StopEarly::Cell => false,
+            StopEarly::Unknown => verdict >= Verdict::Unknown,
+            StopEarly::Invalid => verdict == Verdict::Invalid,
+        }
     }
 }

@@ -9,12 +9,14 @@ mod files;
 mod gate;
 mod hosts;
 mod import;
-mod interactive;
+mod cluster;
+mod batch;
+mod groups;
+mod manual;
 mod list;
-mod looking;
+mod browser;
 mod maelstrom;
 mod merge;
-mod mutants;
 mod node;
 mod parse;
 mod results;
@@ -29,20 +31,21 @@ mod test;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-pub use bench::BenchArgs;
-pub use campaign::{CampaignArgs, On};
+pub use batch::{BatchArgs, LimitArgs, On};
+pub use bench::{BenchArgs, BenchBugsArgs, BenchClaimsArgs, BenchCommand};
+pub use campaign::CampaignArgs;
 pub use check::CheckArgs;
 use clap::{Parser, Subcommand};
 pub use compare::CompareArgs;
-pub use files::{ConvertArgs, ReportArgs, VerifyArgs, Written};
+pub use files::{ConvertArgs, HistoryCommand, ReportArgs, VerifyArgs, Written};
 pub use gate::{GateArgs, GateOutputArgs};
 pub use hosts::HostArgs;
 pub use import::ImportArgs;
-pub use interactive::{Action, At, CtlArgs, UpArgs};
+pub use cluster::{Action, At, ClusterArgs, ClusterCommand, UpArgs};
 pub use list::{ClaimsArgs, ListArgs, Listing};
-pub use looking::{OpenArgs, ServeArgs};
+pub use browser::{OpenArgs, ServeArgs};
 pub use merge::MergeArgs;
-pub use mutants::MutantsArgs;
+pub use manual::ManualCommand;
 pub use node::NodeArgs;
 pub use parse::{parse, parse_without_targets, parser};
 pub use results::{
@@ -50,11 +53,11 @@ pub use results::{
 };
 pub use run::RunArgs;
 pub use search::SearchArgs;
-pub use settings::{BudgetArgs, TestArgs};
-pub use shrink::{ManyTestsArgs, ShrinkArgs};
+pub use settings::{CheckLimitArgs, TestArgs};
+pub use shrink::ShrinkArgs;
 pub use sim::SimArgs;
-pub use target::{NewCommand, TargetCommand};
-pub use test::{DisplayArgs, JobsArgs, OutputArgs, TargetArgs};
+pub use target::TargetCommand;
+pub use test::{DisplayArgs, OutputArgs, TargetArgs};
 
 /// Test distributed systems under faults, with real processes or in a deterministic simulator.
 #[derive(Debug, Parser)]
@@ -69,71 +72,45 @@ struct Cli {
 pub enum Command {
     /// Run one test with real processes
     Run(RunArgs),
-    /// Run many short tests with real processes, until one finds a violation
+    /// Run short tests with real processes until one finds a violation
     Search(SearchArgs),
     /// Run many tests in the deterministic simulator, one per seed
     Sim(SimArgs),
-    /// Find the smallest test with the finding of a run, and show which faults it needs
+    /// Find the smallest test, and the faults, that a finding needs
     Shrink(ShrinkArgs),
-    /// Check a recorded history, for example for linearizability
-    Check(CheckArgs),
-    /// Start a cluster and keep it running, to use it interactively
-    Up(UpArgs),
-    /// Read, write and inject faults in that cluster
-    Ctl(CtlArgs),
-    /// Show the newest report in the browser
-    Open(OpenArgs),
-    /// Browse all results on a local web page
-    Serve(ServeArgs),
-    /// Write a file that describes your own system
-    #[command(subcommand)]
-    New(NewCommand),
-    /// Try such a file step by step
-    #[command(subcommand)]
-    Target(TargetCommand),
-    /// Show which faults this machine can inject, and which systems are installed
-    Doctor,
-    /// List targets, workloads, faults, bugs, models, checkers or claims
-    List(ListArgs),
-    /// Compare targets, or options of one target, under the same faults
-    Compare(CompareArgs),
-    /// Run a matrix of tests from a file; an interrupted one is resumed
+    /// Run a matrix of tests from a file
     Campaign(CampaignArgs),
     /// Run a campaign and fail if it is worse than a baseline, for CI
     Gate(GateArgs),
-    /// Merge the results of --shard, as if all tests had run on one machine
-    Merge(MergeArgs),
-    /// Plant known bugs and count the seeds until the simulator finds them
-    Mutants(MutantsArgs),
-    /// Measure throughput and latency without faults, or the speed of the simulator
+    /// Compare targets, or options of one target, under the same faults
+    Compare(CompareArgs),
+    /// Measure the speed of a target, or how well the tests find bugs
     Bench(BenchArgs),
-    /// List, show, compare and remove stored runs
+    /// Write a file that describes your system, and try it step by step
+    #[command(subcommand)]
+    Target(TargetCommand),
+    /// Show which faults and which installed systems this machine has
+    Doctor,
+    /// Start a cluster, and read, write and inject faults by hand
+    Cluster(ClusterArgs),
+    /// Check a recorded history, for example for linearizability
+    Check(CheckArgs),
+    /// Convert a recorded history, or verify the certificate of a verdict
+    #[command(subcommand)]
+    History(HistoryCommand),
+    /// List, open, compare, merge and remove stored results
     Results(ResultsArgs),
-    /// Check a stored run again and rewrite its report
-    Report(ReportArgs),
-    /// Say what a name means: an anomaly, a level, a verdict, a checker or a fault
+    /// Say what an anomaly, a level, a checker or a fault is
     Explain {
         /// The name, such as G-single
         #[arg(allow_hyphen_values = true)]
         name: String,
     },
-    /// Convert a recorded history to another format
-    Convert(ConvertArgs),
-    /// Verify the certificate of a verdict against the history
-    Verify(VerifyArgs),
-    /// Print the completions for a shell
-    Completions {
-        /// The shell
-        shell: clap_complete::Shell,
-    },
-    /// Write the man pages
-    Man {
-        /// Directory for a page of each command [default: print the main page]
-        directory: Option<std::path::PathBuf>,
-        /// Print the whole reference as Markdown
-        #[arg(long, conflicts_with = "directory")]
-        markdown: bool,
-    },
+    /// List targets, workloads, faults, bugs, models, checkers or claims
+    List(ListArgs),
+    /// Write man pages, the reference, or completions for a shell
+    #[command(subcommand)]
+    Manual(ManualCommand),
     /// Run one node of a target; `run` starts nodes with it
     #[command(hide = true)]
     Node(NodeArgs),
@@ -152,15 +129,13 @@ impl Command {
     /// The value of `--results`, if the command stores runs there, so that it cannot be a bucket.
     pub fn results_directory(&self) -> Option<&Path> {
         match self {
-            Command::Run(RunArgs { output, .. })
-            | Command::Search(SearchArgs { output, .. })
-            | Command::Sim(SimArgs { output, shard: None, .. })
-            | Command::Compare(CompareArgs { output, shard: None, .. })
-            | Command::Campaign(CampaignArgs { output, shard: None, on: On::Local, .. }) => {
-                Some(&output.results)
-            }
-            Command::Gate(GateArgs { results, shard: None, .. })
-            | Command::Merge(MergeArgs { results, .. }) => Some(results),
+            Command::Run(RunArgs { output, .. }) => Some(&output.results),
+            Command::Search(SearchArgs { output, batch, .. })
+            | Command::Sim(SimArgs { output, batch, .. })
+            | Command::Compare(CompareArgs { output, batch, .. })
+            | Command::Campaign(CampaignArgs { output, batch, .. }) if batch.is_local() => Some(&output.results),
+            Command::Gate(GateArgs { results, batch, .. }) if batch.is_local() => Some(results),
+            Command::Results(ResultsArgs { results, .. }) => Some(results),
             _ => None,
         }
     }
@@ -171,7 +146,7 @@ impl Command {
             Command::Run(RunArgs { target, .. })
             | Command::Target(TargetCommand::Check { target, .. })
             | Command::Search(SearchArgs { target, .. })
-            | Command::Up(UpArgs { target, .. })
+            | Command::Cluster(ClusterArgs { command: ClusterCommand::Up(UpArgs { target, .. }), .. })
             | Command::Sim(SimArgs { target, .. })
             | Command::Bench(BenchArgs { target, .. })
             | Command::Node(NodeArgs { target, .. }) => Some(&mut target.options),

@@ -73,7 +73,7 @@ impl Deployment {
     }
 
     fn probes_of<'a>(&'a self, member: &'a Member) -> Vec<&'a Probe> {
-        let leader = self.file.leader.as_ref().filter(|_| member.role.takes_clients());
+        let leader = self.file.leader_probe(&member.role);
         member.role.ready.iter().chain(&member.role.healthy).chain(leader).collect()
     }
 

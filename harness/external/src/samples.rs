@@ -27,7 +27,7 @@ pub(crate) fn requests(file: &Description, supports: &[&str]) -> Samples {
     samples.in_order.push(succeeds(&json!({"type": "txn", "txn": [["r", 1, null]]})));
     samples.in_order.retain(|sample| supports.contains(&sample.request.kind()));
     samples.update = samples.update.or_else(|| Some(samples.in_order.first()?.request.clone()));
-    if file.leader.is_none()
+    if file.roles.iter().all(|role| file.leader_probe(role).is_none())
         && file.client.protocol != Protocol::Etcd
         && file.lists_any(&["peer_addr", "peer_host", "peer_port"])
     {

@@ -44,8 +44,6 @@ mod sink;
 mod source;
 pub mod verdict;
 mod window;
-#[cfg(feature = "compression")]
-mod zstd;
 
 pub use detect::detect;
 pub use event::{Event, EventType, OpError, nanos};

@@ -1,147 +1,30 @@
 //! Names of operations and nodes, which are repeated in many events.
 
-use std::borrow::Borrow;
-use std::fmt;
-use std::ops::Deref;
-use std::sync::Arc;
-
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
-
 /// A short text that many events share, such as the name of an operation or a node.
 ///
-/// It behaves like a string. Copies share the text, so a history of millions of events stores each name only
-/// a few times.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Name(Arc<str>);
+/// It behaves like a string. Copies share the text, so a history of millions of events stores each name only a few times.
+pub type Name = arcstr::ArcStr;
 
-impl Name {
-    /// The name as a string slice.
-    pub fn as_str(&self) -> &str {
-        &self.0
-    }
-
-    /// Whether two names share their text. Names that do not may be equal too.
-    #[inline]
-    pub(crate) fn is_copy_of(&self, other: &Name) -> bool {
-        Arc::ptr_eq(&self.0, &other.0)
-    }
+/// Operations on names that avoid comparing their texts, and changing their reference counts.
+pub(crate) trait SharedName {
+    /// True if two names share their text. Names that do not may be equal too.
+    fn is_copy_of(&self, other: &Name) -> bool;
 
     /// Makes this name a copy of another. That costs nothing if it is one already.
+    fn assign(&mut self, other: &Name);
+}
+
+impl SharedName for Name {
     #[inline]
-    pub(crate) fn assign(&mut self, other: &Name) {
+    fn is_copy_of(&self, other: &Name) -> bool {
+        Name::ptr_eq(self, other)
+    }
+
+    #[inline]
+    fn assign(&mut self, other: &Name) {
         if !self.is_copy_of(other) {
             *self = other.clone();
         }
-    }
-}
-
-impl Default for Name {
-    fn default() -> Self {
-        Name::from("")
-    }
-}
-
-impl From<&str> for Name {
-    fn from(text: &str) -> Self {
-        Name(text.into())
-    }
-}
-
-impl From<String> for Name {
-    fn from(text: String) -> Self {
-        Name(text.into())
-    }
-}
-
-impl From<&String> for Name {
-    fn from(text: &String) -> Self {
-        Name(text.as_str().into())
-    }
-}
-
-impl From<Name> for String {
-    fn from(name: Name) -> Self {
-        name.as_str().to_owned()
-    }
-}
-
-impl Deref for Name {
-    type Target = str;
-
-    fn deref(&self) -> &str {
-        &self.0
-    }
-}
-
-impl AsRef<str> for Name {
-    fn as_ref(&self) -> &str {
-        &self.0
-    }
-}
-
-impl Borrow<str> for Name {
-    fn borrow(&self) -> &str {
-        &self.0
-    }
-}
-
-impl fmt::Display for Name {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self.as_str(), f)
-    }
-}
-
-impl fmt::Debug for Name {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Debug::fmt(self.as_str(), f)
-    }
-}
-
-impl PartialEq<str> for Name {
-    fn eq(&self, other: &str) -> bool {
-        self.as_str() == other
-    }
-}
-
-impl PartialEq<&str> for Name {
-    fn eq(&self, other: &&str) -> bool {
-        self.as_str() == *other
-    }
-}
-
-impl PartialEq<String> for Name {
-    fn eq(&self, other: &String) -> bool {
-        self.as_str() == other
-    }
-}
-
-impl PartialEq<Name> for str {
-    fn eq(&self, other: &Name) -> bool {
-        self == other.as_str()
-    }
-}
-
-impl PartialEq<Name> for &str {
-    fn eq(&self, other: &Name) -> bool {
-        *self == other.as_str()
-    }
-}
-
-impl PartialEq<Name> for String {
-    fn eq(&self, other: &Name) -> bool {
-        self == other.as_str()
-    }
-}
-
-impl Serialize for Name {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_str(self)
-    }
-}
-
-impl<'de> Deserialize<'de> for Name {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        String::deserialize(deserializer).map(Name::from)
     }
 }
 
@@ -198,13 +81,13 @@ mod tests {
     fn equal_names_share_their_text() {
         let mut names = Names::default();
         let first = names.name("read");
-        assert!(Arc::ptr_eq(&first.0, &names.name("read").0));
-        assert!(!Arc::ptr_eq(&first.0, &names.name("write").0));
+        assert!(first.is_copy_of(&names.name("read")));
+        assert!(!first.is_copy_of(&names.name("write")));
         for number in 0..1000 {
             assert_eq!(names.name(&number.to_string()), number.to_string());
         }
         assert_eq!(names.known.len(), MAX_KNOWN);
-        assert!(Arc::ptr_eq(&first.0, &names.name("read").0));
+        assert!(first.is_copy_of(&names.name("read")));
     }
 
     #[test]

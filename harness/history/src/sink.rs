@@ -7,7 +7,8 @@ use std::path::Path;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 
-use crate::zstd;
+/// The fastest level of zstd. A history still shrinks to about a tenth.
+const ZSTD_LEVEL: i32 = 1;
 
 /// A history file for writing. It is complete only after [`Sink::finish`].
 pub struct Sink(Inner);
@@ -17,7 +18,7 @@ type Output = BufWriter<Box<dyn Write>>;
 enum Inner {
     Plain(Output),
     Gzip(GzEncoder<Output>),
-    Zstd(zstd::Encoder<Output>),
+    Zstd(zstd::Encoder<'static, Output>),
 }
 
 impl Sink {
@@ -31,7 +32,7 @@ impl Sink {
         let extension = path.extension().map(|extension| extension.to_string_lossy().to_ascii_lowercase());
         Ok(Self(match extension.as_deref() {
             Some("gz") => Inner::Gzip(GzEncoder::new(output, Compression::default())),
-            Some("zst") => Inner::Zstd(zstd::Encoder::new(output)),
+            Some("zst") => zstd_encoder(output)?,
             _ => Inner::Plain(output),
         }))
     }
@@ -42,8 +43,11 @@ impl Sink {
     }
 
     /// Writes to any output, compressed with zstd.
-    pub fn zstd(output: impl Write + 'static) -> Self {
-        Self(Inner::Zstd(zstd::Encoder::new(BufWriter::new(Box::new(output) as Box<dyn Write>))))
+    ///
+    /// # Errors
+    /// Fails if the encoder cannot be created.
+    pub fn zstd(output: impl Write + 'static) -> io::Result<Self> {
+        zstd_encoder(BufWriter::new(Box::new(output))).map(Self)
     }
 
     /// Writes all remaining data.
@@ -58,6 +62,13 @@ impl Sink {
         }
         .flush()
     }
+}
+
+fn zstd_encoder(output: Output) -> io::Result<Inner> {
+    let mut encoder = zstd::Encoder::new(output, ZSTD_LEVEL)?;
+    // Without a checksum, a damaged file could be read as another history.
+    encoder.include_checksum(true)?;
+    Ok(Inner::Zstd(encoder))
 }
 
 impl Write for Sink {

@@ -59,10 +59,10 @@ pub fn decompress(file: File) -> io::Result<Box<dyn BufRead>> {
 
 #[cfg(feature = "compression")]
 fn decoder(file: impl BufRead + 'static, is_gzip: bool) -> io::Result<Box<dyn Read>> {
-    Ok(match is_gzip {
-        true => Box::new(flate2::bufread::MultiGzDecoder::new(file)),
-        false => Box::new(crate::zstd::Decoder::new(file)),
-    })
+    if is_gzip {
+        return Ok(Box::new(flate2::bufread::MultiGzDecoder::new(file)));
+    }
+    Ok(Box::new(zstd::Decoder::with_buffer(file)?))
 }
 
 #[cfg(not(feature = "compression"))]
@@ -84,7 +84,8 @@ impl<R> Expanded<R> {
     fn locate(&self, error: io::Error) -> io::Error {
         let found = match error.kind() {
             io::ErrorKind::UnexpectedEof => "the end of the file, which is truncated".to_owned(),
-            io::ErrorKind::InvalidData | io::ErrorKind::InvalidInput => format!("damaged data ({error})"),
+            // The errors of zstd have the kind `Other`.
+            io::ErrorKind::InvalidData | io::ErrorKind::InvalidInput | io::ErrorKind::Other => format!("damaged data ({error})"),
             _ => return error,
         };
         let lines = many(self.newlines, "line");

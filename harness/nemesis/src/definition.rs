@@ -25,7 +25,7 @@ pub(crate) struct KindInfo {
     /// The weight and the duration of each variant.
     pub table: &'static [Weighted],
     /// Draws a fault of this variant.
-    pub draw: fn(&str, &mut Draw<'_>) -> Fault,
+    pub draw: fn(&str, &mut Draw) -> Fault,
 }
 
 /// A property that only some kinds have.
@@ -81,6 +81,8 @@ pub(crate) struct Weighted {
     pub by_election: bool,
     /// The trigger for which the fault waits, if any.
     pub trigger: Option<&'static str>,
+    /// For a fault that is [aimed](crate::Aim): the position of its group in the subject, and which of its nodes are hit.
+    pub aim: Option<(usize, crate::Selection)>,
 }
 
 /// A row of the table.
@@ -88,7 +90,7 @@ pub(crate) const fn weighted(variant: &'static str, weight: usize, least_ms: u64
     let swept_weight = weight;
     let by_election = false;
     let trigger = None;
-    Weighted { variant, weight, swept_weight, least_ms, most_ms, by_election, trigger }
+    Weighted { variant, weight, swept_weight, least_ms, most_ms, by_election, trigger, aim: None }
 }
 
 impl Weighted {

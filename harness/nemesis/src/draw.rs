@@ -16,12 +16,12 @@ const LARGE: usize = 5;
 const FEW: usize = 3;
 
 /// The random choices for a fault.
-pub(crate) struct Draw<'a> {
+pub(crate) struct Draw {
     pub(crate) rng: Rng,
     /// All nodes, in order.
     pub(crate) nodes: Vec<NodeId>,
-    /// The groups of the nodes, none of them empty.
-    pub(crate) groups: Vec<&'a [NodeId]>,
+    /// The nodes of each replica set, none of them empty.
+    pub(crate) groups: Vec<Vec<NodeId>>,
     /// Whether the cluster has a leader.
     pub(crate) has_leader: bool,
     /// Whether partitions may divide the first of several groups alone.
@@ -36,8 +36,8 @@ pub(crate) struct Draw<'a> {
     pub(crate) custom: VecDeque<CustomKind>,
 }
 
-impl<'a> Draw<'a> {
-    pub(crate) fn new(subject: &'a Subject, rng: Rng) -> Self {
+impl Draw {
+    pub(crate) fn new(subject: &Subject, rng: Rng) -> Self {
         let groups = subject.members();
         let mut nodes = groups.concat();
         nodes.sort_unstable();
@@ -61,7 +61,7 @@ impl<'a> Draw<'a> {
 
     /// Draws so many nodes of the first group, in a random order.
     pub(crate) fn some_of_first_group(&mut self, count: usize) -> Vec<NodeId> {
-        let mut chosen = self.rng.shuffled(self.groups.first().copied().unwrap_or_default());
+        let mut chosen = self.rng.shuffled(self.groups.first().map_or(&[][..], Vec::as_slice));
         chosen.truncate(count);
         chosen
     }
@@ -124,27 +124,33 @@ impl<'a> Draw<'a> {
 
     /// Draws nodes from this group. Without a leader in the cluster, any node is drawn instead.
     pub(crate) fn targets_in(&mut self, group: usize, selection: Selection) -> Targets {
-        let members = self.groups.get(group).copied().unwrap_or_default();
-        let count = members.len();
-        let chosen = match selection {
-            Selection::Leader if self.has_leader => return Targets::Role(Role::Leader),
+        if selection == Selection::Leader && self.has_leader {
+            return Targets::Role(Role::Leader);
+        }
+        let members = self.groups.get(group).cloned().unwrap_or_default();
+        let is_large = self.groups.len() > 1 && members.len() > LARGE && selection != Selection::All;
+        Targets::Nodes(self.select(&members, selection, if is_large { FEW } else { usize::MAX }))
+    }
+
+    /// Draws at most `limit` of these nodes, in ascending order. Any single node stands in for the leader.
+    pub(crate) fn select(&mut self, members: &[NodeId], selection: Selection, limit: usize) -> Vec<NodeId> {
+        let count = match selection {
             Selection::One | Selection::Leader => 1,
-            Selection::Minority => self.rng.between(1, (count.saturating_sub(1) / 2) as u64) as usize,
-            Selection::Majority => count / 2 + 1,
-            Selection::All => count,
+            Selection::Minority => self.rng.between(1, (members.len().saturating_sub(1) / 2) as u64) as usize,
+            Selection::Majority => members.len() / 2 + 1,
+            Selection::All => members.len(),
         };
-        let is_large = self.groups.len() > 1 && count > LARGE && selection != Selection::All;
         let mut nodes = self.rng.shuffled(members);
-        nodes.truncate(if is_large { chosen.min(FEW) } else { chosen });
+        nodes.truncate(count.min(limit));
         nodes.sort_unstable();
-        Targets::Nodes(nodes)
+        nodes
     }
 
     /// The nodes that a partition divides: all, or in half of the cases only the first of several groups.
     pub(crate) fn divided(&mut self, min_nodes: u16) -> Vec<NodeId> {
         let fits = |nodes: &[NodeId]| self.within_first && nodes.len() >= usize::from(min_nodes);
-        match self.groups[..] {
-            [first, _, ..] if fits(first) && self.rng.one_in(2) => first.to_vec(),
+        match &self.groups[..] {
+            [first, _, ..] if fits(first) && self.rng.one_in(2) => first.clone(),
             _ => self.nodes.clone(),
         }
     }

@@ -13,6 +13,7 @@
 //! simulator give it the time, and carry out its decisions with their [`Injector`]s.
 
 mod absences;
+mod aim;
 mod check;
 mod clause;
 mod cluster_view;
@@ -55,6 +56,7 @@ mod without_node;
 pub use absences::Absences;
 pub use check::{SizeMismatch, TooMuchDamage, ValidationError};
 pub use clause::Surroundings;
+pub use aim::Aim;
 pub use cluster_view::{ClusterView, Leader};
 pub use file::ScheduleError;
 pub use generate::{generate, generate_for};

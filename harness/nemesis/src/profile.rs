@@ -5,7 +5,7 @@ use std::fmt;
 
 use thiserror::Error;
 
-use crate::{CustomKind, FaultKind, Preset, Scope, Versions};
+use crate::{Aim, CustomKind, FaultKind, Preset, Scope, Versions};
 
 /// Requests faults that begin at triggers of the target.
 const TRIGGERS: &str = "triggers";
@@ -19,6 +19,8 @@ pub struct Profile {
     /// The kinds of fault, without those of the presets. Each has the names of the requested variants, or none for
     /// all variants.
     pub kinds: BTreeMap<FaultKind, BTreeSet<&'static str>>,
+    /// The faults that are aimed at a group of nodes.
+    pub aims: Vec<Aim>,
     /// The faults that [`FaultKind::Custom`] stands for.
     pub custom: Vec<CustomKind>,
     /// Whether some faults wait for a trigger of the target.
@@ -98,6 +100,7 @@ impl Profile {
     pub fn new(kinds: impl IntoIterator<Item = FaultKind>) -> Self {
         Self {
             kinds: kinds.into_iter().map(|kind| (kind, BTreeSet::new())).collect(),
+            aims: Vec::new(),
             custom: Vec::new(),
             at_triggers: false,
             in_bursts: false,
@@ -112,7 +115,7 @@ impl Profile {
 
     /// Whether the profile is empty.
     pub fn is_none(&self) -> bool {
-        self.kinds.is_empty() && self.presets.is_empty() && !self.at_triggers && !self.in_bursts
+        self.kinds.is_empty() && self.aims.is_empty() && self.presets.is_empty() && !self.at_triggers && !self.in_bursts
     }
 
     /// Parses a list such as `kill,partition:leader,loss`, or `none`.
@@ -120,7 +123,8 @@ impl Profile {
     /// A kind alone means its usual variants: `kill`. A colon selects one variant, and several may be listed:
     /// `partition:halves,partition:one-way`, `kill:leader`, `pause:one`. `all` means all kinds. The list may also
     /// contain the names of presets, `triggers`: then some of the faults wait for a trigger of the
-    /// target, and `bursts`: then they come in quick succession, with long calms between them.
+    /// target, and `bursts`: then they come in quick succession, with long calms between them. The name of a group
+    /// aims a kind at its nodes: `kill:cache`, `pause:metadata:leader`.
     ///
     /// # Errors
     /// Fails if a name is unknown (the error lists the known names), `none` is combined with others, or the list is empty.
@@ -145,7 +149,11 @@ impl Profile {
         for name in &names {
             if !profile.add(name, scope) {
                 let custom = scope.support.custom.iter().map(|custom| custom.name.clone());
-                let known = Self::known().into_iter().chain(custom).collect();
+                let mut known: Vec<String> = Self::known().into_iter().chain(custom).collect();
+                let kind = FaultKind::ALL.iter().find(|kind| name.split(':').next() == Some(kind.name()));
+                if let Some(kind) = kind.filter(|_| scope.groups.len() > 1) {
+                    known.extend(Aim::known(*kind, &scope.groups));
+                }
                 return Err(ProfileError::Unknown { name: (*name).to_owned(), known });
             }
         }
@@ -157,6 +165,9 @@ impl Profile {
             for variant in variants {
                 scope.check_variant(*kind, variant)?;
             }
+        }
+        for aim in &profile.aims {
+            aim.check(&scope.groups)?;
         }
         if profile.includes(FaultKind::Upgrade, "up") {
             scope.check_versions(Versions::Up)?;
@@ -222,14 +233,22 @@ impl Profile {
             self.kinds.entry(*kind).or_default();
             return true;
         };
-        let known = kind.variants().find(|known| *known == variant);
-        known.map(|known| self.kinds.entry(*kind).or_default().insert(known)).is_some()
+        if let Some(known) = kind.variants().find(|known| *known == variant) {
+            self.kinds.entry(*kind).or_default().insert(known);
+            return true;
+        }
+        let Some(aim) = Aim::parse(name, &scope.groups) else { return false };
+        if !self.aims.contains(&aim) {
+            self.aims.push(aim);
+        }
+        true
     }
 
-    /// All kinds of fault in the profile, including those of the presets.
-    pub(crate) fn all_kinds(&self) -> BTreeSet<FaultKind> {
+    /// All kinds of fault in the profile, including those of the presets and the aimed ones.
+    pub fn all_kinds(&self) -> BTreeSet<FaultKind> {
         let of_presets = self.presets.iter().flat_map(|preset| preset.kinds());
-        self.kinds.keys().chain(of_presets).copied().collect()
+        let aimed = self.aims.iter().map(|aim| &aim.kind);
+        self.kinds.keys().chain(of_presets).chain(aimed).copied().collect()
     }
 
     /// Whether a variant is included.
@@ -256,6 +275,7 @@ impl fmt::Display for Profile {
             let named = kind.variants().filter(|variant| named.contains(variant));
             names.extend(named.map(|variant| format!("{kind}:{variant}")));
         }
+        names.extend(self.aims.iter().map(Aim::to_string));
         names.extend(self.presets.iter().map(|preset| preset.name().to_owned()));
         names.extend(self.at_triggers.then(|| TRIGGERS.to_owned()));
         names.extend(self.in_bursts.then(|| BURSTS.to_owned()));

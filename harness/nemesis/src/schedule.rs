@@ -29,6 +29,10 @@ pub struct TimedFault {
     /// The trigger at which it ends earlier. Absent if it ends at its time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<Until>,
+    /// The group at which the fault is aimed. If that has a leader of its own, the role `leader` and the trigger `new-leader` mean
+    /// that one. Otherwise they mean the main leader.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub group: Option<String>,
     /// The kind of the fault, with its nodes or links and its settings.
     #[serde(flatten)]
     pub fault: Fault,
@@ -73,7 +77,7 @@ impl TimedFault {
 
     /// A fault without a trigger. [`Schedule::new`] sets its number.
     pub fn new(at_ms: u64, for_ms: u64, fault: impl Into<Fault>) -> Self {
-        Self { id: 0, at_ms, for_ms, trigger: None, trigger_delay_ms: 0, until: None, fault: fault.into() }
+        Self { id: 0, at_ms, for_ms, trigger: None, trigger_delay_ms: 0, until: None, group: None, fault: fault.into() }
     }
 
     /// Makes the fault wait for a trigger, and for `delay_ms` after it.
@@ -98,10 +102,13 @@ impl TimedFault {
         self.trigger.as_deref().filter(|trigger| *trigger != Self::NEW_LEADER)
     }
 
-    /// [`Fault::label`] with the trigger: `partition leader (n3) on new-leader`, or `kill n2 150 ms after
+    /// [`Fault::label`] with the group and the trigger: `partition leader (n3) on new-leader`, or `kill n2 150 ms after
     /// new-leader`.
     pub fn label(&self, resolved: Option<&Injection>) -> String {
-        let label = self.fault.label(resolved);
+        let label = match &self.group {
+            Some(group) => format!("{group}: {}", self.fault.label(resolved)),
+            None => self.fault.label(resolved),
+        };
         let label = match (&self.trigger, self.trigger_delay_ms) {
             (None, _) => label,
             (Some(trigger), 0) => format!("{label} on {trigger}"),

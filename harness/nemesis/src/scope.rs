@@ -1,6 +1,6 @@
 //! The kinds of fault that a target supports, and those under which its guarantees hold.
 
-use ordalia_node::{Assumptions, CrashLimit};
+use ordalia_node::{Assumptions, CrashLimit, Group};
 use thiserror::Error;
 
 use crate::check::check_damage;
@@ -22,8 +22,8 @@ pub struct Scope {
     is_beyond: bool,
     /// Whether its nodes exchange messages.
     has_links: bool,
-    /// Whether its nodes elect a leader.
-    has_leader: bool,
+    /// The groups of its nodes.
+    pub(crate) groups: Vec<Group>,
     pub(crate) support: Support,
 }
 
@@ -41,6 +41,14 @@ pub enum ScopeError {
     /// The fault targets or awaits a leader, but the target has none.
     #[error("it needs a leader, but the nodes of this target do not elect one")]
     NoLeader,
+    /// The fault cannot be aimed at its group in this way.
+    #[error("{aim}: {why}")]
+    Aim {
+        /// The fault, as in a list of faults.
+        aim: String,
+        /// The reason.
+        why: &'static str,
+    },
     /// The fault changes files.
     #[error("it changes files, but the disks of the simulator have none; use ordalia run")]
     NoFiles,
@@ -98,7 +106,7 @@ impl Scope {
             crash_limit: assumes.crash_limit(),
             is_beyond: false,
             has_links,
-            has_leader: true,
+            groups: Group::of_all(1),
             support: Support::default(),
         }
     }
@@ -120,10 +128,10 @@ impl Scope {
         self
     }
 
-    /// Says whether the nodes elect a leader; by default they do.
+    /// Says which groups the nodes have, and which of them elect. By default they are one group with a leader.
     #[must_use]
-    pub fn electing(self, has_leader: bool) -> Self {
-        Self { has_leader, ..self }
+    pub fn with_groups(self, groups: Vec<Group>) -> Self {
+        Self { groups, ..self }
     }
 
     /// Says how the target supports its kinds.
@@ -139,6 +147,9 @@ impl Scope {
             common.possible.retain(|kind| scope.possible.contains(kind));
             common.claimed.retain(|kind| scope.claimed.contains(kind));
             common.crash_limit = common.crash_limit.into_iter().chain(scope.crash_limit).min();
+        }
+        if let Some(first) = scopes.first().filter(|first| scopes.iter().all(|scope| scope.groups == first.groups)) {
+            common.groups.clone_from(&first.groups);
         }
         let supports = scopes.iter().map(|scope| scope.support.clone());
         common.supporting(supports.reduce(|one, other| one.common(&other)).unwrap_or_default())
@@ -234,8 +245,15 @@ impl Scope {
     /// Fails like [`Scope::check`], or if the fault needs a leader and there is none.
     pub fn check_fault(&self, timed: &TimedFault) -> Result<(), ScopeError> {
         let awaits_leader = timed.triggers().any(|trigger| trigger == TimedFault::NEW_LEADER);
-        if !self.has_leader && (awaits_leader || timed.fault.role() == Some(Role::Leader)) {
+        let needs_leader = awaits_leader || timed.fault.role() == Some(Role::Leader);
+        if needs_leader && !self.groups.iter().any(|group| group.elects) {
             return Err(ScopeError::NoLeader);
+        }
+        // Without a leader, the name of a group only labels the nodes that the fault names.
+        if let Some(name) = timed.group.as_ref().filter(|_| timed.fault.role() == Some(Role::Leader))
+            && !self.groups.iter().any(|group| group.name == *name && group.has_own_leader())
+        {
+            return Err(ScopeError::Aim { aim: name.clone(), why: "the target has no such group with a leader of its own" });
         }
         self.check(timed.fault.kind())?;
         self.support.variants.check(&timed.fault)?;
@@ -396,7 +414,7 @@ mod tests {
     fn faults_of_a_leader_need_a_leader() {
         let one = Kill { targets: Targets::Nodes(NodeId::all(1)) };
         let leader = TimedFault::new(0, 9, Kill { targets: Targets::Role(Role::Leader) });
-        let equals = real().electing(false);
+        let equals = real().with_groups(Group::of_equals(3));
         assert_eq!(equals.check_fault(&TimedFault::new(0, 9, one.clone())), Ok(()));
         for fault in [leader, TimedFault::new(0, 9, one).on(TimedFault::NEW_LEADER, 0)] {
             assert_eq!(real().check_fault(&fault), Ok(()));

@@ -31,14 +31,22 @@ pub(crate) const VARIANTS: &[Variant] = &[
 ];
 
 impl Selection {
+    /// All selections.
+    pub(crate) const ALL: [Self; 5] = [Self::One, Self::Minority, Self::Majority, Self::All, Self::Leader];
+
+    /// The name of the selection's variant.
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::One => "one",
+            Self::Minority => "minority",
+            Self::Majority => "majority",
+            Self::All => "all",
+            Self::Leader => "leader",
+        }
+    }
+
     /// The selection of a variant. One node if the name is unknown.
     pub(crate) fn named(variant: &str) -> Self {
-        match variant {
-            "minority" => Selection::Minority,
-            "majority" => Selection::Majority,
-            "all" => Selection::All,
-            "leader" => Selection::Leader,
-            _ => Selection::One,
-        }
+        Self::ALL.into_iter().find(|selection| selection.name() == variant).unwrap_or_default()
     }
 }

@@ -50,9 +50,9 @@ impl Subject {
         Self { triggers, election_timeout: Some(Duration::from_millis(300)), ..Self::new(nodes) }
     }
 
-    /// The nodes of each group that is not empty.
-    pub(crate) fn members(&self) -> Vec<&[NodeId]> {
-        self.groups.iter().map(|group| group.nodes.as_slice()).filter(|nodes| !nodes.is_empty()).collect()
+    /// The nodes of each replica set that is not empty.
+    pub(crate) fn members(&self) -> Vec<Vec<NodeId>> {
+        Group::replica_sets(&self.groups).into_iter().map(|set| set.nodes).collect()
     }
 
     pub(crate) fn has_leader(&self) -> bool {

@@ -3,9 +3,11 @@
 //! Faults are drawn from a shuffled list without replacement. So even a schedule of a dozen faults has the rare
 //! variants. Weights and durations are chosen for the defects that they find. They are listed with each kind.
 
+use ordalia_node::Group;
+
 use crate::definition::{Variant, Weighted};
 use crate::rng::Rng;
-use crate::{FaultKind, Profile};
+use crate::{Aim, FaultKind, Profile};
 
 /// Items that are drawn in random order, without replacement until all were drawn.
 #[derive(Clone, Debug)]
@@ -45,7 +47,7 @@ pub(crate) struct FaultTable {
 
 impl FaultTable {
     /// The table of a profile for a cluster of this size. Kinds that are not possible in it are left out.
-    pub(crate) fn new(profile: &Profile, nodes: u16, has_leader: bool) -> Self {
+    pub(crate) fn new(profile: &Profile, nodes: u16, has_leader: bool, groups: &[Group]) -> Self {
         let fits = |variant: &Variant| match profile.damaged_nodes.filter(|_| variant.lasting) {
             Some(damaged_nodes) => damaged_nodes > 0,
             None => nodes >= variant.min_nodes && (has_leader || !variant.leader),
@@ -72,11 +74,16 @@ impl FaultTable {
             let rows = info.table.iter().filter(makes_sense);
             rows.flat_map(|row| std::iter::repeat_n(*row, weight(row))).collect()
         };
-        let rows = profile.kinds.keys().map(|kind| (*kind, of_kind(*kind)));
-        let rows: Vec<(FaultKind, Shuffled<Weighted>)> = rows
-            .filter(|(_, rows)| !rows.is_empty())
-            .map(|(kind, rows)| (kind, Shuffled::new(rows)))
-            .collect();
+        let mut rows = Vec::new();
+        for &kind in FaultKind::ALL {
+            let mut own = if profile.kinds.contains_key(&kind) { of_kind(kind) } else { Vec::new() };
+            for aim in profile.aims.iter().filter(|aim| aim.kind == kind) {
+                own.extend(aimed_rows(aim, groups, nodes));
+            }
+            if !own.is_empty() {
+                rows.push((kind, Shuffled::new(own)));
+            }
+        }
         Self { kinds: Shuffled::new(rows.iter().map(|(kind, _)| *kind).collect()), rows }
     }
 
@@ -117,12 +124,34 @@ impl FaultTable {
     }
 }
 
+/// The rows for the faults that are aimed at a group, in a cluster of this size.
+fn aimed_rows(aim: &Aim, groups: &[Group], nodes: u16) -> Vec<Weighted> {
+    let Some(position) = groups.iter().position(|group| group.name == aim.group) else { return Vec::new() };
+    let info = aim.kind.info();
+    // Lasting damage is left out, because it is limited to a minority of the first group.
+    let is_usable = |row: &&Weighted| {
+        let variant = info.variants.iter().find(|variant| variant.name == row.variant);
+        row.weight > 0 && variant.is_none_or(|variant| !variant.lasting && nodes >= variant.min_nodes)
+    };
+    let usable: Vec<&Weighted> = info.table.iter().filter(is_usable).collect();
+
+    let mut rows = Vec::new();
+    for selection in aim.selections(&groups[position], nodes.into()) {
+        // A kind that has this selection as a variant has durations that suit it.
+        let has_variant = usable.iter().any(|row| row.variant == selection.name());
+        for row in usable.iter().filter(|row| !has_variant || row.variant == selection.name()) {
+            rows.push(Weighted { aim: Some((position, selection)), ..**row });
+        }
+    }
+    rows
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     fn table(names: &str, nodes: u16) -> FaultTable {
-        FaultTable::new(&Profile::parse(names).unwrap(), nodes, true)
+        FaultTable::new(&Profile::parse(names).unwrap(), nodes, true, &[])
     }
 
     #[test]
@@ -163,7 +192,7 @@ mod tests {
 
     #[test]
     fn without_a_leader_no_fault_targets_one() {
-        let equals = |names| FaultTable::new(&Profile::parse(names).unwrap(), 5, false);
+        let equals = |names| FaultTable::new(&Profile::parse(names).unwrap(), 5, false, &[]);
         assert_eq!(equals("kill:leader,partition:leader").kinds(), 0);
         let mut table = equals("kill,partition");
         let mut rng = Rng::new(1, 0);

@@ -22,13 +22,14 @@
 //! |---|---|
 //! | [`run`](mod@run) | runs one test, with real processes or simulated |
 //! | [`sweep`] | runs the simulated tests of many seeds |
-//! | [`mutants`] | counts the seeds until planted bugs are found |
+//! | [`planted_bugs`] | counts the seeds until planted bugs are found |
 //! | [`claims`] | tests the claims of targets within their assumptions and beyond them |
 //! | `comparison` (feature `real`) | compares several targets under the same faults |
 //! | `campaign` (feature `real`) | runs or resumes a matrix of tests |
 //! | `shard` (feature `real`) | runs a part of many tests, and merges the parts |
 //! | `search` (feature `real`) | runs short real tests until one has a finding |
 //! | `shrink` (feature `real`) | shrinks a real run, and shows which faults its finding needs |
+//! | [`resume`] | finds the results of an earlier process that ran the same batch |
 //! | [`results`] | finds and removes stored runs |
 //! | [`requests`] | records which workloads make the requests of each target |
 
@@ -40,7 +41,8 @@ pub mod claims;
 #[cfg(feature = "real")]
 pub mod comparison;
 mod failure;
-pub mod mutants;
+pub mod planted_bugs;
+pub mod resume;
 pub mod requests;
 pub mod results;
 pub mod run;

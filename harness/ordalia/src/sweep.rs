@@ -1,19 +1,30 @@
 //! Runs the simulated tests of many seeds in parallel.
+//!
+//! A seed takes milliseconds, and a durable line for each would slow the sweep down. So the journal gets a line for all seeds of
+//! a second. A killed sweep loses that second, whose seeds give the same results when they run again.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
-use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
+use ordalia_campaign::junit::TestCase;
+use ordalia_campaign::pool::{self, JobSource};
 use ordalia_campaign::shard::Gap;
-use ordalia_campaign::{CheckerVerdict, not_valid};
+use ordalia_campaign::{CheckerVerdict, Checkpoint, not_valid};
 use ordalia_checker::Verdict;
 use ordalia_node::Assertions;
-use ordalia_sim::Go;
+use ordalia_history::verdict::text::many;
 use serde::{Deserialize, Serialize};
 
 use crate::Failure;
+use crate::resume::{Note, Resume};
 use crate::run::SimTests;
+
+/// The least time between two lines of the journal.
+const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(1);
+
+/// How many seeds of each verdict a test case describes.
+const MAX_DESCRIBED: usize = 20;
 
 /// A range of seeds to run.
 pub struct Sweep<'a> {
@@ -23,7 +34,7 @@ pub struct Sweep<'a> {
     pub seeds: Range<u64>,
     /// How many tests run in parallel, at least 1.
     pub jobs: usize,
-    /// The time after which no more tests begin.
+    /// The time after which no more tests begin. That of earlier processes counts.
     pub time: Option<Duration>,
     /// Whether to stop at the first failure.
     pub fail_fast: bool,
@@ -31,6 +42,24 @@ pub struct Sweep<'a> {
     pub check_determinism: bool,
     /// Whether the sweep is valid only if it reached every coverage point of the nodes.
     pub demands_points: bool,
+    /// Where the sweep keeps its journal. Without a journal it cannot be resumed.
+    pub resume: Option<Resume<'a>>,
+}
+
+/// How the caller follows and stops a sweep.
+#[derive(Clone, Copy)]
+pub struct SweepWatcher<'a> {
+    /// Stops the sweep cleanly when it returns true.
+    pub is_interrupted: &'a dyn Fn() -> bool,
+    /// Called after each seed, with the result so far.
+    pub on_progress: &'a dyn Fn(&Swept),
+    /// Receives messages about the journal.
+    pub note: Note<'a>,
+}
+
+impl SweepWatcher<'_> {
+    /// A watcher that shows nothing, and never stops the sweep.
+    pub const SILENT: SweepWatcher<'static> = SweepWatcher { is_interrupted: &|| false, on_progress: &|_| {}, note: &|_| {} };
 }
 
 /// The result of a sweep.
@@ -75,7 +104,7 @@ pub struct Swept {
 }
 
 /// The result of one test.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct SeedResult {
     pub seed: u64,
     pub verdict: Verdict,
@@ -83,6 +112,15 @@ pub(crate) struct SeedResult {
     not_valid: Vec<CheckerVerdict>,
     virtual_ns: u64,
     messages: u64,
+}
+
+/// A line of the journal: the seeds that were finished since the last line.
+#[derive(Default, Serialize, Deserialize)]
+struct Chunk {
+    results: Vec<SeedResult>,
+    assertions: Assertions,
+    /// The time of the sweep so far in all of its processes, in milliseconds.
+    elapsed_ms: u64,
 }
 
 /// The number of processors of this machine.
@@ -94,12 +132,12 @@ pub fn processors() -> usize {
 pub const DETERMINISM: &str = "determinism";
 
 impl Sweep<'_> {
-    /// Runs and checks all seeds. It stops cleanly when `stop` becomes true. `on_progress` is called after each seed.
+    /// Runs and checks all seeds that no earlier process has finished.
     ///
     /// # Errors
-    /// Fails if a test recorded no history, or if the threads cannot be started.
-    pub fn run(&self, stop: &AtomicBool, on_progress: &dyn Fn(&Swept)) -> Result<Swept, Failure> {
-        self.run_each(stop, &mut |so_far, _| on_progress(so_far))
+    /// Fails if a test recorded no history, if the threads cannot be started, or if the journal is damaged.
+    pub fn run(&self, watcher: SweepWatcher<'_>) -> Result<Swept, Failure> {
+        self.run_each(watcher, &mut |_| {})
     }
 
     /// The result before any seed was run.
@@ -113,34 +151,30 @@ impl Sweep<'_> {
         }
     }
 
-    /// Like [`Sweep::run`], but `on_result` also gets the result of each seed.
+    /// Like [`Sweep::run`], but `on_result` also gets the result of each seed, including those of earlier processes.
     pub(crate) fn run_each(
         &self,
-        stop: &AtomicBool,
-        on_result: &mut dyn FnMut(&Swept, SeedResult),
+        watcher: SweepWatcher<'_>,
+        on_result: &mut dyn FnMut(&SeedResult),
     ) -> Result<Swept, Failure> {
-        let started = Instant::now();
-        let mut swept = self.empty();
-        let is_over = || self.time.is_some_and(|time| started.elapsed() >= time);
-        let is_done = |swept: &Swept| self.fail_fast && swept.invalid > 0 || is_over();
-        let run = |seed| self.run_test(seed);
-        ordalia_sim::try_sweep(self.seeds.clone(), self.jobs, stop, run, |_, (result, assertions)| {
-            swept.add(&result);
-            swept.assertions.merge(&assertions);
-            swept.wall_s = started.elapsed().as_secs_f64();
-            on_result(&swept, result);
-            if is_done(&swept) { Go::Stop } else { Go::On }
-        })?;
-        swept.wall_s = started.elapsed().as_secs_f64();
-        swept.interrupted = swept.ran < self.seeds.end - self.seeds.start && !is_done(&swept);
-        if self.time.is_some() {
-            // Seeds are begun in order, and all that were begun were finished.
-            swept.seeds[1] = self.seeds.start + swept.ran;
+        let mut source = SeedSource {
+            sweep: self,
+            watcher,
+            on_result,
+            swept: self.empty(),
+            next_seed: self.seeds.start,
+            done_before: BTreeSet::new(),
+            time_before: Duration::ZERO,
+            started: Instant::now(),
+            checkpoint: None,
+            chunk: Chunk::default(),
+            chunk_started: Instant::now(),
+        };
+        if let Some(resume) = self.resume {
+            source.resume(resume)?;
         }
-        // The tests finish in any order, but the output must not depend on it.
-        swept.failures.sort();
-        swept.unknowns.sort();
-        Ok(swept)
+        pool::run(&mut source, self.jobs, |seed| self.run_test(*seed))?;
+        source.conclude()
     }
 
     /// Runs and checks the test of a seed.
@@ -162,7 +196,147 @@ impl Sweep<'_> {
     }
 }
 
+/// The seeds of a sweep, as a source for the pool.
+struct SeedSource<'a> {
+    sweep: &'a Sweep<'a>,
+    watcher: SweepWatcher<'a>,
+    on_result: &'a mut dyn FnMut(&SeedResult),
+    swept: Swept,
+    next_seed: u64,
+    /// The seeds that earlier processes have finished, and that this one has not passed yet.
+    done_before: BTreeSet<u64>,
+    time_before: Duration,
+    started: Instant,
+    checkpoint: Option<Checkpoint<Chunk>>,
+    /// The results that are not in the journal yet.
+    chunk: Chunk,
+    chunk_started: Instant,
+}
+
+impl SeedSource<'_> {
+    /// Takes over the results of earlier processes.
+    fn resume(&mut self, resume: Resume<'_>) -> Result<(), Failure> {
+        let settings = (&self.sweep.seeds, self.sweep.check_determinism);
+        let plans = [self.sweep.tests.plan().clone()];
+        let (checkpoint, chunks) = resume.open::<Chunk>("sim", &settings, &plans)?;
+        self.checkpoint = Some(checkpoint);
+        for chunk in chunks {
+            for result in &chunk.results {
+                if self.sweep.seeds.contains(&result.seed) && self.done_before.insert(result.seed) {
+                    self.swept.add(result);
+                    (self.on_result)(result);
+                }
+            }
+            self.swept.assertions.merge(&chunk.assertions);
+            self.time_before = Duration::from_millis(chunk.elapsed_ms);
+        }
+        if self.swept.ran > 0 {
+            (self.watcher.note)(&format!("resuming after {}; --fresh begins anew", many(self.swept.ran, "seed")));
+        }
+        Ok(())
+    }
+
+    fn elapsed(&self) -> Duration {
+        self.time_before.saturating_add(self.started.elapsed())
+    }
+
+    /// True if the time is over, or if the sweep has the failure at which it stops.
+    fn is_over(&self) -> bool {
+        let is_out_of_time = self.sweep.time.is_some_and(|time| self.elapsed() >= time);
+        is_out_of_time || (self.sweep.fail_fast && self.swept.invalid > 0)
+    }
+
+    /// Writes the waiting results to the journal. If that fails, the sweep goes on without a journal.
+    fn write_chunk(&mut self) {
+        let mut chunk = std::mem::take(&mut self.chunk);
+        chunk.elapsed_ms = ordalia_store::plan::span::in_ms(self.elapsed());
+        self.chunk_started = Instant::now();
+        if let Some(checkpoint) = &mut self.checkpoint
+            && let Err(error) = checkpoint.add(&chunk)
+        {
+            (self.watcher.note)(&format!("this sweep cannot be resumed: {error}"));
+            self.checkpoint = None;
+        }
+    }
+
+    fn conclude(mut self) -> Result<Swept, Failure> {
+        let seeds = &self.sweep.seeds;
+        let has_all_seeds = self.swept.ran == seeds.end - seeds.start;
+        let has_holes = !self.done_before.is_empty();
+        self.swept.interrupted = !has_all_seeds && (has_holes || !self.is_over());
+        self.swept.wall_s = self.elapsed().as_secs_f64();
+        if self.sweep.time.is_some() {
+            // Seeds are begun in order, and all that were begun were finished.
+            self.swept.seeds[1] = seeds.start + self.swept.ran;
+        }
+        // The tests finish in any order, but the output must not depend on it.
+        self.swept.failures.sort();
+        self.swept.unknowns.sort();
+
+        if self.swept.interrupted {
+            self.write_chunk();
+        } else if let Some(checkpoint) = self.checkpoint {
+            checkpoint.finish()?;
+        }
+        Ok(self.swept)
+    }
+}
+
+impl JobSource for SeedSource<'_> {
+    type Job = u64;
+    type Outcome = Result<(SeedResult, Assertions), Failure>;
+    type Error = Failure;
+
+    fn next_job(&mut self) -> Result<Option<u64>, Failure> {
+        while self.done_before.remove(&self.next_seed) {
+            self.next_seed += 1;
+        }
+        // A killed process leaves holes below its last seed. They are filled even if the sweep is over, so that its seeds are
+        // one range.
+        let is_hole = !self.done_before.is_empty();
+        if self.next_seed >= self.sweep.seeds.end || (self.watcher.is_interrupted)() || (self.is_over() && !is_hole) {
+            return Ok(None);
+        }
+        self.next_seed += 1;
+        Ok(Some(self.next_seed - 1))
+    }
+
+    fn finish(&mut self, _: u64, outcome: Self::Outcome) -> Result<(), Failure> {
+        let (result, assertions) = outcome?;
+        self.swept.add(&result);
+        self.swept.assertions.merge(&assertions);
+        self.swept.wall_s = self.elapsed().as_secs_f64();
+        (self.on_result)(&result);
+        (self.watcher.on_progress)(&self.swept);
+
+        if self.checkpoint.is_some() {
+            self.chunk.results.push(result);
+            self.chunk.assertions.merge(&assertions);
+            if self.chunk_started.elapsed() >= CHECKPOINT_INTERVAL {
+                self.write_chunk();
+            }
+        }
+        Ok(())
+    }
+}
+
 impl Swept {
+    /// The whole sweep as one test case. `tests` gives the commands that repeat its seeds.
+    pub fn test_case(&self, tests: &SimTests) -> TestCase {
+        let mut case = TestCase::new(&format!("sim {}", tests.plan().target_words()), self.wall_s);
+        for (verdict, list) in [(Verdict::Invalid, &self.failures), (Verdict::Unknown, &self.unknowns)] {
+            for (seed, checker, why) in list.iter().take(MAX_DESCRIBED) {
+                let command = tests.test(*seed).command.unwrap_or_default();
+                let title = format!("{checker} is {verdict} with seed {seed}");
+                case.add_problem(verdict, &title, &format!("{why}\nto repeat: {command}"));
+            }
+        }
+        if self.verdict() > case.verdict {
+            case.add_problem(self.verdict(), "the sweep is incomplete", "some seeds or coverage points are missing");
+        }
+        case
+    }
+
     pub(crate) fn add(&mut self, result: &SeedResult) {
         let SeedResult { seed, verdict, not_valid, virtual_ns, messages } = result;
         self.ran += 1;

@@ -23,6 +23,7 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Con
     let unresponsive = loaded.info.iter().map(|info| &info.unresponsive).filter(|logs| !logs.is_empty());
     lines.extend(unresponsive.map(|logs| ordalia_store::record::NodeLog::describe_all(logs)));
     lines.extend(isolation(loaded));
+    lines.extend(loaded.info.as_ref().and_then(groups));
     // What a workload measures says more than its operations, of which it may have only a few.
     for (at, metric) in loaded.verdict.iter().flat_map(|verdict| &verdict.metrics).enumerate() {
         let head = if at == 0 { "metrics" } else { "" };
@@ -94,6 +95,19 @@ fn verdict(loaded: &Loaded, explanation: Option<&Explanation<'_>>, lines: &mut V
             lines.push(format!("    … and {} more of this kind in the report", reasons.len() - shown));
         }
     }
+}
+
+/// The nodes of each group, if there are several groups: `groups      app: n3 n4; db: n1; cache: n2`.
+fn groups(info: &RunInfo) -> Option<String> {
+    let mut parts = Vec::new();
+    for group in &info.groups {
+        let nodes = match &group.nodes[..] {
+            [first, _, _, _, _, .., last] => format!("{first} to {last}"),
+            few => Vec::from_iter(few.iter().map(ToString::to_string)).join(" "),
+        };
+        parts.push(format!("{}: {nodes}", one_line(&group.name)));
+    }
+    (!parts.is_empty()).then(|| format!("groups      {}", parts.join("; ")))
 }
 
 /// The nodes under which the final reads were answered, if they were to lead in turn.

@@ -14,7 +14,7 @@
 //! | `trace` | the events of a run |
 //! | `swarm`, `choices` | the test that a seed selects, and what it drew in words |
 //! | `store`, `verdict` | the run as a directory, and its verdict |
-//! | `sweep`, `shrink` | many tests, and a smaller test that still fails |
+//! | `shrink` | a smaller test that still fails |
 //! | `testing` | tools for tests of nodes |
 //!
 //! # The simulator and the runner share their decisions
@@ -34,7 +34,6 @@ mod settings;
 mod shrink;
 mod store;
 mod swarm;
-mod sweep;
 pub mod testing;
 mod trace;
 mod verdict;
@@ -49,7 +48,6 @@ pub use run::{Effort, SimRun, first_difference};
 pub use settings::{Environment, Latency, SimSettings};
 pub use shrink::{ShrinkBudget, ShrinkEnd, Shrunk, Tried, shrink};
 pub use swarm::Swarm;
-pub use sweep::{Go, sweep, try_sweep};
 pub use trace::{Happened, TraceEvent};
 pub use world::options::check_options;
 

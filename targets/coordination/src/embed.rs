@@ -36,21 +36,9 @@ pub fn groups(
     let members = options::members(&all, ensemble);
     let rest = all.get(members.len()..).unwrap_or_default().to_vec();
     let takes_clients = rest.is_empty() || !others_take_clients;
-    let mut groups = vec![Group {
-        name: "ensemble",
-        nodes: members.to_vec(),
-        takes_clients,
-        followers_refuse: false,
-        elects: true,
-    }];
+    let mut groups = vec![Group { takes_clients, elects: true, ..Group::new("ensemble", members.to_vec()) }];
     if !rest.is_empty() {
-        groups.push(Group {
-            name: others,
-            nodes: rest,
-            takes_clients: others_take_clients,
-            followers_refuse: false,
-            elects: false,
-        });
+        groups.push(Group { takes_clients: others_take_clients, ..Group::new(others, rest) });
     }
     groups
 }

@@ -21,7 +21,7 @@ use setting::{Choice, Key, Reader, integer};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use crate::{Plan, PlanCatalog, StopEarly};
+use crate::{Plan, PlanCatalog, Schedulers, StopEarly};
 use ordalia_store::plan::{span, unknown};
 use ordalia_store::record::read_text;
 
@@ -67,17 +67,34 @@ pub fn read_plan(path: &Path, catalog: &dyn PlanCatalog) -> Result<(Plan, String
 /// Fails if the text is invalid. The error says where and why.
 pub fn parse_plan(text: &str, path: &Path, catalog: &dyn PlanCatalog) -> Result<Plan, FileError> {
     let source = Source { path, text };
-    if text.len() > MAX_FILE_BYTES {
-        return Err(source.wrong(1, format!("expected at most {MAX_FILE_BYTES} bytes")));
-    }
-    let document = DeTable::parse(text).map_err(|error| {
-        let line = error.span().map_or(1, |span| source.line(span.start));
-        source.wrong(line, format!("expected TOML: {}", error.message().replace('\n', ", ")))
-    })?;
+    let document = parse_document(source)?;
     let file = File { reader: Reader { source, catalog }, table: document.get_ref() };
     file.check_version()?;
     file.check_keys()?;
     file.plan()
+}
+
+/// Reads only the tables `[slurm]` and `[kubernetes]` of a file, which may be that of a campaign.
+///
+/// # Errors
+/// Fails if the file cannot be read, or if one of these tables is invalid.
+pub fn read_schedulers(path: &Path, catalog: &dyn PlanCatalog) -> Result<Schedulers, FileError> {
+    let text = read_text(path)?;
+    let source = Source { path, text: &text };
+    let document = parse_document(source)?;
+    let file = File { reader: Reader { source, catalog }, table: document.get_ref() };
+    file.check_keys()?;
+    file.schedulers()
+}
+
+fn parse_document(source: Source<'_>) -> Result<Spanned<DeTable<'_>>, FileError> {
+    if source.text.len() > MAX_FILE_BYTES {
+        return Err(source.wrong(1, format!("expected at most {MAX_FILE_BYTES} bytes")));
+    }
+    DeTable::parse(source.text).map_err(|error| {
+        let line = error.span().map_or(1, |span| source.line(span.start));
+        source.wrong(line, format!("expected TOML: {}", error.message().replace('\n', ", ")))
+    })
 }
 
 /// The whole file, parsed.
@@ -119,9 +136,7 @@ impl<'i> File<'_, 'i> {
         let real_jobs = self.parallel("real-jobs")?.unwrap_or(1);
         let budget = self.budget()?;
         let stop_early = self.stop_early()?;
-        let slurm = self.table.get("slurm").map(|table| scheduled::slurm(&self.reader, table)).transpose()?;
-        let kubernetes = self.table.get("kubernetes");
-        let kubernetes = kubernetes.map(|table| scheduled::kubernetes(&self.reader, table)).transpose()?;
+        let schedulers = self.schedulers()?;
         let cells = self.cells()?;
         product::check_all(&self.reader, &cells)?;
         for one in &cells {
@@ -130,7 +145,18 @@ impl<'i> File<'_, 'i> {
         }
         let cells = cells.into_iter().map(|one| one.cell).collect();
         let demand_points = self.demand_points()?;
-        Ok(Plan { name, jobs, real_jobs, budget, stop_early, demand_points, slurm, kubernetes, cells })
+        Ok(Plan { name, jobs, real_jobs, budget, stop_early, demand_points, schedulers, cells })
+    }
+
+    fn schedulers(&self) -> Result<Schedulers, FileError> {
+        let mut schedulers = Schedulers::default();
+        if let Some(table) = self.table.get("slurm") {
+            schedulers.slurm = Some(scheduled::slurm(&self.reader, table)?);
+        }
+        if let Some(table) = self.table.get("kubernetes") {
+            schedulers.kubernetes = Some(scheduled::kubernetes(&self.reader, table)?);
+        }
+        Ok(schedulers)
     }
 
     fn demand_points(&self) -> Result<bool, FileError> {
@@ -171,7 +197,10 @@ impl<'i> File<'_, 'i> {
 
     fn stop_early(&self) -> Result<StopEarly, FileError> {
         let Some(value) = self.table.get("stop-early") else { return Ok(StopEarly::Never) };
-        let expected = "\"never\", \"cell\", \"unknown\" or \"invalid\"";
+        if let Some(is_on) = value.get_ref().as_bool() {
+            return Ok(if is_on { StopEarly::Invalid } else { StopEarly::Never });
+        }
+        let expected = "true, \"never\", \"cell\", \"unknown\" or \"invalid\"";
         let text = self.reader.text(value, "stop-early", expected)?;
         text.parse().map_err(|why: String| self.reader.source.wrong(self.reader.line(value), why))
     }

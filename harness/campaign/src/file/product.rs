@@ -62,8 +62,14 @@ fn make(
     let mut all = defaults.clone();
     all.extend(given.clone());
     let mut plan = TestPlan::default();
+    let mut expect = None;
     for choice in all.values() {
-        choice.value.clone().apply(&mut plan);
+        choice.value.clone().apply(&mut plan, &mut expect);
+    }
+    if let Some(rate) = given.get(&Key::ExpectRate)
+        && expect.as_ref().is_some_and(|expectation| !expectation.violation)
+    {
+        return Err(reader.source.wrong(rate.line, "expect-rate needs expect = \"invalid\""));
     }
     let missing = |what: &str, example: &str| {
         reader.source.wrong(line, format!("expected {what}, here or in [defaults], such as {example}"))
@@ -79,7 +85,7 @@ fn make(
     plan.workload = plan.workload.or(of_target.workload);
     plan.time_limit = plan.time_limit.or(of_target.time_limit);
     plan.time_limit = Some(plan.time_limit());
-    Ok(ParsedCell { line: *at, cell: Cell { name: name(&plan, given), plan }, from: all })
+    Ok(ParsedCell { line: *at, cell: Cell { name: name(&plan, given), plan, expect }, from: all })
 }
 
 /// The name of the cell: its main settings, and all others that are not defaults.
@@ -153,7 +159,7 @@ impl ParsedCell {
             CellValue::Setting(position, other) => {
                 SETTINGS[*position].get(plan) == SETTINGS[*position].get(other)
             }
-            CellValue::Target(_) | CellValue::Seeds(_) => {
+            CellValue::Target(_) | CellValue::Expect(_) | CellValue::ExpectChecker(_) | CellValue::ExpectRate(_) | CellValue::Seeds(_) => {
                 self.from.get(&key).is_some_and(|choice| choice.value == *value)
             }
         }

@@ -7,7 +7,7 @@ use toml::Spanned;
 use toml::de::{DeArray, DeInteger, DeTable, DeValue};
 
 use super::error::{FileError, Source};
-use crate::PlanCatalog;
+use crate::{Expectation, PlanCatalog};
 use ordalia_store::plan::{Mode, SETTINGS, Seeds, TestPlan, unknown};
 use ordalia_store::record::read_text;
 
@@ -22,13 +22,17 @@ pub(super) enum Key {
     Options,
     /// The setting at this position of [`SETTINGS`].
     Setting(usize),
+    Expect,
+    ExpectChecker,
+    ExpectRate,
     Seeds,
 }
 
 impl Key {
     pub fn all() -> impl Iterator<Item = Self> {
         let settings = (0..SETTINGS.len()).map(Self::Setting);
-        [Self::Mode, Self::Target, Self::Options].into_iter().chain(settings).chain([Self::Seeds])
+        let last = [Self::Expect, Self::ExpectChecker, Self::ExpectRate, Self::Seeds];
+        [Self::Mode, Self::Target, Self::Options].into_iter().chain(settings).chain(last)
     }
 
     /// Looks up a key. As for all settings, an underscore counts as a hyphen.
@@ -43,6 +47,9 @@ impl Key {
             Self::Target => "target",
             Self::Options => "options",
             Self::Setting(position) => SETTINGS[position].spec.name,
+            Self::Expect => "expect",
+            Self::ExpectChecker => "expect-checker",
+            Self::ExpectRate => "expect-rate",
             Self::Seeds => "seeds",
         }
     }
@@ -57,12 +64,16 @@ pub(super) enum CellValue {
     Options(BTreeMap<String, String>),
     /// A position in [`SETTINGS`], and a plan with only that setting.
     Setting(usize, Box<TestPlan>),
+    /// True if a violation is expected.
+    Expect(bool),
+    ExpectChecker(String),
+    ExpectRate(f64),
     Seeds(BTreeSet<u64>),
 }
 
 impl CellValue {
-    /// Sets the value in a plan. Options must be set after their target.
-    pub fn apply(self, plan: &mut TestPlan) {
+    /// Sets the value in the plan or the expectation of a cell. Options must be set after their target.
+    pub fn apply(self, plan: &mut TestPlan, expect: &mut Option<Expectation>) {
         match self {
             Self::Mode(mode) => plan.mode = mode,
             Self::Target(other) => {
@@ -76,6 +87,9 @@ impl CellValue {
                     plan.schedule_checksum = other.schedule_checksum;
                 }
             }
+            Self::Expect(violation) => expect.get_or_insert_default().violation = violation,
+            Self::ExpectChecker(checker) => expect.get_or_insert_default().checkers = vec![checker],
+            Self::ExpectRate(rate) => expect.get_or_insert_default().rate = Some(rate),
             Self::Seeds(seeds) => plan.seeds = seeds.into_iter().collect(),
         }
     }
@@ -134,6 +148,9 @@ impl Reader<'_> {
             Key::Target => CellValue::Target(Box::new(self.target(value)?)),
             Key::Options => CellValue::Options(self.options(value)?),
             Key::Setting(position) => CellValue::Setting(position, Box::new(self.setting(position, value)?)),
+            Key::Expect => CellValue::Expect(self.expects_violation(value)?),
+            Key::ExpectChecker => CellValue::ExpectChecker(self.text(value, key.name(), "the name of a checker")?),
+            Key::ExpectRate => CellValue::ExpectRate(self.expected_rate(value)?),
             Key::Seeds => CellValue::Seeds(self.seeds(value)?),
         };
         Ok(Choice { line: self.line(value), value: parsed })
@@ -185,6 +202,21 @@ impl Reader<'_> {
         let text = self.text(value, "mode", "\"sim\" or \"real\"")?;
         let names = Mode::ALL.map(Mode::name);
         Mode::named(&text).ok_or_else(|| self.source.wrong(self.line(value), unknown("mode", &text, names)))
+    }
+
+    fn expects_violation(&self, value: &Value<'_>) -> Result<bool, FileError> {
+        match value.get_ref().as_str() {
+            Some("valid") => Ok(false),
+            Some("invalid") => Ok(true),
+            _ => Err(self.unexpected(value, "expect", "\"valid\" or \"invalid\"")),
+        }
+    }
+
+    fn expected_rate(&self, value: &Value<'_>) -> Result<f64, FileError> {
+        match scalar(value).and_then(|text| text.parse::<f64>().ok()) {
+            Some(rate) if rate > 0.0 && rate <= 1.0 => Ok(rate),
+            _ => Err(self.unexpected(value, "expect-rate", "a share above 0 and at most 1, such as 0.8")),
+        }
     }
 
     fn options(&self, value: &Value<'_>) -> Result<BTreeMap<String, String>, FileError> {

@@ -228,8 +228,8 @@ fn the_tables_of_schedulers_are_checked_and_change_no_test() {
                   [kubernetes]\nshards = 4\ncpus = 2\nimage = \"kv:1\"\nsecret = \"s3\"\n";
     let both = plan(&format!("{good}{tables}"));
     assert_eq!(both.checksum(), plan(good).checksum());
-    let slurm = both.slurm.unwrap();
-    let kubernetes = both.kubernetes.unwrap();
+    let slurm = both.schedulers.slurm.unwrap();
+    let kubernetes = both.schedulers.kubernetes.unwrap();
     assert_eq!((slurm.workers.shards, slurm.workers.cpus, slurm.workers.memory_bytes), (8, 1, Some(2 << 30)));
     assert_eq!((&*slurm.options[0], kubernetes.workers.cpus, &*kubernetes.image), ("--qos=low", 2, "kv:1"));
     for (table, line, expected) in [

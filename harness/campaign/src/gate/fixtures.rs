@@ -21,7 +21,7 @@ pub fn cell(name: &str, mode: Mode, seeds: &[u64]) -> Cell {
         seeds: seeds.iter().copied().collect(),
         ..TestPlan::default()
     };
-    Cell { name: name.to_owned(), plan }
+    Cell::new(name, plan)
 }
 
 pub fn plan(cells: Vec<Cell>) -> Plan {

@@ -1,83 +1,42 @@
-//! The report in JUnit's XML format, which most continuous integration servers can display.
-//!
-//! It has one test suite, with a test case for each cell: passed, or failed with all concerns. A cell without a run is
-//! skipped.
+//! The cells of a gate as test cases.
 
 use std::collections::BTreeMap;
-use std::fmt::Write;
+
+use ordalia_history::verdict::Verdict;
 
 use crate::gate::compare::{Concern, GateReport};
 use crate::gate::words::Words;
+use crate::junit::TestCase;
 
-/// Formats the report as a JUnit XML document.
-pub fn junit(report: &GateReport) -> String {
-    let mut cells: BTreeMap<&str, Vec<&Concern>> =
-        report.cells.iter().map(|cell| (cell.as_str(), Vec::new())).collect();
+/// Returns a test case for each cell: passed, or failed with all of its concerns. A cell without a run is skipped.
+pub fn test_cases(report: &GateReport) -> Vec<TestCase> {
+    let mut cells: BTreeMap<&str, Vec<&Concern>> = BTreeMap::new();
+    for cell in &report.cells {
+        cells.insert(cell, Vec::new());
+    }
     for concern in &report.concerns {
         cells.entry(concern.cell()).or_default().push(concern);
     }
-    let is_skipped = |concerns: &Vec<&Concern>| {
-        !concerns.is_empty() && concerns.iter().all(|concern| matches!(concern, Concern::NotRun { .. }))
-    };
-    let skipped = cells.values().filter(|concerns| is_skipped(concerns)).count();
-    let failed = cells.values().filter(|concerns| !concerns.is_empty()).count() - skipped;
-    let mut xml = String::from("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n");
-    let totals = format!(
-        "tests=\"{}\" failures=\"{failed}\" skipped=\"{skipped}\" time=\"{:.3}\"",
-        cells.len(),
-        report.seconds(None)
-    );
-    let _ = writeln!(xml, "<testsuites {totals}>\n  <testsuite name=\"ordalia\" {totals}>");
+
+    let mut cases = Vec::new();
     for (cell, concerns) in cells {
-        case(&mut xml, report, cell, &concerns);
-    }
-    xml.push_str("  </testsuite>\n</testsuites>\n");
-    xml
-}
-
-fn case(xml: &mut String, report: &GateReport, cell: &str, concerns: &[&Concern]) {
-    let _ = write!(
-        xml,
-        "    <testcase classname=\"ordalia\" name=\"{}\" time=\"{:.3}\"",
-        escaped(cell),
-        report.seconds(Some(cell))
-    );
-    if concerns.is_empty() {
-        xml.push_str("/>\n");
-        return;
-    }
-    xml.push_str(">\n");
-    for concern in concerns {
-        let words = Words::new(concern);
-        let title = escaped(&words.title);
-        let why = escaped(&words.why);
-        if let Concern::NotRun { .. } = concern {
-            let _ = writeln!(xml, "      <skipped message=\"{why}\"/>");
-            continue;
+        let mut case = TestCase::new(cell, report.seconds(Some(cell)));
+        let is_not_run = |concern: &&Concern| matches!(concern, Concern::NotRun { .. });
+        case.is_skipped = !concerns.is_empty() && concerns.iter().all(is_not_run);
+        for concern in concerns {
+            let words = Words::new(concern);
+            let mut details = words.why;
+            if let Some(command) = words.repeat {
+                details += &format!("\nto repeat: {command}");
+            }
+            if let Some(link) = report.link(concern) {
+                details += &format!("\nreport: {link}");
+            }
+            case.add_problem(concern.verdict().max(Verdict::Unknown), &words.title, &details);
         }
-        let repeat = words.repeat.map(|command| format!("\nto repeat: {command}")).unwrap_or_default();
-        let repeat =
-            repeat + &report.link(concern).map(|link| format!("\nreport: {link}")).unwrap_or_default();
-        let _ = writeln!(xml, "      <failure message=\"{title}\">{why}{}</failure>", escaped(&repeat));
+        cases.push(case);
     }
-    xml.push_str("    </testcase>\n");
-}
-
-/// Escapes text for XML. Characters that XML 1.0 does not allow are removed.
-fn escaped(text: &str) -> String {
-    let mut escaped = String::with_capacity(text.len());
-    for c in text.chars() {
-        match c {
-            '&' => escaped.push_str("&amp;"),
-            '<' => escaped.push_str("&lt;"),
-            '>' => escaped.push_str("&gt;"),
-            '"' => escaped.push_str("&quot;"),
-            '\t' | '\n' => escaped.push(c),
-            '\u{0}'..='\u{1f}' | '\u{fffe}' | '\u{ffff}' => {}
-            _ => escaped.push(c),
-        }
-    }
-    escaped
+    cases
 }
 
 #[cfg(test)]
@@ -87,16 +46,11 @@ mod tests {
 
     #[test]
     fn each_cell_is_a_case() {
-        let mut found = GateReport { cells: vec!["a & b".into(), "good".into()], ..GateReport::default() };
-        found.concerns.push(new_violation("a & b", "linearizable", "1 < 2\u{1}"));
+        let mut found = GateReport { cells: vec!["bad".into(), "good".into()], ..GateReport::default() };
+        found.concerns.push(new_violation("bad", "linearizable", "stale"));
         found.concerns.push(Concern::NotRun { cell: "late".into() });
-        let xml = junit(&found);
-        assert!(
-            xml.contains("<testsuites tests=\"3\" failures=\"1\" skipped=\"1\" time=\"0.000\">"),
-            "{xml}"
-        );
-        assert!(xml.contains("<testcase classname=\"ordalia\" name=\"good\" time=\"0.000\"/>"), "{xml}");
-        assert!(xml.contains("name=\"a &amp; b\" time=\"0.000\">\n      <failure message=\"linearizable found a violation\">1 &lt; 2 (seed 7"), "{xml}");
-        assert!(xml.contains("<skipped message=\"no run was completed within the time limit\"/>"), "{xml}");
+        let cases = test_cases(&found);
+        let outcomes = Vec::from_iter(cases.iter().map(|case| (case.verdict, case.is_skipped)));
+        assert_eq!(outcomes, [(Verdict::Invalid, false), (Verdict::Valid, false), (Verdict::Unknown, true)]);
     }
 }

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use ordalia_campaign::{
-    CampaignDirectory, Cell, CheckerVerdict, Detection, Ended, Job, JobExecutor, JobOutcome, JobResult,
+    CampaignDirectory, Cell, CheckerVerdict, Detection, Ended, Expectation, Job, JobExecutor, JobOutcome, JobResult,
     Limits, Plan, PlanRecord, StopEarly, Stored, Summary, Watcher, Work, Worked, open_journal,
 };
 use ordalia_history::verdict::Verdict;
@@ -18,7 +18,7 @@ use ordalia_store::record::ConfinedPath;
 
 fn cell(name: &str, mode: Mode, seeds: std::ops::Range<u64>) -> Cell {
     let plan = TestPlan { mode, target: "t".to_owned(), seeds: seeds.into(), ..TestPlan::default() };
-    Cell { name: name.to_owned(), plan }
+    Cell::new(name, plan)
 }
 
 /// 20 simulated jobs in two cells, and 4 real ones.
@@ -210,7 +210,7 @@ fn a_cell_ends_at_its_first_invalid_run_and_the_others_go_on() {
         assert_eq!((worked.done.len(), fake.executed.lock().unwrap().len()), (18, 18));
         assert!(matches!(worked.ended, Ended::Stopped(_)), "{:?}", worked.ended);
         let summary = Summary::new(&plan, &record(&plan, "x"), &worked);
-        let found = Detection { checkers: vec!["linearizable".to_owned()], runs: 4, wall_ms: 4 };
+        let found = Detection { seed: 3, checkers: vec!["linearizable".to_owned()], runs: 4, wall_ms: 4 };
         assert_eq!((&summary.cells[0].detection, &summary.cells[1].detection), (&None, &Some(found)));
     }
 }
@@ -237,4 +237,32 @@ fn the_newest_unfinished_campaign_of_the_same_plan_and_build_is_found() {
         directory.write_summary(&Summary::new(&plan, &mine, &worked)).unwrap();
     }
     assert!(matches!(find(), Stored::OtherBuild(..)));
+}
+
+/// Runs [`plan`] with an expectation for the cell `a`, whose seed 3 is invalid.
+fn summary_with(expectation: Expectation) -> Summary {
+    let directory = tempfile::tempdir().unwrap();
+    let mut plan = plan();
+    plan.cells[1].expect = Some(expectation);
+    let fake = Fake { invalid: Some((1, 3)), ..Fake::default() };
+    let worked = run_campaign(&fake, &plan, &directory.path().join("j"), limits(1, StopEarly::Invalid));
+    Summary::new(&plan, &record(&plan, "x"), &worked)
+}
+
+#[test]
+fn an_expected_violation_ends_its_cell_and_passes() {
+    let summary = summary_with(Expectation::any_violation());
+    assert_eq!((summary.verdict, summary.totals.done, summary.stopped), (Verdict::Valid, 18, None));
+}
+
+#[test]
+fn a_violation_that_is_too_rare_fails_after_all_seeds() {
+    let summary = summary_with(Expectation { rate: Some(0.2), ..Expectation::any_violation() });
+    assert_eq!((summary.verdict, summary.totals.done), (Verdict::Invalid, 24));
+}
+
+#[test]
+fn the_violation_of_another_checker_is_not_the_expected_one() {
+    let summary = summary_with(Expectation { checkers: vec!["order".to_owned()], ..Expectation::any_violation() });
+    assert_eq!((summary.verdict, &summary.cells[1].detection), (Verdict::Invalid, &None));
 }

@@ -7,7 +7,7 @@ use ordalia_checker::Budget;
 use ordalia_checker::transactions::Level;
 use ordalia_store::plan::TestPlan;
 
-use super::{BudgetArgs, DisplayArgs, ImportArgs};
+use super::{CheckLimitArgs, DisplayArgs, ImportArgs};
 
 /// The arguments of `check`.
 #[derive(Debug, Args)]
@@ -42,7 +42,7 @@ pub struct CheckArgs {
     #[arg(skip)]
     pub level: Option<Level>,
     #[command(flatten)]
-    pub limits: BudgetArgs,
+    pub limits: CheckLimitArgs,
     #[command(flatten)]
     pub display: DisplayArgs,
     /// Write an HTML page that shows the violation; for a test of Jepsen or Maelstrom, the whole report

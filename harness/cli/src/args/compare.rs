@@ -6,10 +6,9 @@ use std::time::Duration;
 
 use clap::Args;
 use ordalia::comparison::{By, SimEnvironment};
-use ordalia_campaign::shard::Shard;
 use ordalia_store::plan::{Mode, Seeds, TestPlan, span};
 
-use super::{OutputArgs, TestArgs};
+use super::{BatchArgs, OutputArgs, TestArgs};
 
 /// The arguments of `compare`.
 #[derive(Debug, Args)]
@@ -18,7 +17,7 @@ pub struct CompareArgs {
     #[arg(required_unless_present = "runs", conflicts_with = "runs")]
     pub sides: Vec<String>,
     /// Compare these stored runs; nothing is run
-    #[arg(long, value_name = "RUN", num_args = 1.., help_heading = "Comparison")]
+    #[arg(long, value_name = "RUN", num_args = 1.., conflicts_with_all = ["shard", "on"], help_heading = "Comparison")]
     pub runs: Vec<PathBuf>,
     /// Seeds to run, B excluded; all sides get the same faults and operations from a seed
     #[arg(
@@ -30,7 +29,7 @@ pub struct CompareArgs {
     )]
     pub seeds: Range<u64>,
     /// Draw curves: repeat the comparison for each value of nodes, or of an option of the targets
-    #[arg(long, value_name = "NAME=A,B,…", conflicts_with_all = ["runs", "warm_up"], help_heading = "Comparison")]
+    #[arg(long, value_name = "NAME=A,B,…", conflicts_with_all = ["runs", "warm_up", "shard", "on"], help_heading = "Comparison")]
     pub by: Option<By>,
     /// With --by, also draw one metric against another
     #[arg(long, value_name = "METRIC,METRIC", requires = "by", value_parser = two_names, help_heading = "Comparison")]
@@ -50,9 +49,8 @@ pub struct CompareArgs {
         help_heading = "Comparison"
     )]
     pub warm_up: Option<Duration>,
-    /// Run only part I of N of the seeds, counted from 1, for `merge`; --results may be s3://BUCKET/PREFIX
-    #[arg(long, value_name = "I/N", conflicts_with_all = ["runs", "by", "json"], help_heading = "Comparison")]
-    pub shard: Option<Shard>,
+    #[command(flatten)]
+    pub batch: BatchArgs,
     #[command(flatten)]
     pub test: TestArgs,
     #[command(flatten)]

@@ -46,11 +46,13 @@ const COMPARE: &[Example] = &[
     ),
 ];
 
-const MUTANTS: &[Example] = &[
-    ("Search for each planted bug of a target", "mutants TARGET"),
+const BENCH: &[Example] = &[
+    ("Measure throughput and latency without faults", "bench TARGET"),
+    ("Test the claims of a target", "bench claims TARGET"),
+    ("Search for each planted bug of a target", "bench bugs TARGET"),
     (
         "Search for one bug and store a small test that finds it",
-        "mutants TARGET --bug NAME --shrink 1m --keep found",
+        "bench bugs TARGET --bug NAME --shrink --keep found",
     ),
 ];
 
@@ -79,47 +81,47 @@ const RESULTS: &[Example] = &[
 ];
 
 const OTHERS: &[Example] = &[
-    ("Merge the shards that wrote to two directories", "merge first second"),
-    ("Merge the shards of a gate from a bucket", "merge s3://bucket/prefix --junit gate.xml"),
+    ("Merge the shards that wrote to two directories", "results merge first second"),
+    ("Merge the shards of a gate from a bucket", "results merge s3://bucket/prefix --junit gate.xml"),
     ("Search your own system for ten minutes", "search my-kv.toml"),
     ("Search for an hour, only with kills and partitions", "search TARGET --for 1h --faults kill,partition"),
     ("Shrink the newest run; after an interrupt, go on", "shrink"),
     ("Give a rare finding more time", "shrink RUN --for 1h"),
-    ("Start five nodes that curl can talk to", "up TARGET -n 5 --http"),
-    ("See who leads", "ctl status"),
-    ("Write at the leader", "ctl put x 1"),
-    ("Kill the leader", "ctl kill leader"),
-    ("Read at one node", "ctl get x --node n2"),
-    ("Have it all judged", "ctl check"),
-    ("Change 1 to 2", "ctl cas x 1 2"),
-    ("Stop a follower", "ctl pause follower"),
-    ("Let it go on", "ctl resume faulty"),
-    ("Bring a node back", "ctl restart n2"),
-    ("Cut two nodes off from the others", "ctl cut n1 n2"),
-    ("Make a node slow", "ctl delay n3 500ms"),
-    ("Make all well again", "ctl heal"),
-    ("Read a log", "ctl logs leader -n 50"),
-    ("See what was done", "ctl history"),
-    ("Stop the cluster", "ctl down"),
-    ("Show the newest report", "open"),
-    ("Show the newest comparison", "open comparisons/latest"),
-    ("Browse the results of this directory", "serve"),
-    ("Let others browse them, with a token", "serve --host 0.0.0.0 --port 9000"),
-    ("Write my-kv.toml", "new target my-kv"),
+    ("Start five nodes that curl can talk to", "cluster up TARGET -n 5 --http"),
+    ("See who leads", "cluster status"),
+    ("Write at the leader", "cluster put x 1"),
+    ("Kill the leader", "cluster kill leader"),
+    ("Read at one node", "cluster get x --node n2"),
+    ("Have it all judged", "cluster check"),
+    ("Change 1 to 2", "cluster cas x 1 2"),
+    ("Stop a follower", "cluster pause follower"),
+    ("Let it go on", "cluster resume faulty"),
+    ("Bring a node back", "cluster restart n2"),
+    ("Cut two nodes off from the others", "cluster cut n1 n2"),
+    ("Make a node slow", "cluster delay n3 500ms"),
+    ("Make all well again", "cluster heal"),
+    ("Read a log", "cluster logs leader -n 50"),
+    ("See what was done", "cluster history"),
+    ("Stop the cluster", "cluster down"),
+    ("Show the newest report", "results open"),
+    ("Show the newest comparison", "results open comparisons/latest"),
+    ("Browse the results of this directory", "results serve"),
+    ("Let others browse them, with a token", "results serve --host 0.0.0.0 --port 9000"),
+    ("Write my-kv.toml", "target new my-kv"),
     ("Try each request and each fault once", "target check my-kv.toml"),
     ("See what this machine can do", "doctor"),
     ("See which faults there are", "list faults"),
     ("See the planted bugs of a target", "list bugs TARGET"),
-    ("Measure a target", "bench TARGET"),
     ("See how two runs differ", "results diff RUN OTHER-RUN"),
     ("Remove one run", "results rm RUN"),
     ("Remove old runs", "results gc"),
-    ("Write the plots of the newest run as PNG too", "report --png"),
+    ("Write the plots of the newest run as PNG too", "results report --png"),
     ("Look up an anomaly", "explain G-single"),
-    ("Write a history for Knossos or Elle", "convert history.jsonl history.edn"),
-    ("Verify what `check --certificate` wrote", "verify history.jsonl proof.json"),
-    ("Install them for bash", "completions bash > ~/.local/share/bash-completion/completions/PROGRAM"),
-    ("Install the pages", "man ~/.local/share/man/man1"),
+    ("Write a history for Knossos or Elle", "history convert history.jsonl history.edn"),
+    ("Verify what `check --certificate` wrote", "history verify history.jsonl proof.json"),
+    ("Install the completions for bash", "manual completions bash > ~/.local/share/bash-completion/completions/PROGRAM"),
+    ("Install the pages", "manual man ~/.local/share/man/man1"),
+    ("Write the reference", "manual markdown > reference.md"),
 ];
 
 /// Adds examples to the help of a command and its subcommands. `path` has its words, each followed by a space.
@@ -127,7 +129,7 @@ pub fn with_examples(catalog: &Catalog, command: clap::Command, path: &str) -> c
     let all = if path.is_empty() {
         PROGRAM.to_vec()
     } else {
-        [RUN, SIM, COMPARE, MUTANTS, CHECK, CAMPAIGN, GATE, RESULTS, OTHERS].concat()
+        [RUN, SIM, COMPARE, BENCH, CHECK, CAMPAIGN, GATE, RESULTS, OTHERS].concat()
     };
     let own = all.iter().filter(|(_, words)| format!("{words} ").starts_with(path)).take(5);
     let text: String = own.map(|(about, words)| format!("\n  {about}:\n    PROGRAM {words}")).collect();

@@ -2,10 +2,19 @@
 
 use std::path::PathBuf;
 
-use clap::{Args, ValueEnum};
+use clap::{Args, Subcommand, ValueEnum};
 use ordalia_checker::transactions::Level;
 
-use super::{BudgetArgs, ImportArgs};
+use super::{CheckLimitArgs, ImportArgs};
+
+/// The subcommands of `history`.
+#[derive(Debug, Subcommand)]
+pub enum HistoryCommand {
+    /// Convert a recorded history to another format
+    Convert(ConvertArgs),
+    /// Verify the certificate of a verdict against the history
+    Verify(VerifyArgs),
+}
 
 /// The arguments of `verify`.
 #[derive(Debug, Args)]
@@ -55,11 +64,11 @@ pub enum Written {
 /// The arguments of `report`.
 #[derive(Debug, Args)]
 pub struct ReportArgs {
-    /// Directory of the run
-    #[arg(default_value = "results/latest")]
+    /// Directory of the run; the path may start at the results directory
+    #[arg(default_value = "latest")]
     pub run: PathBuf,
     #[command(flatten)]
-    pub budget: BudgetArgs,
+    pub check_limits: CheckLimitArgs,
     /// Write each plot as PNG too
     #[arg(long, help_heading = "Output")]
     pub png: bool,

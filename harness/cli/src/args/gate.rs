@@ -1,13 +1,10 @@
 //! The arguments of `gate`.
 
 use std::path::PathBuf;
-use std::time::Duration;
 
 use clap::Args;
-use ordalia_campaign::shard::Shard;
-use ordalia_store::plan::span;
 
-use super::JobsArgs;
+use super::BatchArgs;
 
 /// The arguments of `gate`.
 #[derive(Debug, Args)]
@@ -18,9 +15,6 @@ pub struct GateArgs {
     /// Campaign to run [default: named in the baseline; for a new baseline, the same name with .toml]
     #[arg(long, value_name = "FILE.toml")]
     pub campaign: Option<PathBuf>,
-    /// Start no more runs after this time [default: no limit]
-    #[arg(long, value_name = "TIME", value_parser = span::parse)]
-    pub budget: Option<Duration>,
     /// Compare the metrics of real runs even if the baseline is from another machine
     #[arg(long)]
     pub any_machine: bool,
@@ -28,14 +22,11 @@ pub struct GateArgs {
     #[arg(long = "bug", value_name = "NAME")]
     pub bugs: Vec<String>,
     #[command(flatten)]
-    pub jobs: JobsArgs,
-    /// Run only part I of N, counted from 1, for `merge`; --results may be s3://BUCKET/PREFIX
-    #[arg(long, value_name = "I/N", conflicts_with_all = ["update", "junit", "markdown", "github", "results_url"])]
-    pub shard: Option<Shard>,
+    pub batch: BatchArgs,
     /// Write a new baseline; nothing is compared
     #[arg(
         long,
-        conflicts_with_all = ["budget", "junit", "markdown", "github", "bugs"],
+        conflicts_with_all = ["budget", "junit", "markdown", "github", "bugs", "shard", "on"],
         help_heading = "Baseline"
     )]
     pub update: bool,
@@ -63,11 +54,8 @@ pub struct GateArgs {
 }
 
 /// The files and annotations that a gate writes.
-#[derive(Debug, Default, PartialEq, Eq, Args)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Args)]
 pub struct GateOutputArgs {
-    /// Write the result as JUnit XML
-    #[arg(long, value_name = "FILE")]
-    pub junit: Option<PathBuf>,
     /// Write a short Markdown summary, for example for a pull request
     #[arg(long, value_name = "FILE")]
     pub markdown: Option<PathBuf>,

@@ -27,12 +27,6 @@ impl ListArgs {
 #[derive(Debug, Default, PartialEq, Eq, Args)]
 #[command(next_help_heading = "Claims")]
 pub struct ClaimsArgs {
-    /// Test the claims in the simulator first, and store the results
-    #[arg(long)]
-    pub run: bool,
-    /// Number of seeds within the assumptions [default: 100]
-    #[arg(long, value_name = "NUMBER", requires = "run", value_parser = clap::value_parser!(u64).range(1..=100_000))]
-    pub seeds: Option<u64>,
     /// Print a Markdown document, with a command for each failure
     #[arg(long)]
     pub markdown: bool,

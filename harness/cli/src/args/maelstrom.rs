@@ -13,13 +13,14 @@ const PROGRAM: [&str; 2] = ["--maelstrom", "--bin"];
 /// Flags without a meaning here: the logs and the messages are always kept.
 const NEEDLESS: [&str; 3] = ["--log-stderr", "--log-net-send", "--log-net-recv"];
 /// Flags that have another name here.
-const RENAMED: [(&str, &str); 6] = [
+const RENAMED: [(&str, &str); 7] = [
     ("--consistency-models", "--level"),
     ("--key-count", "--keys"),
     ("--nemesis", "--faults"),
     ("--nemesis-interval", "--fault-interval"),
     ("--node-count", "--nodes"),
     ("--nodes-file", "--hosts-file"),
+    ("--test-count", "--seeds"),
 ];
 /// Flags whose values are seconds without a unit.
 const SECONDS: [&str; 3] = ["--time-limit", "-t", "--nemesis-interval"];
@@ -98,6 +99,7 @@ fn our_value(flag: &str, value: OsString) -> OsString {
         Some(text) if flag == "--nodes" && text.starts_with('n') => {
             text.split(',').count().to_string().into()
         }
+        Some(count) if flag == "--test-count" => format!("0..{count}").into(),
         _ => value,
     }
 }

@@ -12,9 +12,9 @@ pub struct MergeArgs {
     /// Where the shards wrote their results: directories, or s3://BUCKET/PREFIX
     #[arg(value_name = "DIR", required = true)]
     pub places: Vec<PathBuf>,
-    /// Directory for the merged results and their stored runs
-    #[arg(long, value_name = "DIR", default_value = "results", help_heading = "Output")]
-    pub results: PathBuf,
+    /// Write the result as JUnit XML
+    #[arg(long, value_name = "FILE", help_heading = "Output")]
+    pub junit: Option<PathBuf>,
     /// Print the result as JSON; not for a gate
     #[arg(long, help_heading = "Output")]
     pub json: bool,

@@ -15,14 +15,15 @@ use super::examples::with_examples;
 use super::settings::fit_to_mode;
 use super::{CheckArgs, Cli, Command};
 
-/// The commands that take the options of targets.
-const WITH_OPTIONS: [&str; 6] = ["run", "search", "up", "sim", "bench", "node"];
+/// The commands that take the options of targets, each as its words.
+const WITH_OPTIONS: [&[&str]; 7] =
+    [&["run"], &["search"], &["sim"], &["bench"], &["cluster", "up"], &["target", "check"], &["node"]];
 
 /// The commands that test the first target of the catalog if none is given.
-const WITH_DEFAULT: [&str; 5] = ["run", "search", "up", "sim", "bench"];
+const WITH_DEFAULT: [&[&str]; 5] = [&["run"], &["search"], &["sim"], &["bench"], &["cluster", "up"]];
 
 /// The flags whose values may look like a target file.
-const NAME_OTHER_FILES: [&str; 3] = ["--program", "--ensemble", "--hosts-file"];
+const NAME_OTHER_FILES: [&str; 4] = ["--program", "--ensemble", "--hosts-file", "--scheduler-file"];
 
 /// Parses the command line.
 ///
@@ -68,33 +69,46 @@ pub fn parse_without_targets(catalog: &Catalog, words: &[OsString]) -> Option<Re
 /// Fails if an option of a target has the name of a flag.
 pub fn parser(catalog: &Catalog, target: Option<&Declaration>) -> Result<clap::Command, clap::Error> {
     let mut parser = with_examples(catalog, Cli::command().name(catalog.program().to_owned()), "");
-    for name in WITH_OPTIONS {
-        check_options(catalog, &parser, name)?;
-        parser = parser.mut_subcommand(name, |command| with_target_options(catalog, target, command));
+    parser = super::groups::with_groups(parser);
+    for path in WITH_OPTIONS {
+        check_options(catalog, &parser, path)?;
+        parser = change_command(parser, path, &|command| with_target_options(catalog, target, command));
     }
-    parser = parser.mut_subcommand("target", |command| {
-        command.mut_subcommand("check", |check| with_target_options(catalog, target, check))
-    });
-    for name in WITH_DEFAULT {
+    for path in WITH_DEFAULT {
         let default = |target: Arg| target.required(false).default_value(catalog.default_target().to_owned());
-        parser = parser.mut_subcommand(name, |command| command.mut_arg("target", default));
+        parser = change_command(parser, path, &|command| command.mut_arg("target", default));
     }
-    for (name, mode) in
-        [("run", Mode::Real), ("search", Mode::Real), ("sim", Mode::Sim), ("mutants", Mode::Sim)]
-    {
-        parser = parser.mut_subcommand(name, |command| fit_to_mode(command, mode));
+    for name in ["run", "search"] {
+        parser = parser.mut_subcommand(name, |command| fit_to_mode(command, Mode::Real));
+    }
+    for path in [&["sim"][..], &["bench", "bugs"]] {
+        parser = change_command(parser, path, &|command| fit_to_mode(command, Mode::Sim));
+    }
+    for name in ["search", "shrink"] {
+        parser = parser.mut_subcommand(name, super::batch::with_real_limits);
     }
     parser = parser.mut_subcommand("search", super::search::with_drawn_defaults);
+    let jobs = "Number of seeds that run in parallel [default: 1; with --sim, the number of processors]";
+    parser = parser.mut_subcommand("compare", |command| command.mut_arg("jobs", |flag| flag.help(jobs)));
     // A sweep honours this flag, although a single simulated test cannot.
     parser = parser.mut_subcommand("sim", |command| command.mut_arg("fail-fast", |flag| flag.hide(false)));
     Ok(parser)
 }
 
+/// Changes the subcommand with these words.
+fn change_command(command: clap::Command, path: &[&str], change: &dyn Fn(clap::Command) -> clap::Command) -> clap::Command {
+    match path.split_first() {
+        Some((name, rest)) => command.mut_subcommand(name, |inner| change_command(inner, rest, change)),
+        None => change(command),
+    }
+}
+
 /// The target file of a command, whose options the parser must know.
 fn file_among(catalog: &Catalog, words: &[OsString]) -> Result<Option<SystemEntry>, clap::Error> {
     let mut words = words.iter().skip(1).filter_map(|word| word.to_str());
-    let takes_options =
-        words.next().is_some_and(|command| command == "target" || WITH_OPTIONS.contains(&command));
+    let command = words.next().unwrap_or_default();
+    let has_word = |wanted: &&str| words.clone().any(|word| word == *wanted);
+    let takes_options = WITH_OPTIONS.iter().any(|path| path[0] == command && path[1..].iter().all(has_word));
     let mut before = "";
     let file = words.find(|word| {
         !NAME_OTHER_FILES.contains(&std::mem::replace(&mut before, word))
@@ -111,8 +125,10 @@ fn file_among(catalog: &Catalog, words: &[OsString]) -> Result<Option<SystemEntr
 }
 
 /// Checks that no option of a target has the name of an option of the command.
-fn check_options(catalog: &Catalog, parser: &clap::Command, name: &str) -> Result<(), clap::Error> {
-    let own = parser.find_subcommand(name).into_iter().flat_map(clap::Command::get_arguments);
+fn check_options(catalog: &Catalog, parser: &clap::Command, path: &[&str]) -> Result<(), clap::Error> {
+    let name = path.join(" ");
+    let command = path.iter().try_fold(parser, |command, name| command.find_subcommand(name));
+    let own = command.into_iter().flat_map(clap::Command::get_arguments);
     let own: BTreeSet<&str> = own
         .flat_map(|arg| {
             [arg.get_id().as_str(), "help"]

@@ -6,6 +6,8 @@ use std::time::Duration;
 use clap::{Args, Subcommand, ValueEnum};
 use ordalia_store::plan::span;
 
+use super::{MergeArgs, OpenArgs, ReportArgs, ServeArgs};
+
 /// The arguments of `results`.
 #[derive(Debug, Args)]
 pub struct ResultsArgs {
@@ -25,6 +27,14 @@ pub enum ResultsCommand {
     Show(ShowArgs),
     /// Show how two runs differ: settings, verdicts, metrics
     Diff(DiffArgs),
+    /// Show the newest report in the browser
+    Open(OpenArgs),
+    /// Browse all results on a local web page
+    Serve(ServeArgs),
+    /// Check a stored run again and rewrite its report
+    Report(ReportArgs),
+    /// Merge the results of --shard, as if all tests had run on one machine
+    Merge(MergeArgs),
     /// Remove runs, campaigns or comparisons
     Rm(RmArgs),
     /// Compress stored runs and remove old ones; without --yes, only print what would be done

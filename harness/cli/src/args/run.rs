@@ -1,5 +1,6 @@
 //! The arguments of `run`.
 
+use std::ops::Range;
 use std::path::PathBuf;
 
 use clap::Args;
@@ -17,10 +18,10 @@ pub struct RunArgs {
     /// Seed of all random choices [default: random]
     #[arg(long, help_heading = "Test")]
     pub seed: Option<u64>,
-    /// Run up to this number of tests with consecutive seeds, and stop at the first that is not valid
-    #[arg(long, value_name = "NUMBER", default_value_t = 1, help_heading = "Test", value_parser = clap::value_parser!(u64).range(1..))]
-    pub test_count: u64,
-    /// Repeat a stored run with its settings and its faults
+    /// Run one test for each seed from A to B, B excluded, and stop at the first that is not valid
+    #[arg(long, value_name = "A..B", value_parser = Seeds::parse_range, conflicts_with = "seed", help_heading = "Test")]
+    pub seeds: Option<Range<u64>>,
+    /// Repeat a stored run with its settings and its faults; --seeds then draw only its operations
     #[arg(long, value_name = "RUN", conflicts_with = "seed", help_heading = "Test")]
     pub repeat: Option<PathBuf>,
     /// Do not ask before repeating a run that was not made here, or before a test that can change your own data

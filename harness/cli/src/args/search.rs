@@ -5,13 +5,16 @@ use std::path::PathBuf;
 use clap::Args;
 use ordalia_store::plan::{Mode, Seeds, Setting, TestPlan};
 
-use super::{HostArgs, ManyTestsArgs, OutputArgs, TargetArgs, TestArgs};
+use super::{HostArgs, BatchArgs, OutputArgs, TargetArgs, TestArgs};
 
 /// The arguments of `search`.
 #[derive(Debug, Args)]
 pub struct SearchArgs {
-    #[command(flatten, next_help_heading = "Search")]
-    pub many: ManyTestsArgs,
+    #[command(flatten)]
+    pub batch: BatchArgs,
+    /// Do not ask before a test that can change your own data
+    #[arg(long, help_heading = "Search")]
+    pub yes: bool,
     /// Seed of the first test; the others have later ones [default: random]
     #[arg(long, help_heading = "Search")]
     pub seed: Option<u64>,

@@ -39,13 +39,13 @@ impl FromArgMatches for TestArgs {
 
 /// The limits of the checkers, for commands that take no other setting.
 #[derive(Clone, Debug, Default)]
-pub struct BudgetArgs {
+pub struct CheckLimitArgs {
     pub check_time: Option<Duration>,
     /// In bytes.
     pub check_memory: Option<u64>,
 }
 
-impl BudgetArgs {
+impl CheckLimitArgs {
     fn settings() -> impl Iterator<Item = &'static Setting> {
         ["check-time", "check-memory"].into_iter().filter_map(Setting::find)
     }
@@ -58,7 +58,7 @@ impl BudgetArgs {
     }
 }
 
-impl Args for BudgetArgs {
+impl Args for CheckLimitArgs {
     fn augment_args(command: Command) -> Command {
         command.args(Self::settings().map(flag))
     }
@@ -68,7 +68,7 @@ impl Args for BudgetArgs {
     }
 }
 
-impl FromArgMatches for BudgetArgs {
+impl FromArgMatches for CheckLimitArgs {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, Error> {
         let TestPlan { check_time, check_memory, .. } = plan(matches, Self::settings())?;
         Ok(Self { check_time, check_memory })

@@ -5,10 +5,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use ordalia_campaign::shard::Shard;
 use ordalia_store::plan::{Mode, Seeds, TestPlan, span};
 
-use super::{JobsArgs, OutputArgs, TargetArgs, TestArgs};
+use super::{BatchArgs, OutputArgs, TargetArgs, TestArgs};
 
 /// The arguments of `sim`.
 #[derive(Debug, Args)]
@@ -17,7 +16,7 @@ pub struct SimArgs {
     pub target: TargetArgs,
     #[command(flatten)]
     pub test: TestArgs,
-    /// Run one test for each seed from A to B, B excluded [default: 0..100]
+    /// Run one test for each seed from A to B, B excluded [default: 0..100; with --budget, no limit]
     #[arg(
         long,
         value_name = "A..B",
@@ -27,19 +26,10 @@ pub struct SimArgs {
     )]
     pub seeds: Option<Range<u64>>,
     /// Run one seed, and store its trace and report
-    #[arg(long, conflicts_with = "repeat", help_heading = "Seeds")]
+    #[arg(long, conflicts_with_all = ["repeat", "budget", "junit", "shard", "on"], help_heading = "Seeds")]
     pub seed: Option<u64>,
-    /// Begin no more tests after this time; without --seeds, their number has no limit
-    #[arg(
-        long = "for",
-        value_name = "TIME",
-        value_parser = span::parse,
-        conflicts_with_all = ["seed", "repeat"],
-        help_heading = "Seeds"
-    )]
-    pub time: Option<Duration>,
     /// Repeat a stored simulated run exactly; give its directory or its sim.json
-    #[arg(long, value_name = "RUN", help_heading = "Seeds")]
+    #[arg(long, value_name = "RUN", conflicts_with_all = ["budget", "junit", "shard", "on"], help_heading = "Seeds")]
     pub repeat: Option<PathBuf>,
     /// Count the sweep as unknown if its runs did not reach every coverage point of the nodes
     #[arg(long, conflicts_with_all = ["seed", "repeat"], help_heading = "Seeds")]
@@ -47,16 +37,8 @@ pub struct SimArgs {
     /// Run each seed twice and compare all events
     #[arg(long, help_heading = "Seeds")]
     pub check_determinism: bool,
-    /// Run only part I of N of the seeds, counted from 1, for `merge`; --results may be s3://BUCKET/PREFIX
-    #[arg(
-        long,
-        value_name = "I/N",
-        conflicts_with_all = ["seed", "repeat", "time", "real", "json"],
-        help_heading = "Seeds"
-    )]
-    pub shard: Option<Shard>,
-    #[command(flatten, next_help_heading = "Seeds")]
-    pub jobs: JobsArgs,
+    #[command(flatten)]
+    pub batch: BatchArgs,
     /// Shrink the test of --repeat or --seed if it fails, as a sweep does
     #[arg(long, help_heading = "Failures")]
     pub shrink: bool,
@@ -64,7 +46,7 @@ pub struct SimArgs {
     #[arg(long, value_name = "TIME", default_value = "10m", value_parser = span::parse, help_heading = "Failures")]
     pub shrink_time: Duration,
     /// Run the shrunk test this many times with real processes
-    #[arg(long, value_name = "TIMES", default_value_t = 0, help_heading = "Failures")]
+    #[arg(long, value_name = "TIMES", default_value_t = 0, conflicts_with_all = ["shard", "on"], help_heading = "Failures")]
     pub real: u32,
     #[command(flatten)]
     pub output: OutputArgs,

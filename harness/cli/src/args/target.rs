@@ -1,4 +1,4 @@
-//! The arguments of `new` and `target`.
+//! The arguments of `target`.
 
 use std::path::PathBuf;
 
@@ -6,11 +6,11 @@ use clap::Subcommand;
 
 use super::{HostArgs, TargetArgs};
 
-/// What `new` writes.
+/// The subcommands of `target`.
 #[derive(Debug, Subcommand)]
-pub enum NewCommand {
+pub enum TargetCommand {
     /// Write NAME.toml, a commented description of a system
-    Target {
+    New {
         /// Name of your system, such as my-kv
         #[arg(required_unless_present = "from")]
         name: Option<String>,
@@ -18,11 +18,6 @@ pub enum NewCommand {
         #[arg(long, value_name = "FILE", conflicts_with = "name")]
         from: Option<PathBuf>,
     },
-}
-
-/// What `target` does.
-#[derive(Debug, Subcommand)]
-pub enum TargetCommand {
     /// Start a system, send one request of each kind, pause, kill and restart a node, and say what is missing
     Check {
         #[command(flatten)]

@@ -5,7 +5,6 @@ use std::path::PathBuf;
 
 use clap::Args;
 use ordalia::Failure;
-use ordalia::sweep::processors;
 use ordalia_store::plan::{Mode, TestPlan};
 
 use super::TestArgs;
@@ -78,19 +77,4 @@ pub struct DisplayArgs {
     /// Print plain lines, no live progress
     #[arg(long)]
     pub plain: bool,
-}
-
-/// How many tests run in parallel.
-#[derive(Clone, Copy, Debug, Args)]
-pub struct JobsArgs {
-    /// Number of simulated tests that run in parallel [default: number of processors]
-    #[arg(short, long, value_parser = clap::value_parser!(u16).range(1..=256))]
-    jobs: Option<u16>,
-}
-
-impl JobsArgs {
-    /// The given number, or else `other`, or else the number of processors.
-    pub fn or(self, other: Option<usize>) -> usize {
-        self.jobs.map(usize::from).or(other).unwrap_or_else(processors)
-    }
 }

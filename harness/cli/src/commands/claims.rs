@@ -1,36 +1,65 @@
-//! `ordalia list claims`: what each target claims, and what the tests showed.
+//! `ordalia list claims` and `ordalia bench claims`: what each target claims, and what the tests showed.
 
 use std::io::Write;
 
 use ordalia::Catalog;
-use ordalia::claims::{self, Row, Tester};
-use ordalia::sweep::processors;
+use ordalia::campaign::Campaign;
+use ordalia::claims::{self, Row};
+use ordalia_checker::Verdict;
 
-use crate::args::ListArgs;
+use crate::args::{BenchClaimsArgs, ListArgs};
+use crate::commands::batch::Outputs;
+use crate::commands::campaign;
 use crate::commands::table::table;
 use crate::exit::Outcome;
-use crate::streams::{note, stdout};
+use crate::streams::{note, print_json, stdout};
 
-/// Prints the claims. There is a verdict only if they are tested first.
-pub fn claims(catalog: &Catalog, list: &ListArgs) -> Outcome {
+/// Prints the claims with their stored results.
+pub fn list(catalog: &Catalog, list: &ListArgs) -> Outcome {
     let args = &list.claims;
-    let is_wanted = |row: &Row| list.includes(row.target.info.name);
     let mut rows = claims::read(catalog, args.results())?;
-    let mut tester = Tester::new(catalog, args.seeds.unwrap_or(100), processors());
-    for at in 0..rows.len() {
-        if args.run && is_wanted(&rows[at]) {
-            note!("testing {}: {}", rows[at].name(), rows[at].claim.about);
-            rows[at].tested = Some(tester.test(&rows[at])?);
-            claims::write(&rows, args.results())?;
-        }
-    }
-    rows.retain(is_wanted);
+    rows.retain(|row| list.includes(row.target.info.name));
     if rows.iter().any(|row| row.tested.is_none()) {
-        note!("some claims have no results in {}; --run tests them", args.results().display());
+        note!("some claims have no results in {}; `bench claims` tests them", args.results().display());
     }
     let text = if args.markdown { claims::markdown(catalog.program(), &rows) } else { text(&rows) };
     write!(stdout(), "{text}")?;
-    Ok(rows.iter().map(Row::verdict).max().filter(|_| args.run))
+    Ok(None)
+}
+
+/// Tests the claims, stores their results, and prints them.
+pub fn bench(catalog: &Catalog, args: &BenchClaimsArgs) -> Outcome {
+    for name in &args.targets {
+        catalog.find_target(name)?;
+    }
+    let is_wanted = |row: &Row| args.targets.is_empty() || args.targets.iter().any(|name| name == row.target.info.name);
+    let outputs = Outputs::new(&args.batch, &args.output);
+    let mut rows = claims::read(catalog, crate::storage::local(&outputs.results))?;
+    let wanted: Vec<&Row> = rows.iter().filter(|row| is_wanted(row)).collect();
+    let plan = claims::campaign(catalog, &wanted, &args.seeds)?;
+    let campaign = Campaign { stores_simulated: false, ..campaign::new(catalog, &plan, &args.batch.limits, &outputs) };
+    if !args.batch.is_local() {
+        return campaign::distribute(campaign, &args.batch, &outputs, Vec::new());
+    }
+
+    let (_, summary) = campaign::run_here(&campaign, &outputs)?;
+    for row in &mut rows {
+        row.add_results(&summary);
+    }
+    // The results of a part of the seeds must not replace complete ones.
+    let is_complete = !summary.interrupted && summary.stopped.is_none();
+    if is_complete {
+        claims::write(&rows, &outputs.results)?;
+    }
+
+    rows.retain(is_wanted);
+    if outputs.json {
+        print_json(&Vec::from_iter(rows.iter().map(|row| &row.tested)))?;
+    } else {
+        write!(stdout(), "{}", text(&rows))?;
+    }
+    let least = if is_complete { Verdict::Valid } else { Verdict::Unknown };
+    Ok(Some(rows.iter().map(Row::verdict).fold(least, Verdict::max)))
 }
 
 /// A paragraph for each target with its options.

@@ -3,7 +3,9 @@
 use std::io::Write;
 
 use ordalia::Catalog;
-use ordalia::comparison::{Directory, Sides, stored};
+use ordalia::comparison::{ComparisonSettings, Directory, MergedComparison, Sides, stored};
+use ordalia_campaign::junit::TestCase;
+use ordalia_campaign::shard::Shards;
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::{many, one_line};
 use ordalia_store::metrics::comparison::{Comparison, Conditions, Row, Unit};
@@ -12,52 +14,119 @@ use ordalia_store::metrics::statistics::Difference;
 
 use crate::args::CompareArgs;
 use crate::commands::table::table;
-use crate::commands::{interrupt, shard};
+use crate::commands::batch::{self, Outputs, Size, Submitter, print_note};
+use crate::commands::interrupt;
 use crate::exit::Outcome;
-use crate::streams::{print_json, stdout};
-use crate::view::View;
+use crate::streams::{note, print_json, stdout};
+use crate::view::{View, waiting};
 
 /// Runs and compares the sides, or compares stored runs, and prints the result.
 pub fn compare(catalog: &Catalog, args: &CompareArgs) -> Outcome {
-    let results = &args.output.results;
-    let display = args.output.display;
-    let (comparison, directory) = if args.runs.is_empty() {
-        let plan = args.plan(catalog);
-        let warm_up = args.warm_up;
-        let environment = args.environment.unwrap_or_default();
-        let sides = Sides { catalog, sides: &args.sides, plan, warm_up, environment, results };
-        // Before any thread: a side may need a user namespace, which only a single thread can enter.
-        sides.prepare();
-        let interrupted = interrupt::flag("comparing the runs so far")?;
-        if let Some(own) = args.shard {
-            shard::check_count(own.count(), sides.plan.seeds.len(), "seed")?;
-            let assignment = shard::assignment(own, results)?;
-            let published =
-                sides.run_shard(&assignment, &View::new("compare", display.plain), &interrupted)?;
-            shard::print(own, published.verdict(), &published, "seed")?;
-            return Ok(Some(published.verdict()));
-        }
-        if let Some(by) = &args.by {
-            let (curves, directory) = sides.curves(
-                by,
-                args.trade_off.clone(),
-                &View::new("compare", display.plain),
-                &interrupted,
-            )?;
-            print(&curves, &curves_text(&curves), &directory, display.json)?;
-            return Ok(Some(curves.verdict));
-        }
-        sides.compare(&View::new("compare", display.plain), &interrupted)?
-    } else {
-        stored(catalog, &args.runs, results)?
+    let outputs = Outputs::new(&args.batch, &args.output);
+    if !args.runs.is_empty() {
+        let (comparison, directory) = stored(catalog, &args.runs, &outputs.results)?;
+        return conclude(&comparison, &directory, &outputs);
+    }
+
+    let limits = &args.batch.limits;
+    let sides = Sides {
+        catalog,
+        sides: &args.sides,
+        plan: args.plan(catalog),
+        warm_up: args.warm_up,
+        environment: args.environment.unwrap_or_default(),
+        results: &outputs.results,
+        jobs: limits.jobs_or(if args.sim { None } else { Some(1) }),
+        deadline: limits.deadline(),
+        fresh: limits.fresh && args.batch.is_local(),
     };
-    conclude(&comparison, &directory, display.json)
+    // Before any thread: a side may need a user namespace, which only a single thread can enter.
+    sides.prepare();
+
+    let size = Size { count: sides.plan.seeds.len(), unit: "seed" };
+    let assignment = batch::assignment(&args.batch, &outputs, size)?;
+    if let (None, Some(on)) = (&assignment, args.batch.on) {
+        let define = |shards| sides.definition(shards);
+        let submitter = Submitter::new(catalog, &args.batch, &outputs, size, &define);
+        return Submitter { has_job_for_each_cpu: args.sim, ..submitter }.submit(on);
+    }
+
+    let interrupted = interrupt::flag("comparing the runs so far; run the same command to resume")?;
+    let view = View::new("compare", outputs.plain);
+    if let Some(assignment) = &assignment {
+        let published = sides.run_shard(assignment, &view, &interrupted)?;
+        drop(view);
+        return batch::conclude_shard(assignment, &published, "seed");
+    }
+    if let Some(by) = &args.by {
+        let (curves, directory) = sides.curves(by, args.trade_off.clone(), &view, &interrupted)?;
+        drop(view);
+        print(&curves, &curves_text(&curves), &directory, outputs.json)?;
+        outputs.write_junit(|| curve_cases(&curves))?;
+        return Ok(Some(curves.verdict));
+    }
+    let (comparison, directory) = sides.compare(&view, &interrupted)?;
+    drop(view);
+    conclude(&comparison, &directory, &outputs)
+}
+
+/// Merges the shards of a comparison, and prints the result.
+pub fn merge(catalog: &Catalog, shards: &Shards, settings: &ComparisonSettings, outputs: &Outputs) -> Outcome {
+    let merged = waiting("merging", || ordalia::comparison::merge(catalog, shards, settings, &outputs.results, &print_note))?;
+    let (verdict, gaps) = match merged {
+        MergedComparison::Compared(comparison, directory) => return conclude(&comparison, &directory, outputs),
+        MergedComparison::Nothing { verdict, gaps } => (verdict, gaps),
+    };
+    for gap in &gaps {
+        note!("incomplete: {gap}");
+    }
+    if outputs.json {
+        print_json(&serde_json::json!({ "verdict": verdict, "gaps": gaps }))?;
+    } else {
+        writeln!(stdout(), "verdict     {verdict}: there are no runs to compare")?;
+    }
+    outputs.write_junit(|| with_whole(Vec::new(), verdict))?;
+    Ok(Some(verdict))
 }
 
 /// Prints a comparison, and returns its verdict.
-pub fn conclude(comparison: &Comparison, directory: &Directory, json: bool) -> Outcome {
-    print(comparison, &text(comparison), directory, json)?;
+fn conclude(comparison: &Comparison, directory: &Directory, outputs: &Outputs) -> Outcome {
+    print(comparison, &text(comparison), directory, outputs.json)?;
+    outputs.write_junit(|| side_cases(comparison))?;
     Ok(Some(comparison.verdict))
+}
+
+/// A test case for each side.
+fn side_cases(comparison: &Comparison) -> Vec<TestCase> {
+    let mut cases = Vec::new();
+    for side in &comparison.sides {
+        let mut case = TestCase::new(&side.name, 0.0);
+        if side.verdict != Verdict::Valid {
+            case.add_problem(side.verdict, &format!("a run is {}", side.verdict), &side.why);
+        }
+        cases.push(case);
+    }
+    with_whole(cases, comparison.verdict)
+}
+
+/// A test case for each side of curves.
+fn curve_cases(curves: &Curves) -> Vec<TestCase> {
+    let mut cases: Vec<TestCase> = curves.sides.iter().map(|name| TestCase::new(name, 0.0)).collect();
+    for run in curves.runs.iter().filter(|run| run.verdict != Verdict::Valid) {
+        let title = format!("{} {}, seed {} is {}", curves.setting, run.value, run.seed, run.verdict);
+        cases[run.side].add_problem(run.verdict, &title, &run.why);
+    }
+    with_whole(cases, curves.verdict)
+}
+
+/// Adds a test case for the whole comparison if its verdict is worse than those of all sides.
+fn with_whole(mut cases: Vec<TestCase>, verdict: Verdict) -> Vec<TestCase> {
+    if verdict != Verdict::Valid && cases.iter().all(|case| case.verdict < verdict) {
+        let mut whole = TestCase::new("comparison", 0.0);
+        whole.add_problem(verdict, "the comparison is incomplete", "some runs are missing");
+        cases.push(whole);
+    }
+    cases
 }
 
 /// Prints the content of `compare.json`, or a table.

@@ -22,7 +22,7 @@ pub fn list(catalog: &Catalog, args: &ListArgs) -> Outcome {
         catalog.startable(name).map(drop)?;
     }
     let rows = match args.what {
-        Listing::Claims => return super::claims::claims(catalog, args),
+        Listing::Claims => return super::claims::list(catalog, args),
         _ if args.claims != ClaimsArgs::default() => {
             return Err(Failure::usage("only `list claims` takes options"));
         }
@@ -31,7 +31,7 @@ pub fn list(catalog: &Catalog, args: &ListArgs) -> Outcome {
             return Err(Failure::usage("only bugs and claims are listed by target"));
         }
         Listing::Targets => targets(catalog),
-        Listing::Workloads => workloads(catalog),
+        Listing::Workloads => grouped_workloads(catalog),
         Listing::Requests => requests(catalog)?,
         Listing::Faults => faults(),
         Listing::Models => models(),
@@ -65,6 +65,34 @@ pub fn described(catalog: &Catalog) -> Vec<(&'static str, String, String)> {
 
 fn workloads(catalog: &Catalog) -> Vec<(String, String)> {
     rows(catalog.workloads().iter().map(|workload| (workload.name.as_str(), workload.about.as_str())))
+}
+
+/// The rows of `list workloads`. The workloads are grouped by the requests that a system must have, the simplest first.
+fn grouped_workloads(catalog: &Catalog) -> Vec<(String, String)> {
+    let mut all = Vec::new();
+    for (position, (heading, _)) in WORKLOAD_GROUPS.iter().enumerate() {
+        let members = catalog.workloads().iter().filter(|workload| workload_group(&workload.requires) == position);
+        let members: Vec<_> = members.map(|workload| (format!("  {}", workload.name), workload.about.clone())).collect();
+        if !members.is_empty() {
+            all.push((format!("{heading}:"), String::new()));
+            all.extend(members);
+        }
+    }
+    all
+}
+
+/// The headings of the groups of workloads, each with the requests that its workloads may need. The last group has all others.
+const WORKLOAD_GROUPS: [(&str, &[&str]); 4] = [
+    ("For any system that can read and write", &["read", "write"]),
+    ("With compare-and-set or delete", &["read", "write", "cas", "delete"]),
+    ("With transactions", &["read", "write", "txn"]),
+    ("With other requests; see `list requests`", &[]),
+];
+
+/// The position of the first group that has all of these requests.
+fn workload_group(requires: &[String]) -> usize {
+    let has_all = |(_, requests): &(&str, &[&str])| requires.iter().all(|request| requests.contains(&request.as_str()));
+    WORKLOAD_GROUPS.iter().position(has_all).unwrap_or(WORKLOAD_GROUPS.len() - 1)
 }
 
 fn models() -> Vec<(String, String)> {
@@ -172,6 +200,7 @@ fn faults() -> Vec<(String, String)> {
     let sets = [
         ("all", "every kind that the target claims to tolerate"),
         ("none", "no fault"),
+        ("KIND:GROUP", "aims a kind at a group of nodes, such as a role of a target file; :one, :minority, :majority, :all or :leader may follow"),
         ("triggers", TRIGGERS),
         ("bursts", BURSTS),
     ];

@@ -1,4 +1,4 @@
-//! `ordalia completions` and `ordalia man`: both are made from the definition of the command line.
+//! `ordalia manual`: man pages, the reference and completions, which are all made from the definition of the command line.
 
 use std::io::Write;
 use std::path::Path;
@@ -30,21 +30,26 @@ pub fn completions(catalog: &Catalog, shell: Shell) -> Outcome {
         };
         arg.value_parser(names)
     };
-    let mut parser = parser(catalog, None)?.mut_subcommands(|command| command.mut_args(with_names));
+    let mut parser = parser(catalog, None)?.mut_subcommands(|command| command.mut_args(with_names).mut_subcommands(|inner| inner.mut_args(with_names)));
     clap_complete::generate(shell, &mut parser, catalog.program(), &mut stdout());
     Ok(None)
 }
 
-/// Writes a page for each command, or prints the main page, or the whole reference as Markdown.
-pub fn man(catalog: &Catalog, directory: Option<&Path>, markdown: bool) -> Outcome {
+/// Writes a page for each command, or prints the main page.
+pub fn man(catalog: &Catalog, directory: Option<&Path>) -> Outcome {
     let parser = parser(catalog, None)?;
     match directory {
         Some(directory) => std::fs::create_dir_all(directory)
             .and_then(|()| clap_mangen::generate_to(parser, directory))
             .with_context(|| directory.display().to_string())?,
-        None if markdown => write!(stdout(), "{}", reference(catalog, parser))?,
         None => clap_mangen::Man::new(parser).render(&mut stdout())?,
     }
+    Ok(None)
+}
+
+/// Prints the whole reference as Markdown.
+pub fn markdown(catalog: &Catalog) -> Outcome {
+    write!(stdout(), "{}", reference(catalog, parser(catalog, None)?))?;
     Ok(None)
 }
 
@@ -52,7 +57,7 @@ fn reference(catalog: &Catalog, parser: Command) -> String {
     let mut parser = parser.term_width(120).disable_help_subcommand(true);
     parser.build();
     let mut text = format!(
-        "# Reference\n\n`{} man --markdown` prints this page.\n\n## Commands\n{}",
+        "# Reference\n\n`{} manual markdown` prints this page.\n\n## Commands\n{}",
         catalog.program(),
         helps(&mut parser)
     );

@@ -14,12 +14,14 @@ use crate::interactive::Interactive;
 use crate::streams::{print_json, stdout, wrapped};
 
 /// Checks a stored run and writes its report.
-pub fn report(catalog: &Catalog, args: &ReportArgs) -> Outcome {
+pub fn report(catalog: &Catalog, results: &std::path::Path, args: &ReportArgs) -> Outcome {
     if args.png && !cfg!(feature = "png") {
         return Err(ordalia::Failure::not_built("--png", "png"));
     }
     // From the verdict to the page, nobody else may change the run.
-    let directory = RunDirectory::open(&args.run)?.locked()?;
+    let in_results = results.join(&args.run);
+    let run = if !args.run.exists() && in_results.exists() { &in_results } else { &args.run };
+    let directory = RunDirectory::open(run)?.locked()?;
     let info = info_of(&directory)?;
     super::consent::ask_before_judging(&directory, &info.programs, args.yes)?;
     let settings = WorkloadSettings {
@@ -35,7 +37,7 @@ pub fn report(catalog: &Catalog, args: &ReportArgs) -> Outcome {
         catalog.find_workload(&info.workload)?.with_programs(&info.programs, &settings)
     };
     // By default the recorded limits apply, so the verdict stays the same.
-    let budget = args.budget.overriding(info.plan.clone()).budget();
+    let budget = args.check_limits.overriding(info.plan.clone()).budget();
     let verdict = judge_run(&directory, &workload.checkers_for(&info.target.options), &budget)?;
     show(catalog, &directory, &verdict, args.json)?;
     #[cfg(feature = "png")]

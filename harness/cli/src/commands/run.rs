@@ -20,13 +20,16 @@ use crate::exit::Outcome;
 use crate::streams::{note, stdout};
 use crate::view::{View, waiting};
 
-/// Runs one test, or with `--test-count` several. The verdict is that of the last one.
+/// Runs one test, or with `--seeds` several. The verdict is that of the last one.
 pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
-    let plan = match &args.repeat {
+    let mut plan = match &args.repeat {
         Some(directory) => repeated_plan(catalog, directory, args)?,
-        None => TestPlan { seeds: args.seed.unwrap_or_else(draw_seed).into(), ..args.plan() },
+        None => args.plan().with_seed(args.seed.unwrap_or_else(random_seed)),
     };
-    let mut first = RealTest::new(catalog, &plan, &args.output.results)?;
+    if let Some(seeds) = &args.seeds {
+        plan.seeds = seeds.clone().into();
+    }
+    let mut first = RealTest::new(catalog, &plan.with_seed(plan.seeds.get(0).unwrap_or_default()), &args.output.results)?;
     if args.dry_run {
         return print_dry_run(&first);
     }
@@ -34,14 +37,12 @@ pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
     // Only now may there be a second thread: the target may have had to enter a user namespace.
     let interrupted = interrupt::flag("stopping the test")?;
     let mut verdict = run_one(catalog, args, &first, &interrupted)?;
-    for number in 1..args.test_count {
+    for (seed, number) in plan.seeds.iter().zip(1_u64..).skip(1) {
         if verdict != Verdict::Valid || *interrupted.borrow() {
             break;
         }
-        note!("\ntest {} of {}", number + 1, args.test_count);
-        let step = if args.repeat.is_some() { 0 } else { number };
-        let plan = plan.with_seed(first.settings().seed().wrapping_add(step));
-        let mut next = RealTest::new(catalog, &plan, &args.output.results)?;
+        note!("\ntest {number} of {}", plan.seeds.len());
+        let mut next = RealTest::new(catalog, &plan.with_seed(seed), &args.output.results)?;
         if first.settings().allows_hazards {
             next.allow_hazards();
         }
@@ -125,6 +126,6 @@ pub fn note_shrink(catalog: &Catalog, run: &Path) {
 }
 
 /// A random seed that is short enough to type.
-fn draw_seed() -> u64 {
+fn random_seed() -> u64 {
     u64::from(rand::random::<u32>())
 }

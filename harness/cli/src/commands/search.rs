@@ -5,12 +5,15 @@ use std::io::Write;
 use std::time::Duration;
 
 use ordalia::Catalog;
-use ordalia::search::{Search, Searched, Tested};
-use ordalia_history::verdict::text::{count, many, one_line, shorten};
-use ordalia_store::plan::span;
+use ordalia::search::{Search, SearchSettings, SearchWatcher, Searched, Tested};
+use ordalia_campaign::shard::Shards;
+use ordalia_history::verdict::text::{many, one_line, shorten};
+use ordalia_store::plan::{TestPlan, span};
 use ordalia_store::record::RunDirectory;
 
-use crate::args::SearchArgs;
+use crate::args::{LimitArgs, SearchArgs};
+use crate::commands::batch::{self, Outputs, Size, Submitter, print_note};
+use crate::view::waiting;
 use crate::commands::run::note_shrink;
 use crate::commands::{consent, interrupt};
 use crate::exit::Outcome;
@@ -19,46 +22,63 @@ use crate::streams::{note, print_json, stdout, wrapped};
 /// How many unknown tests are listed at the end.
 const LISTED: usize = 3;
 
-/// Searches for a violation.
+/// Searches for a violation: here, as one shard, or through a scheduler.
 pub fn search(catalog: &Catalog, args: &SearchArgs) -> Outcome {
     let plan = args.plan();
-    let time = args.many.time;
-    let mut search = Search::new(catalog, &plan, &args.output.results, args.many.jobs(), args.many.fresh)?;
-    consent::ask_about_hazards(&mut search.first, args.many.yes)?;
+    let limits = &args.batch.limits;
+    let outputs = Outputs::new(&args.batch, &args.output);
+    let budget = limits.budget.unwrap_or(LimitArgs::DEFAULT_REAL_BUDGET);
+    let mut search = Search::new(catalog, &plan, crate::storage::local(&outputs.results), limits.jobs(), budget)?;
+
+    // A search has no last test, so any number of shards has work.
+    let size = Size { count: u64::MAX, unit: "test" };
+    let assignment = batch::assignment(&args.batch, &outputs, size)?;
+    if let (None, Some(on)) = (&assignment, args.batch.on) {
+        let define = |shards| search.definition(shards);
+        let submitter = Submitter::new(catalog, &args.batch, &outputs, size, &define);
+        return Submitter { has_job_for_each_cpu: false, ..submitter }.submit(on);
+    }
+
+    consent::ask_about_hazards(&mut search.first, args.yes)?;
     // Only now may there be a second thread: the target may have had to enter a user namespace.
     let interrupted = interrupt::flag("stopping the tests")?;
-    note!(
-        "searching {} for {}, {} at a time",
-        plan.target_words(),
-        span::text(time),
-        many(search.jobs(), "test")
-    );
-    search.first.note().inspect(|note| note!("{note}"));
-    if let Some(last) = search.resumed().last() {
-        note!(
-            "resuming after {} in {}; if the system has changed, use --fresh",
-            many(search.resumed().len(), "test"),
-            after(last)
-        );
+    note!("searching {} for {}, {} at a time", plan.target_words(), span::text(budget), many(search.jobs(), "test"));
+    if let Some(note) = search.first.note() {
+        note!("{note}");
     }
-    let searched = search.run(time, &interrupted, &show)?;
-    let mut finding = None;
-    for tested in searched.unknown.iter().chain(&searched.finding) {
-        // A test that could not be completed may have no history.
-        if let Some(run) = tested.run.as_ref().and_then(|run| RunDirectory::open(run).ok()) {
-            let summary = catalog.reporter(&run).draw_with_summary(&run)?;
-            finding = searched.finding.is_some().then_some((run, summary));
-        }
+    let watcher = SearchWatcher { interrupted: &interrupted, on_test: &show, note: &print_note };
+    match assignment {
+        Some(assignment) => batch::conclude_shard(&assignment, &search.run_shard(&assignment, watcher)?, "test"),
+        None => conclude(catalog, &plan, &search.run(limits.fresh, watcher)?, &outputs),
     }
-    match args.output.display.json {
-        true => print_json(&searched)?,
-        false => write!(
-            stdout(),
-            "{}",
-            wrapped(&(text(&searched) + finding.as_ref().map_or("", |(_, summary)| summary)))
-        )?,
+}
+
+/// Merges the shards of a search, and prints what they have found.
+pub fn merge(catalog: &Catalog, shards: &Shards, settings: &SearchSettings, outputs: &Outputs) -> Outcome {
+    let searched = waiting("merging", || ordalia::search::merge(shards, settings, &outputs.results, &print_note))?;
+    conclude(catalog, &settings.plan, &searched, outputs)
+}
+
+/// Writes the reports of the runs that were kept, and prints the result.
+fn conclude(catalog: &Catalog, plan: &TestPlan, searched: &Searched, outputs: &Outputs) -> Outcome {
+    // A test that could not be completed may have no history.
+    let open = |tested: &Tested| RunDirectory::open(tested.run.as_ref()?).ok();
+    for run in searched.unknown.iter().filter_map(open) {
+        catalog.draw(&run)?;
     }
-    if let Some((run, _)) = finding {
+    let mut summary = text(searched);
+    let finding = searched.finding.as_ref().and_then(open);
+    if let Some(run) = &finding {
+        summary += &catalog.reporter(run).draw_with_summary(run)?;
+    }
+
+    if outputs.json {
+        print_json(searched)?;
+    } else {
+        write!(stdout(), "{}", wrapped(&summary))?;
+    }
+    outputs.write_junit(|| vec![searched.test_case(&format!("search {}", plan.target_words()))])?;
+    if let Some(run) = &finding {
         note_shrink(catalog, run.root());
     }
     Ok(Some(searched.verdict))
@@ -68,71 +88,49 @@ fn after(tested: &Tested) -> String {
     span::text(Duration::from_secs(tested.after_ms / 1_000))
 }
 
-/// `1m12s · test 14 · seed 7 · leader-cut · valid · 3 new in logs and status`
+/// `1m12s · test 14 · seed 7 · leader-cut · valid`
 fn show(tests: &[Tested]) {
-    let Some(last @ Tested { seed, profile, verdict, why, new, .. }) = tests.last() else { return };
-    let more = why.as_ref().map_or_else(
-        || format!("{} new in logs and status", count(new.len() as u64)),
-        |why| shorten(why, 160),
-    );
-    note!("{} · test {} · seed {seed} · {profile} · {verdict} · {more}", after(last), tests.len());
+    let Some(last) = tests.last() else { return };
+    let why = last.why.as_ref().map(|why| format!(" · {}", shorten(why, 160))).unwrap_or_default();
+    note!("{} · test {} · seed {} · {} · {}{why}", after(last), tests.len(), last.seed, last.profile, last.verdict);
+}
+
+/// `kill 3, pause 2`
+fn counted(counts: &BTreeMap<String, u64>) -> String {
+    if counts.is_empty() {
+        return "none".to_owned();
+    }
+    Vec::from_iter(counts.iter().map(|(name, count)| format!("{name} {count}"))).join(", ")
 }
 
 fn text(searched: &Searched) -> String {
-    let Searched {
-        verdict,
-        tests,
-        finding,
-        unknown,
-        not_tested,
-        profiles,
-        effective,
-        never_fired,
-        not_awaited,
-        features,
-        is_interrupted,
-    } = searched;
-    let counted = |counts: &BTreeMap<String, u64>| {
-        Vec::from_iter(counts.iter().map(|(name, count)| format!("{name} {count}"))).join(", ")
-    };
-    let mut lines = vec![match finding {
-        Some(found) => format!(
-            "search      found a violation after {} and {}, with seed {} ({})",
-            after(found),
-            many(*tests, "test"),
-            found.seed,
-            found.profile
-        ),
-        None => format!(
-            "search      {}: no violation in {}; {} unknown",
-            verdict.to_string().to_uppercase(),
-            many(*tests, "test"),
-            unknown.len()
-        ),
-    }];
-    if finding.is_none() {
-        lines.push(format!("profiles    {}", counted(profiles)));
-        lines.push(format!(
-            "faults      with an effect: {}",
-            if effective.is_empty() { "none".to_owned() } else { counted(effective) }
-        ));
-        lines
-            .push(format!("seen        {} of log lines and changes of the cluster", many(*features, "kind")));
-        lines.extend(not_tested.iter().map(|what| format!("unknown     {}", one_line(what))));
-        lines.extend(unknown.iter().take(LISTED).map(|Tested { seed, why, run, .. }| {
-            let run = run.as_ref().map(|run| format!(" ({})", run.display())).unwrap_or_default();
-            format!("unknown     seed {seed}: {}{run}", shorten(why.as_deref().unwrap_or_default(), 300))
-        }));
+    let tests = many(searched.tests, "test");
+    let mut lines = Vec::new();
+    if let Some(found) = &searched.finding {
+        let Tested { seed, profile, .. } = found;
+        lines.push(format!("search      found a violation after {} and {tests}, with seed {seed} ({profile})", after(found)));
+    } else {
+        let verdict = searched.verdict.to_string().to_uppercase();
+        lines.push(format!("search      {verdict}: no violation in {tests}; {} unknown", searched.unknown.len()));
+        lines.push(format!("profiles    {}", counted(&searched.profiles)));
+        lines.push(format!("faults      with an effect: {}", counted(&searched.effective)));
+        for what in &searched.not_tested {
+            lines.push(format!("unknown     {}", one_line(what)));
+        }
+        for tested in searched.unknown.iter().take(LISTED) {
+            let why = shorten(tested.why.as_deref().unwrap_or_default(), 300);
+            let run = tested.run.as_ref().map(|run| format!(" ({})", run.display())).unwrap_or_default();
+            lines.push(format!("unknown     seed {}: {why}{run}", tested.seed));
+        }
+        for name in &searched.not_awaited {
+            lines.push(format!("note        no fault has waited for the trigger {}", one_line(name)));
+        }
     }
-    lines.extend(
-        never_fired.iter().map(|name| format!("note        the trigger {} never fired", one_line(name))),
-    );
-    let not_awaited = not_awaited.iter().filter(|_| finding.is_none());
-    lines.extend(
-        not_awaited.map(|name| format!("note        no fault has waited for the trigger {}", one_line(name))),
-    );
-    lines.extend(
-        is_interrupted.then(|| "unfinished  it was interrupted; the same command goes on".to_owned()),
-    );
+    for name in &searched.never_fired {
+        lines.push(format!("note        the trigger {} never fired", one_line(name)));
+    }
+    if searched.is_interrupted {
+        lines.push("unfinished  it was interrupted; the same command goes on".to_owned());
+    }
     lines.join("\n") + "\n"
 }

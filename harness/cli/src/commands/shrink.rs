@@ -12,7 +12,7 @@ use ordalia_report::Story;
 use ordalia_store::plan::{Command, TestPlan, span};
 use ordalia_store::record::{Control, RunDirectory, read_json};
 
-use crate::args::ShrinkArgs;
+use crate::args::{LimitArgs, ShrinkArgs};
 use crate::commands::{consent, interrupt};
 use crate::exit::Outcome;
 use crate::streams::{note, print_json, stdout, wrapped};
@@ -23,14 +23,15 @@ const LISTED: usize = 4;
 /// Shrinks a run. The verdict is invalid if its finding has come again, and otherwise unknown.
 pub fn shrink(catalog: &Catalog, args: &ShrinkArgs) -> Outcome {
     let run = RunDirectory::open(&args.run)?;
+    let budget = args.limits.budget.unwrap_or(LimitArgs::DEFAULT_REAL_BUDGET);
     if info_of(&run)?.simulated {
-        return super::sim::shrink_stored(catalog, &run, args.many.time);
+        return super::sim::shrink_stored(catalog, &run, budget);
     }
     let plan = TestPlan { executable: args.executable.clone(), ..repeated(run.root())? };
-    consent::ask_unless_made_here(catalog, run.root(), &plan, args.many.yes)?;
-    let mut shrink = Shrink::new(catalog, &run, plan, args.many.jobs())?;
-    consent::ask_about_hazards(&mut shrink.first, args.many.yes)?;
-    if args.many.fresh {
+    consent::ask_unless_made_here(catalog, run.root(), &plan, args.yes)?;
+    let mut shrink = Shrink::new(catalog, &run, plan, args.limits.jobs())?;
+    consent::ask_about_hazards(&mut shrink.first, args.yes)?;
+    if args.limits.fresh {
         shrink.forget()?;
     }
     // Only now may there be a second thread: the target may have had to enter a user namespace.
@@ -41,7 +42,7 @@ pub fn shrink(catalog: &Catalog, args: &ShrinkArgs) -> Outcome {
         run.root().display(),
         shorten(kind, 80)
     );
-    let shrunk = shrink.run(args.many.time, interrupted, &show)?;
+    let shrunk = shrink.run(budget, interrupted, &show)?;
     match args.display.json {
         true => print_json(&shrunk)?,
         false => print(catalog, &shrunk, run.root())?,

@@ -41,9 +41,9 @@ struct Asked(BTreeMap<String, String>);
 type Page = Result<Markup, Problem>;
 
 /// Serves until the program is ended.
-pub fn serve(args: &ServeArgs) -> Outcome {
+pub fn serve(results: &std::path::Path, args: &ServeArgs) -> Outcome {
     let token = (!args.host.is_loopback()).then(|| format!("{:032x}", rand::random::<u128>()));
-    let site = Arc::new(Site { results: results_directory(&args.results)?, token });
+    let site = Arc::new(Site { results: results_directory(results)?, token });
     let router = Router::new()
         .route("/", page(lists::runs))
         .route("/campaigns", page(lists::campaigns))

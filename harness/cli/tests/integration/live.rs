@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use ordalia::Catalog;
-use ordalia::mutants::Mutant;
+use ordalia::planted_bugs::PlantedBug;
 use ordalia::run::{SimTest, SimTests};
 use ordalia_history::verdict::{Budget, Checker, EvidenceFile, History, MINIMAL, Verdict};
 use ordalia_history::{Paired, Pairing, Process};
@@ -124,8 +124,8 @@ fn catalog() -> Catalog {
 
 /// The tests of every planted bug.
 fn with_bugs(catalog: &Catalog, plan: &TestPlan) -> Vec<SimTests> {
-    let mutants = Mutant::all(catalog, None, &[]).unwrap();
-    mutants.iter().flat_map(|one| one.tests(catalog, plan).unwrap()).collect()
+    let bugs = PlantedBug::all(catalog, None, &[]).unwrap();
+    bugs.iter().map(|bug| SimTests::with_all_workloads(catalog, &bug.plan(plan)).unwrap()).collect()
 }
 
 /// Tests that have stale reads even if they are short.

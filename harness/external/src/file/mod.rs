@@ -15,7 +15,7 @@ use std::time::Duration;
 pub(crate) use client::{ClientSpec, Errors, Pattern, Protocol, RequestSpec, Secret, TlsSpec};
 pub(crate) use elsewhere::{ComposeSpec, RunningSpec};
 pub(crate) use faults::{CustomSpec, DiskSpec, Faults, MembershipSpec, PowerLossSpec, UpgradeSpec};
-use ordalia_node::NodeId;
+use ordalia_node::{Group, NodeId};
 use ordalia_runner::target::Timing;
 use ordalia_store::plan::SettingsTable;
 use ordalia_store::record::{Programs, Reported};
@@ -140,6 +140,8 @@ pub(crate) struct Role {
     pub log: Option<String>,
     pub ready: Option<Probe>,
     pub healthy: Option<Probe>,
+    /// With this probe, the nodes of the role elect a leader of their own.
+    pub leader: Option<Probe>,
 }
 
 /// A question to a node, and what the answer must contain. Without a question, it is enough that a connection opens.
@@ -210,9 +212,46 @@ impl Description {
         self.lists.entry("peers".to_owned()).or_default();
     }
 
+    /// The probe that asks a node of this role whether it leads: that of the role, or else `[leader]` if the role takes clients.
+    pub fn leader_probe<'a>(&'a self, role: &'a Role) -> Option<&'a Probe> {
+        match &role.leader {
+            Some(own) => Some(own),
+            None if role.takes_clients() => self.leader.as_ref(),
+            None => None,
+        }
+    }
+
+    /// A group for each role that has nodes in a cluster of this size. Those that take clients come first, because they hold the
+    /// data that faults damage. The roles that take clients and have no leader of their own are one replica set.
+    pub fn groups(&self, nodes: u16) -> Vec<Group> {
+        let is_in_main_set = |role: &Role| role.takes_clients() && role.leader.is_none();
+        let shares_main_set = self.roles.iter().filter(|role| is_in_main_set(role)).count() > 1;
+
+        let mut groups = Vec::new();
+        for (role, members) in self.cast(nodes) {
+            let has_probe = self.leader_probe(role).is_some();
+            let mut group = Group {
+                takes_clients: role.takes_clients(),
+                followers_refuse: self.client.followers_refuse.unwrap_or(has_probe),
+                elects: has_probe || (role.takes_clients() && self.client.protocol == Protocol::Etcd),
+                ..Group::new(&role.name, members)
+            };
+            if role.name.is_empty() {
+                group.name = if role.takes_clients() { "nodes" } else { "helpers" }.to_owned();
+            }
+            if shares_main_set && is_in_main_set(role) {
+                group.replica_set = Some("nodes".to_owned());
+            }
+            groups.push(group);
+        }
+        groups.retain(|group| !group.nodes.is_empty());
+        groups.sort_by_key(|group| !group.takes_clients);
+        groups
+    }
+
     /// What the probes say of the nodes, beside their roles.
     pub fn reported(&self) -> Vec<Reported> {
-        let of_leader = |has: fn(&Probe) -> bool| self.leader.as_ref().is_some_and(has);
+        let of_leader = |has: fn(&Probe) -> bool| self.roles.iter().filter_map(|role| self.leader_probe(role)).any(has);
         let all = [
             (Reported::Term, of_leader(|probe| probe.term.is_some())),
             (Reported::CommitIndex, of_leader(|probe| probe.commit_index.is_some())),

@@ -172,23 +172,7 @@ impl External {
 
 impl Layout for External {
     fn groups(&self, nodes: u16) -> Vec<Group> {
-        let has_leader = self.file.leader.is_some() || self.file.client.protocol == Protocol::Etcd;
-        let group = |(name, takes_clients)| {
-            let roles =
-                self.file.cast(nodes).into_iter().filter(|(role, _)| role.takes_clients() == takes_clients);
-            Group {
-                name,
-                nodes: roles.flat_map(|(_, nodes)| nodes).collect(),
-                takes_clients,
-                followers_refuse: self.file.client.followers_refuse.unwrap_or(self.file.leader.is_some()),
-                elects: takes_clients && has_leader,
-            }
-        };
-        [("nodes", true), ("helpers", false)]
-            .into_iter()
-            .map(group)
-            .filter(|group| !group.nodes.is_empty())
-            .collect()
+        self.file.groups(nodes)
     }
 
     fn start_order(&self, nodes: u16) -> Vec<Vec<NodeId>> {
@@ -316,11 +300,10 @@ impl Probes for External {
                     .await
                     .map_err(|why| format!("{node}: {why}"))?;
             }
-            if self.file.leader.is_none() || self.file.several_leaders {
-                Ok(())
-            } else {
-                self.has_one_leader().await
+            if !self.file.several_leaders {
+                self.check_leaders().await?;
             }
+            Ok(())
         })
     }
 

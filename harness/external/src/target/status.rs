@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use ordalia_node::Status;
+use ordalia_node::{Group, Status};
 use ordalia_store::record::StateHash;
 
 use super::{External, PROBE_TIMEOUT};
@@ -16,10 +16,10 @@ use crate::probe::Probed;
 impl External {
     pub(super) async fn status_of(&self, member: &Member, within: Duration) -> Result<Status, String> {
         let Member { role, place, .. } = member;
-        let leader = self.file.leader.as_ref().filter(|_| role.takes_clients());
+        let leader = self.file.leader_probe(role);
         let mut status = Status::new(if role.name.is_empty() { "up" } else { &role.name });
         match self.hub.get() {
-            _ if self.file.client.protocol == Protocol::Etcd => status = etcd::status(member, within).await?,
+            _ if self.file.client.protocol == Protocol::Etcd && role.leader.is_none() => status = etcd::status(member, within).await?,
             _ if leader.is_some() => {}
             Some(hub) => hub.is_ready(place.node)?,
             None => self.deployment().demand(member, ("ready", &Probe::default()), within).await?,
@@ -37,10 +37,29 @@ impl External {
         Ok(if probe.pointer.is_some() { status.with("answer", excerpt(&text)) } else { status })
     }
 
-    pub(super) async fn has_one_leader(&self) -> Result<(), String> {
+    /// Checks that exactly one node passes the leader probe in each replica set that has such a probe.
+    pub(super) async fn check_leaders(&self) -> Result<(), String> {
+        let members = &self.deployment().members;
+        let groups = self.file.groups(u16::try_from(members.len()).unwrap_or(u16::MAX));
+        for set in Group::replica_sets(&groups) {
+            let own: Vec<&Member> = set.nodes.iter().filter_map(|node| members.get(node)).collect();
+            let Some(role) = own.first().map(|member| &member.role) else { continue };
+            let Some(probe) = self.file.leader_probe(role) else { continue };
+            let name = match role.leader {
+                Some(_) => format!("`leader` of the role {}", set.name),
+                None => "[leader]".to_owned(),
+            };
+            self.check_one_leader(&own, probe, &name).await?;
+        }
+        Ok(())
+    }
+
+    /// Checks that exactly one of these nodes passes the probe with this name.
+    async fn check_one_leader(&self, members: &[&Member], probe: &Probe, name: &str) -> Result<(), String> {
         let mut leaders = Vec::new();
         let mut others = Vec::new();
-        for (node, member) in &self.deployment().members {
+        for member in members {
+            let node = member.place.node;
             match self.status_of(member, PROBE_TIMEOUT).await {
                 Ok(status) if status.is_leader() => leaders.push((node.to_string(), status.term)),
                 Ok(status) => {
@@ -49,20 +68,20 @@ impl External {
                 Err(why) => others.push(format!("{node}: {why}")),
             }
         }
-        let needs_term = self.file.leader.as_ref().is_some_and(|probe| probe.term.is_some());
+        let needs_term = probe.term.is_some();
         let found = match &leaders[..] {
             // Later, a missing term must not look like a cluster that has not recovered.
             [(node, None)] if needs_term && !self.has_seen_term.load(Ordering::Relaxed) => {
-                return Err(format!("[leader]: `term` selects no number in the answer of {node}"));
+                return Err(format!("{name}: `term` selects no number in the answer of {node}"));
             }
-            [_] => {
-                self.has_seen_term.store(true, Ordering::Relaxed);
+            [(_, term)] => {
+                self.has_seen_term.fetch_or(term.is_some(), Ordering::Relaxed);
                 return Ok(());
             }
             [] => ["none".to_owned()].into_iter().chain(others).collect::<Vec<_>>().join("; "),
             _ => Vec::from_iter(leaders.into_iter().map(|(node, _)| node)).join(", "),
         };
-        Err(format!("expected one node that passes the probe [leader], found {found}"))
+        Err(format!("expected one node that passes the probe {name}, found {found}"))
     }
 
     pub(super) async fn state_of(&self, member: &Member, probe: &Probe) -> Result<StateHash, String> {

@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use super::parser::{Parser, ends_word};
+use crate::name::SharedName;
 use crate::import::{Draft, Field};
 use crate::{EventType, MicroOps, Process};
 

@@ -13,6 +13,7 @@ use super::fields::{FIELDS, Field};
 use super::settings::{ARGUMENT, Import, RESULT};
 use super::unused_data::UnusedData;
 use super::words::{Suggests, folded, is_data, is_failure, kind, text};
+use crate::name::SharedName;
 use crate::read_error::excerpt;
 use crate::{EventType, Name, ParseError, Reading, Setting};
 

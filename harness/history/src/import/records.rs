@@ -16,6 +16,7 @@ use super::outcome::{Outcome, READS, Silences, WRITES};
 use super::processes::{Origin, Processes};
 use super::settings::Import;
 use super::words::{is_no_error, is_one_of, kind, text};
+use crate::name::SharedName;
 use crate::name::Names;
 use crate::numbering::Numbers;
 use crate::read_error::excerpt;

@@ -3,6 +3,7 @@
 use serde::Deserialize;
 
 use super::json::{Reader, Refusal};
+use crate::name::SharedName;
 use crate::import::{Draft, Field, FieldSet};
 use crate::{Event, EventType, MicroOps, OpError, Process, process};
 

@@ -7,6 +7,7 @@ use foldhash::HashMap;
 use serde_json::Value;
 
 use super::value::{Cursor, put_number, put_text, put_value};
+use crate::name::SharedName;
 use crate::{Event, EventType, Name, OpError, Process};
 
 /// The lowest two bits of the flags are the type of the event, and the next two the kind of its process.

@@ -5,6 +5,7 @@ use std::sync::OnceLock;
 use serde_json::Value;
 
 use super::events::{Begun, Head, PackedEvents, Rest};
+use crate::name::SharedName;
 use crate::operation::{Open, begin, outcome};
 use crate::verdict::History;
 use crate::{Event, EventType, Name, Operation, Outcome, PairError, Process};

@@ -1,5 +1,8 @@
 //! Decides when faults begin, how long they last, and which of them overlap.
 
+use ordalia_node::Group;
+
+use crate::aim::retarget;
 use crate::definition::{Trait, Weighted};
 use crate::draw::Draw;
 use crate::presets::ELECTION_MS;
@@ -16,7 +19,8 @@ const BURST: [u64; 5] = [1, 1, 3, 4, 5];
 
 /// Generates episodes of one or two faults or bursts of several, with quiet periods between them.
 pub(super) struct Episodes<'a> {
-    draw: Draw<'a>,
+    draw: Draw,
+    groups: &'a [Group],
     triggers: &'a [DrawnTrigger],
     duration_ms: u64,
     profile: &'a Profile,
@@ -41,7 +45,7 @@ impl<'a> Episodes<'a> {
         }
         draw.custom.extend(profile.custom.iter().cloned());
         let nodes = u16::try_from(draw.nodes.len()).unwrap_or(u16::MAX);
-        let table = FaultTable::new(profile, nodes, draw.has_leader);
+        let table = FaultTable::new(profile, nodes, draw.has_leader, &subject.groups);
         let in_bursts = profile.in_bursts || profile.is_swept && Rng::new(seed, 0).one_in(2);
         let interval_ms = profile.interval_ms.max(1);
         let (scale_percent, quiet_ms) = match in_bursts {
@@ -53,6 +57,7 @@ impl<'a> Episodes<'a> {
         let triggers = if profile.at_triggers { &subject.triggers[..] } else { &[] };
         Self {
             draw,
+            groups: &subject.groups,
             triggers,
             duration_ms,
             profile,
@@ -133,11 +138,13 @@ impl<'a> Episodes<'a> {
         let mut fault = self.fault(kind, row);
         let at_leader = trigger.has_leader && self.draw.rng.one_in(3);
         let role = if at_leader && self.draw.has_leader { Role::Leader } else { Role::Trigger };
-        if let Some(targets) = fault.targets_mut() {
+        // A fault that is aimed at a group keeps its nodes, whoever fires the trigger.
+        if let (Some(targets), None) = (fault.targets_mut(), row.aim) {
             *targets = Targets::Role(role);
         }
         if delay_ms < for_ms {
-            self.faults.push(TimedFault::new(at_ms, for_ms, fault).on(&trigger.name, delay_ms));
+            let timed = TimedFault { group: self.group_of(row), ..TimedFault::new(at_ms, for_ms, fault) };
+            self.faults.push(timed.on(&trigger.name, delay_ms));
         }
         Some(at_ms + for_ms)
     }
@@ -153,7 +160,7 @@ impl<'a> Episodes<'a> {
             return None;
         }
         let for_ms = for_ms.min(left_ms);
-        let timed = TimedFault::new(at_ms, for_ms, self.fault(kind, row));
+        let timed = TimedFault { group: self.group_of(row), ..TimedFault::new(at_ms, for_ms, self.fault(kind, row)) };
         self.faults.push(match row.trigger {
             Some(trigger) => timed.on(trigger, 0),
             None => timed,
@@ -183,7 +190,16 @@ impl<'a> Episodes<'a> {
                 }
             }
         }
-        (info.draw)(row.variant, &mut self.draw)
+        let mut fault = (info.draw)(row.variant, &mut self.draw);
+        if let Some((group, selection)) = row.aim {
+            retarget(&mut fault, &self.groups[group], selection, &mut self.draw);
+        }
+        fault
+    }
+
+    /// The name of the group at which the faults of a row are aimed.
+    fn group_of(&self, row: Weighted) -> Option<String> {
+        row.aim.map(|(group, _)| self.groups[group].name.clone())
     }
 
     fn scaled(&self, time_ms: u64) -> u64 {

@@ -31,7 +31,7 @@ pub fn generate(seed: u64, nodes: u16, duration_ms: u64, profile: &Profile) -> S
 /// affect only the first group, because they depend on a majority.
 pub fn generate_for(seed: u64, subject: &Subject, duration_ms: u64, profile: &Profile) -> Schedule {
     let groups = subject.members();
-    let first = groups.first().copied().unwrap_or_default();
+    let first = groups.first().map_or(&[][..], Vec::as_slice);
     let mut faults = Episodes::new(seed, subject, duration_ms, profile).generate();
     if let Some(timeout) = subject.election_timeout.filter(|_| subject.has_leader()) {
         if profile.is_swept {
@@ -41,6 +41,6 @@ pub fn generate_for(seed: u64, subject: &Subject, duration_ms: u64, profile: &Pr
             faults.extend(preset.faults(first, duration_ms, timeout, &mut Rng::new(seed, stream)));
         }
     }
-    let nodes = groups.iter().map(|nodes| nodes.len()).sum::<usize>();
+    let nodes = groups.iter().map(Vec::len).sum::<usize>();
     Schedule::new(u16::try_from(nodes).unwrap_or(u16::MAX), Some(seed), faults)
 }

@@ -89,6 +89,10 @@ macro_rules! kinds {
                 match self { $($(Fault::$name(fault) => &fault.$links,)?)+ _ => &[] }
             }
 
+            pub(crate) fn links_mut(&mut self) -> Option<&mut Vec<Link>> {
+                match self { $($(Fault::$name(fault) => Some(&mut fault.$links),)?)+ _ => None }
+            }
+
             pub(crate) fn definition(&self) -> &dyn Definition {
                 match self { $(Fault::$name(fault) => fault,)+ }
             }

@@ -64,7 +64,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
 };
 
 /// Draws some of the nodes that do not have this version yet, or all nodes for a restart.
-fn draw_nodes(to: Option<Version>, draw: &mut Draw<'_>) -> Vec<NodeId> {
+fn draw_nodes(to: Option<Version>, draw: &mut Draw) -> Vec<NodeId> {
     let mut nodes = draw.rng.shuffled(&draw.nodes);
     let Some(to) = to else { return nodes };
     nodes.retain(|node| draw.upgraded.contains(node) == (to == Version::Old));

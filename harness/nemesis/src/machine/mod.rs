@@ -148,6 +148,12 @@ impl Nemesis {
         step
     }
 
+    /// The group at which a fault is aimed. Its views must be those of the nodes that [elect](ordalia_node::Group::electing_for)
+    /// for this group.
+    pub fn group(&self, handle: Handle) -> Option<&str> {
+        self.faults.get(handle.0)?.timed.group.as_deref()
+    }
+
     /// Whether any fault waits for [`Input::Fired`].
     pub fn is_listening(&self) -> bool {
         !self.listening.is_empty()

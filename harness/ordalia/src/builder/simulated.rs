@@ -1,6 +1,5 @@
 //! A sweep of simulated runs as a test.
 
-use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use ordalia_checker::Verdict;
@@ -10,7 +9,7 @@ use ordalia_node::Node;
 use super::{Test, conclude};
 use crate::catalog::TargetEntry;
 use crate::run::{SimTest, SimTests, command_for_file, fault_lines, keep, shrink};
-use crate::sweep::{DETERMINISM, Sweep, processors};
+use crate::sweep::{DETERMINISM, Sweep, SweepWatcher, processors};
 use crate::{Catalog, Failure};
 
 /// Marks a [`Test`] that runs in the simulator.
@@ -69,8 +68,9 @@ impl Test<Simulated> {
             fail_fast: true,
             check_determinism: self.driver.check_determinism,
             demands_points: false,
+ resume: None,
         };
-        let swept = sweep.run(&AtomicBool::new(false), &|_| {})?;
+        let swept = sweep.run(SweepWatcher::SILENT)?;
         let verdict = swept.verdict();
         match swept.failures.first().or(swept.unknowns.first()) {
             Some((seed, checker, why)) if checker == DETERMINISM => Ok(Some(format!(

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
-use ordalia_campaign::{Cell, Job, JobOutcome, JobResult, not_valid, storable};
+use ordalia_campaign::{Cell, CheckerVerdict, Job, JobOutcome, JobResult, not_valid, storable};
 use ordalia_checker::{Budget, TestVerdict, Verdict};
 use ordalia_node::Assertions;
 use ordalia_runner::Observer;
@@ -89,9 +89,18 @@ impl<'a> LocalExecutor<'a> {
         on_directory: OnDirectory<'_>,
     ) -> Result<TestResult, Failure> {
         let plan = self.plan(cell, seed);
-        let test = SimTests::new(self.campaign.catalog, &plan)?.test(seed);
+        let test = SimTests::with_all_workloads(self.campaign.catalog, &plan)?.test(seed);
         let budget = plan.budget();
         let (verdict, metrics, info) = test.measured(&budget)?;
+
+        // A test that also fails without the planted bug has found something else.
+        if verdict.valid == Verdict::Invalid && cell.expected_violation().is_some() && !plan.bugs.is_empty() {
+            let (control, _) = test.without_bugs().check(&budget)?;
+            if control.valid == Verdict::Invalid {
+                return Err(anyhow::anyhow!("this test also fails without the planted bug").into());
+            }
+        }
+
         let repeat = test.command.clone().unwrap_or_default();
         let mut result = TestResult {
             verdict,
@@ -100,7 +109,7 @@ impl<'a> LocalExecutor<'a> {
             directory: None,
             repeat,
         };
-        if result.verdict.valid != Verdict::Valid && self.may_keep(cell, seed) {
+        if result.verdict.valid != Verdict::Valid && self.campaign.stores_simulated && self.may_keep(cell, seed) {
             result.directory = Some(self.keep(test, &result.verdict, &budget, on_directory)?);
         }
         Ok(result)
@@ -131,6 +140,32 @@ impl<'a> LocalExecutor<'a> {
         self.campaign.catalog.draw(&kept.directory)?;
         kept.directory.compress()?;
         Ok(self.relative(kept.directory.root()))
+    }
+
+    fn job_result(&self, cell: &Cell, test: TestResult, wall_ms: u64) -> JobResult {
+        let mut result = JobResult {
+            verdict: test.verdict.valid,
+            not_valid: not_valid(&test.verdict),
+            directory: test.directory,
+            repeat: test.repeat,
+            wall_ms,
+            metrics: test.metrics.and_then(storable),
+            not_reached: None,
+        };
+        if self.campaign.plan.demand_points {
+            result.not_reached = Some(test.assertions.missing().map(|(point, _)| point.to_owned()).collect());
+        }
+        // A checker that has not judged the run has shown nothing.
+        if let Some(expectation) = cell.expect.as_ref().filter(|expectation| !expectation.violation) {
+            for checker in &expectation.checkers {
+                if !test.verdict.checkers.contains_key(checker) {
+                    let why = "the cell expects this checker, but it has not judged the run".to_owned();
+                    result.not_valid.push(CheckerVerdict::new(checker, Verdict::Unknown, why));
+                    result.verdict = result.verdict.max(Verdict::Unknown);
+                }
+            }
+        }
+        result
     }
 
     fn real_test(&self, plan: &TestPlan) -> Result<RealTest, Failure> {
@@ -175,30 +210,19 @@ impl ordalia_campaign::JobExecutor for LocalExecutor<'_> {
         };
         let wall_ms = span::in_ms(started.elapsed());
         let seen = || seen.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        JobOutcome::Done(Box::new(match result {
+        let result = match result {
             Ok(None) => return JobOutcome::Interrupted(seen()),
-            Ok(Some(result)) => JobResult {
-                verdict: result.verdict.valid,
-                not_valid: not_valid(&result.verdict),
-                directory: result.directory,
-                repeat: result.repeat,
-                wall_ms,
-                metrics: result.metrics.and_then(storable),
-                not_reached: self
-                    .campaign
-                    .plan
-                    .demand_points
-                    .then(|| result.assertions.missing().map(|(point, _)| point.to_owned()).collect()),
-            },
+            Ok(Some(result)) => self.job_result(cell, result, wall_ms),
             Err(failure) => JobResult::failed(failure.to_string(), seen(), self.repeat(cell, job), wall_ms),
-        }))
+        };
+        JobOutcome::Done(Box::new(result))
     }
 
     fn repeat(&self, cell: &Cell, job: Job) -> String {
         let plan = self.plan(cell, job.seed);
         let command = match plan.mode {
             Mode::Sim => {
-                SimTests::new(self.campaign.catalog, &plan).map(|tests| tests.test(job.seed).command)
+                SimTests::with_all_workloads(self.campaign.catalog, &plan).map(|tests| tests.test(job.seed).command)
             }
             Mode::Real => self.real_test(&plan).map(|test| Some(test.settings().command.clone())),
         };

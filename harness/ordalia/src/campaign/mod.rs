@@ -9,11 +9,13 @@ use std::time::Duration;
 
 use executor::LocalExecutor;
 use ordalia_campaign::{
-    CampaignDirectory, CampaignError, FileError, Job, Limits, Plan, PlanRecord, Stored, Summary, Watcher,
+    CampaignDirectory, CampaignError, FileError, Job, Journal, Limits, Past, Plan, Schedulers, read_schedulers, PlanRecord, Stored, Summary, Watcher,
     Work, open_journal, read_plan,
 };
 use ordalia_history::verdict::text::many;
-use ordalia_store::record::DirectoryLock;
+use ordalia_store::plan::TestPlan;
+use ordalia_store::record::{ConfinedPath, DirectoryLock};
+use crate::catalog::Startable;
 pub use shards::{MergedCampaign, merge};
 use tokio::sync::watch;
 
@@ -25,10 +27,22 @@ use crate::Failure;
 /// # Errors
 /// Fails if the file cannot be read. A name in it that does not exist is a usage error.
 pub fn read(catalog: &Catalog, file: &Path) -> Result<(Plan, String), Failure> {
-    read_plan(file, catalog).map_err(|error| match error {
+    read_plan(file, catalog).map_err(file_failure)
+}
+
+/// Reads the tables `[slurm]` and `[kubernetes]` of a file.
+///
+/// # Errors
+/// Fails like [`read`].
+pub fn schedulers(catalog: &Catalog, file: &Path) -> Result<Schedulers, Failure> {
+    read_schedulers(file, catalog).map_err(file_failure)
+}
+
+fn file_failure(error: FileError) -> Failure {
+    match error {
         FileError::Read(_) => Failure::from(error),
         FileError::Wrong { .. } => Failure::usage(error.to_string()),
-    })
+    }
 }
 
 /// A campaign to run: its plan, its limits, and the directory for its results.
@@ -51,8 +65,21 @@ pub struct Campaign<'a> {
     pub check_memory: Option<u64>,
     /// The time limit for shrinking each failing simulated test; `None` disables shrinking.
     pub shrink: Option<Duration>,
-    /// Whether to start a new campaign even if an unfinished one could be resumed.
-    pub fresh: bool,
+    /// Which results of an unfinished campaign are used.
+    pub reuse: Reuse,
+    /// Whether simulated runs that are not valid are stored with their reports.
+    pub stores_simulated: bool,
+}
+
+/// Which results of an unfinished campaign with the same plan and the same build are used.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reuse {
+    /// None: a new campaign begins.
+    Nothing,
+    /// Those of the targets in this program. Any other system may have changed since, and a gate must not miss that.
+    BuiltIn,
+    /// All results.
+    All,
 }
 
 impl Campaign<'_> {
@@ -67,7 +94,7 @@ impl Campaign<'_> {
         interrupted: &watch::Receiver<bool>,
     ) -> Result<(CampaignDirectory, Summary), Failure> {
         let (directory, record) = self.directory(watcher)?;
-        let (journal, past) = open_journal(&directory.journal()).map_err(as_usage)?;
+        let (journal, past) = self.open_journal(&directory.journal())?;
         let _lock = DirectoryLock::new(directory.root())?;
         if !past.done.is_empty() || !past.begun.is_empty() {
             let done = many(past.done.len(), "run");
@@ -84,11 +111,30 @@ impl Campaign<'_> {
         Ok((directory, summary))
     }
 
+    /// Opens a journal, and returns it with the results that may be used.
+    fn open_journal(&self, path: &ConfinedPath) -> Result<(Journal, Past), Failure> {
+        let (journal, mut past) = open_journal(path).map_err(as_usage)?;
+        if self.reuse == Reuse::BuiltIn {
+            for cell in &self.plan.cells {
+                if !self.is_built_in(&cell.plan) {
+                    past.done.retain(|(name, _), _| *name != cell.name);
+                }
+            }
+        }
+        Ok((journal, past))
+    }
+
+    /// True if all nodes of a test are this program.
+    fn is_built_in(&self, plan: &TestPlan) -> bool {
+        let target = self.catalog.startable_with(&plan.target, &plan.options);
+        matches!(target, Ok(Startable::Own(_))) && plan.executable.is_none()
+    }
+
     /// The directory of the campaign to resume, or a new directory.
     fn directory(&self, watcher: &dyn Watcher) -> Result<(CampaignDirectory, PlanRecord), Failure> {
         let record = PlanRecord::new(self.plan);
         let stored =
-            if self.fresh { Stored::Nothing } else { CampaignDirectory::find(&self.results, &record)? };
+            if self.reuse == Reuse::Nothing { Stored::Nothing } else { CampaignDirectory::find(&self.results, &record)? };
         match stored {
             Stored::Unfinished(directory) => {
                 watcher.note(&format!("resuming {}", directory.root().display()));

@@ -7,7 +7,7 @@ use ordalia_campaign::gate::Baseline;
 use ordalia_campaign::shard::{Attempt, Merged, Shards};
 use ordalia_campaign::{
     CampaignDirectory, CampaignSettings, Division, Ended, NotReached, Plan, PlanRecord, Results, Row,
-    Summary, Watcher, Work, Worked, open_journal,
+    Summary, Watcher, Work, Worked,
 };
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::many;
@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
 use super::executor::{KEPT_PER_CELL, LocalExecutor};
-use super::{Campaign, as_usage};
+use super::Campaign;
 use crate::run::SimTest;
 use crate::shard::{
     Definition, Note, Outcome, Published, Tests, Worker, as_failure, import, note_attempts, replace_command,
@@ -79,7 +79,7 @@ impl Campaign<'_> {
     ) -> Result<Worked, Failure> {
         let directory = worker.directory();
         let journal = ConfinedPath::new(&directory).join(format!("journal-{}.jsonl", round + 1));
-        let (journal, past) = open_journal(&journal).map_err(as_usage)?;
+        let (journal, past) = self.open_journal(&journal)?;
         let runs = many(self.order.len(), "run");
         let done = past.done.len();
         watcher.note(&format!(
@@ -124,9 +124,27 @@ impl Campaign<'_> {
             planned: (self.order.len() + later) as u64,
             runs: rows.iter().filter_map(|row| row.directory.as_deref()).collect(),
             interrupted: rounds.iter().any(|worked| worked.ended == Ended::Interrupted),
-            is_resumable: true,
         };
-        worker.publish(&outcome, note)
+        let mut published = worker.publish(&outcome, note)?;
+        if let Some(first) = first
+            && !published.interrupted
+        {
+            published.verdict = self.shard_verdict(first);
+        }
+        Ok(published)
+    }
+
+    /// The worst verdict of the jobs of a shard. Cells that expect a violation do not count, because only all shards together can
+    /// show whether they have found it.
+    fn shard_verdict(&self, worked: &Worked) -> Verdict {
+        let mut verdict = Verdict::Valid;
+        for job in &self.order {
+            if self.plan.cell(*job).is_some_and(|cell| cell.expected_violation().is_none()) {
+                let of_job = worked.done.get(job).map_or(Verdict::Unknown, |result| result.verdict);
+                verdict = verdict.max(of_job);
+            }
+        }
+        verdict
     }
 }
 

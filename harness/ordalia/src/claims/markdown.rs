@@ -9,8 +9,8 @@ use super::{Example, Row};
 pub fn markdown(program: &str, rows: &[Row]) -> String {
     let mut text = format!(
         "# Findings\n\n\
-         `{program} list claims --markdown` writes this page from `results/claims.json`. Do not edit it. With `--run`, the\n\
-         command first tests all claims again in the simulator, with loads of {TIME_LIMIT:?}.\n\n\
+         `{program} list claims --markdown` writes this page from `results/claims.json`. Do not edit it. `{program} bench claims`\n\
+         tests all claims again in the simulator, with loads of {TIME_LIMIT:?}.\n\n\
          Each claim is tested twice. Within its assumptions it must hold. Beyond them it must fail within {SEEDS_BEYOND} seeds;\n\
          this shows that the test can find a violation.\n"
     );

@@ -17,7 +17,7 @@ use ordalia_node::Claim;
 use ordalia_store::plan::{Mode, TestPlan};
 use ordalia_store::record::{ConfinedPath, read_json, write_json};
 use serde::{Deserialize, Serialize};
-pub use testing::Tester;
+pub use testing::campaign;
 
 use crate::Catalog;
 use crate::Failure;

@@ -1,121 +1,111 @@
-//! The sweeps that test claims.
+//! Tests claims with a campaign.
+//!
+//! Within its assumptions, a claim has a cell that expects valid runs. Claims with the same settings share that cell. Beyond its
+//! assumptions, a claim has a cell that expects a violation of its checker.
 
-use std::collections::BTreeMap;
-use std::sync::atomic::AtomicBool;
+use std::ops::Range;
 use std::time::Duration;
 
-use ordalia_checker::{Judgement, TestVerdict, Verdict};
-use ordalia_node::Beyond;
-use ordalia_sim::{Go, try_sweep};
+use ordalia_campaign::{Cell, CellSummary, Expectation, Plan, Summary};
+use ordalia_checker::Verdict;
 use ordalia_store::plan::TestPlan;
 
 use super::{Example, Outcome, Row, Tested};
-use crate::Catalog;
-use crate::Failure;
 use crate::run::SimTests;
+use crate::{Catalog, Failure};
 
 /// The length of each load.
 pub(super) const TIME_LIMIT: Duration = Duration::from_secs(10);
+
 /// Beyond its assumptions a claim must fail within this number of seeds. The search ends at the first failure. Most come
 /// within ten seeds, but some need a rare order of events.
 pub(super) const SEEDS_BEYOND: u64 = 5_000;
 
-/// The verdict of each seed.
-type Verdicts = BTreeMap<u64, TestVerdict>;
+/// The campaign that tests these claims, with `seeds` within their assumptions.
+///
+/// # Errors
+/// Fails if a claim names an option, a workload or a fault that does not exist, or if there are too many seeds.
+pub fn campaign(catalog: &Catalog, rows: &[&Row], seeds: &Range<u64>) -> Result<Plan, Failure> {
+    let mut cells: Vec<Cell> = Vec::new();
+    for row in rows {
+        let checker = row.claim.checker.to_owned();
+        let name = row.cell_within();
+        if !cells.iter().any(|cell| cell.name == name) {
+            let plan = TestPlan { time_limit: Some(TIME_LIMIT), seeds: seeds.clone().into(), ..row.plan(row.claim.options)? };
+            cells.push(Cell::new(&name, plan));
+        }
+        for cell in cells.iter_mut().filter(|cell| cell.name == name) {
+            cell.expect.get_or_insert_default().checkers.push(checker.clone());
+        }
+        if let Some(plan) = row.plan_beyond()? {
+            let expectation = Expectation { checkers: vec![checker], ..Expectation::any_violation() };
+            cells.push(Cell { name: row.cell_beyond(), plan, expect: Some(expectation) });
+        }
+    }
 
-/// Runs the sweeps that test claims. Claims with the same settings share a sweep.
-pub struct Tester<'a> {
-    catalog: &'a Catalog,
-    seeds: u64,
-    jobs: usize,
-    /// The last sweep within assumptions. Most claims of a target share it.
-    last: Option<(TestPlan, Verdicts)>,
+    for cell in &cells {
+        SimTests::with_all_workloads(catalog, &cell.plan)?;
+    }
+    let jobs = cells.iter().map(|cell| cell.plan.seeds.len()).fold(0, u64::saturating_add);
+    if !(1..=Plan::MAX_JOBS).contains(&jobs) {
+        return Err(Failure::usage(format!("expected claims with 1 to {} tests, found {jobs}", Plan::MAX_JOBS)));
+    }
+    Ok(Plan::new("claims", cells))
 }
 
-impl<'a> Tester<'a> {
-    /// Creates a tester that runs this number of seeds within the assumptions, `jobs` of them in parallel.
-    pub fn new(catalog: &'a Catalog, seeds: u64, jobs: usize) -> Self {
-        Self { catalog, seeds, jobs, last: None }
+impl Row {
+    fn cell_within(&self) -> String {
+        format!("sim {} · {}", self.name(), self.claim.workload.unwrap_or("all workloads"))
     }
 
-    /// Tests one claim.
-    ///
-    /// # Errors
-    /// Fails if the claim names an option, a workload or a fault that does not exist.
-    pub fn test(&mut self, row: &Row) -> Result<Tested, Failure> {
-        let plan = TestPlan { time_limit: Some(TIME_LIMIT), ..row.plan(row.claim.options)? };
-        let tests = SimTests::with_all_workloads(self.catalog, &plan)?;
-        let verdicts = match self.last.take() {
-            Some((last, verdicts)) if last == plan => verdicts,
-            _ => self.sweep(&tests, self.seeds, |_| false)?,
-        };
-        let within = outcome(&tests, &verdicts, row.claim.checker);
-        self.last = Some((plan, verdicts));
-        let beyond = row.claim.beyond.map(|beyond| self.test_beyond(row, beyond)).transpose()?;
-        Ok(Tested { target: row.name(), claim: row.claim.about.to_owned(), within, beyond })
+    fn cell_beyond(&self) -> String {
+        format!("sim {} · beyond the assumptions · {}", self.name(), self.claim.about)
     }
 
-    fn test_beyond(&self, row: &Row, beyond: Beyond) -> Result<Outcome, Failure> {
-        let checker = row.claim.checker;
-        let is_invariant = (row.target.topology.invariants)().iter().any(|info| info.name == checker);
-        let plan = TestPlan {
+    /// The tests that must break the claim. `None` if no fault is known to.
+    fn plan_beyond(&self) -> Result<Option<TestPlan>, Failure> {
+        let Some(beyond) = self.claim.beyond else { return Ok(None) };
+        let checker = self.claim.checker;
+        let is_invariant = (self.target.topology.invariants)().iter().any(|info| info.name == checker);
+        Ok(Some(TestPlan {
             time_limit: Some(TIME_LIMIT),
+            seeds: (0..SEEDS_BEYOND).into(),
             faults: Some(beyond.faults.to_owned()),
             beyond_assumptions: true,
             // Another invariant would end the run too early.
             no_invariants: !is_invariant,
             invariant: is_invariant.then(|| checker.to_owned()),
-            ..row.plan(beyond.options)?
-        };
-        let tests = SimTests::with_all_workloads(self.catalog, &plan)?;
-        let fails = |verdict: &TestVerdict| violation(verdict, checker).is_some();
-        let mut verdicts = self.sweep(&tests, SEEDS_BEYOND, fails)?;
-        // Later seeds ran only because they began in parallel.
-        let first = verdicts.iter().find(|(_, verdict)| fails(verdict)).map_or(u64::MAX, |(seed, _)| *seed);
-        verdicts.retain(|seed, _| *seed <= first);
-        Ok(outcome(&tests, &verdicts, checker))
+            ..self.plan(beyond.options)?
+        }))
     }
 
-    fn sweep(
-        &self,
-        tests: &SimTests,
-        seeds: u64,
-        stops: impl Fn(&TestVerdict) -> bool,
-    ) -> Result<Verdicts, Failure> {
-        let check = |seed| -> Result<_, Failure> {
-            let (mut verdict, _) = tests.test(seed).check(&tests.plan().budget())?;
-            for judgement in verdict.checkers.values_mut() {
-                judgement.details.clear();
-            }
-            Ok(verdict)
-        };
-        let mut verdicts = Verdicts::new();
-        try_sweep(0..seeds, self.jobs, &AtomicBool::new(false), check, |seed, verdict| {
-            let go = if stops(&verdict) { Go::Stop } else { Go::On };
-            verdicts.insert(seed, verdict);
-            go
-        })?;
-        Ok(verdicts)
+    /// Takes the results of this claim from the summary of a [`campaign`], if that has tested it.
+    pub fn add_results(&mut self, summary: &Summary) {
+        let find = |name: String| summary.cells.iter().find(|cell| cell.cell.name == name);
+        let Some(within) = find(self.cell_within()) else { return };
+        self.tested = Some(Tested {
+            target: self.name(),
+            claim: self.claim.about.to_owned(),
+            within: outcome(within, self.claim.checker),
+            beyond: find(self.cell_beyond()).map(|cell| outcome(cell, self.claim.checker)),
+        });
     }
 }
 
-fn violation<'a>(verdict: &'a TestVerdict, checker: &str) -> Option<&'a Judgement> {
-    verdict.checkers.get(checker).filter(|judgement| judgement.valid == Verdict::Invalid)
-}
-
-/// A seed shows that a claim holds only if its checker ran, and the whole run is valid.
-fn outcome(tests: &SimTests, verdicts: &Verdicts, checker: &str) -> Outcome {
-    let holds =
-        |verdict: &TestVerdict| verdict.valid == Verdict::Valid && verdict.checkers.contains_key(checker);
-    let unknown =
-        verdicts.values().filter(|verdict| !holds(verdict) && violation(verdict, checker).is_none());
-    let example = |(seed, verdict): (&u64, &TestVerdict)| {
-        let reason = violation(verdict, checker)?.main_finding().map(ToString::to_string).unwrap_or_default();
-        Some(Example { seed: *seed, command: tests.test(*seed).command.unwrap_or_default(), reason })
-    };
-    Outcome {
-        seeds: verdicts.len() as u64,
-        unknown: unknown.count() as u64,
-        violation: verdicts.iter().find_map(example),
+/// What a cell has shown about the claim of a checker. A seed shows that the claim holds only if the whole run is valid.
+fn outcome(cell: &CellSummary, checker: &str) -> Outcome {
+    let finding = cell.findings.iter().find(|finding| finding.checker == checker && finding.verdict == Verdict::Invalid);
+    let violation = finding.map(|finding| Example {
+        seed: finding.first.seed,
+        command: finding.first.repeat.clone(),
+        reason: finding.first.why.clone(),
+    });
+    // After the violation that a cell expects, later seeds ran only because they began in parallel.
+    if let Some(detection) = &cell.detection
+        && cell.cell.expected_violation().is_some()
+    {
+        return Outcome { seeds: detection.runs, unknown: 0, violation };
     }
+    let violated = finding.map_or(0, |finding| finding.count);
+    Outcome { seeds: cell.runs(), unknown: cell.runs() - cell.valid - violated, violation }
 }

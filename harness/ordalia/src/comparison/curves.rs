@@ -1,10 +1,10 @@
 //! Repeats a comparison for each value of a setting.
 
-use std::sync::atomic::AtomicBool;
+use std::ops::ControlFlow;
 
+use ordalia_campaign::pool;
 use ordalia_checker::Verdict;
 use ordalia_runner::Observer;
-use ordalia_sim::Go;
 use ordalia_store::metrics::comparison::Entry;
 use ordalia_store::metrics::curves::{CurveRun, Curves, Predicted};
 use ordalia_store::plan::{Mode, TestPlan, unknown};
@@ -14,14 +14,7 @@ use super::conditions::Conditions;
 use super::side::{self, Side};
 use super::{By, Directory, Sides};
 use crate::Failure;
-use crate::sweep::processors;
-
-/// The comparison for one value of the setting.
-struct Step {
-    value: u64,
-    sides: Vec<Side>,
-    conditions: Conditions,
-}
+use super::seeds::{FinishedSeed, Progress, Step};
 
 impl Sides<'_> {
     /// Compares the sides for each value of a setting. `trade_off` names two metrics to draw against each other. Of
@@ -42,28 +35,25 @@ impl Sides<'_> {
         let mut curves = self.without_runs(by, trade_off, &sides, &steps);
         let directory = Directory::create(self.results)?;
         observer.note(&format!("the page grows with each value: {}", directory.page().display()));
-        for step in steps.iter().take_while(|_| !*interrupted.borrow()) {
-            observer.note(&format!("{} {}", by.setting, step.value));
+        let mut progress = self.open_progress(&sides, &steps[0].conditions, Some(by), observer)?;
+        let seeds = self.plan.seeds.range().unwrap_or_default();
+        for (step, &value) in steps.iter().zip(&by.values) {
+            observer.note(&format!("{} {value}", by.setting));
             if self.plan.mode == Mode::Sim {
-                self.add_simulated(step, &directory, interrupted, &mut curves.runs)?;
+                self.add_simulated(step, &directory, &mut progress, interrupted, &mut curves.runs)?;
             } else {
-                let destination = (&directory, &*format!("{}-", step.value));
-                let seeds = self.plan.seeds.range().unwrap_or_default();
-                let runs = self.make_runs(
-                    &step.sides,
-                    &step.conditions,
-                    destination,
-                    &seeds,
-                    observer,
-                    interrupted,
-                )?;
-                curves
-                    .runs
-                    .extend(runs.entries.into_iter().map(|(entry, _)| CurveRun::new(step.value, entry)));
+                let runs = self.make_runs(step, seeds.clone(), &directory, &mut progress, observer, interrupted)?;
+                for (entry, _) in runs.entries {
+                    curves.runs.push(CurveRun::new(value, entry));
+                }
             }
             directory.write_curves(&summarized(curves.clone(), &steps, false))?;
         }
-        let curves = summarized(curves, &steps, !*interrupted.borrow());
+        curves.runs.sort_by_key(|run| (run.value, run.seed, run.side));
+        let planned = self.plan.seeds.len().saturating_mul((steps.len() * sides.len()) as u64);
+        let is_complete = curves.runs.len() as u64 == planned;
+        let curves = summarized(curves, &steps, is_complete);
+        progress.finish_unless(*interrupted.borrow())?;
         directory.write_curves(&curves)?;
         directory.point_latest(self.results)?;
         check_trade_off(&curves, &directory)?;
@@ -100,7 +90,7 @@ impl Sides<'_> {
         let (sides, _) = side::sides(&with_value, texts.len())?;
         let conditions = Conditions::new(self.catalog, with_value.plan, &sides, notes)?;
         conditions.schedule(self.plan.seeds.get(0).unwrap_or_default())?;
-        Ok(Step { value, sides, conditions })
+        Ok(Step { value: Some(value), sides, conditions })
     }
 
     fn without_runs(
@@ -130,45 +120,49 @@ impl Sides<'_> {
         }
     }
 
-    /// Simulates all seeds of all sides, several at a time.
+    /// Simulates the seeds of a step that no earlier process has finished, and adds the runs of all its seeds to `runs`.
     fn add_simulated(
         &self,
-        Step { value, sides, conditions }: &Step,
+        step: &Step,
         directory: &Directory,
+        progress: &mut Progress,
         interrupted: &watch::Receiver<bool>,
         runs: &mut Vec<CurveRun>,
     ) -> Result<(), Failure> {
-        let budget = self.plan.budget();
-        for seed in self.plan.seeds.iter().take_while(|_| !*interrupted.borrow()) {
-            let schedule = conditions.schedule(seed)?;
-            let test = |side| self.simulated_test(side, &sides[0], conditions, seed, &schedule);
-            let tests = sides.iter().map(test).collect::<Result<Vec<_>, _>>()?;
-            let mut results = std::collections::BTreeMap::new();
-            let measure = |side: u64| tests[side as usize].measured(&budget);
-            ordalia_sim::sweep(
-                0..tests.len() as u64,
-                processors(),
-                &AtomicBool::new(false),
-                measure,
-                |side, result| {
-                    results.insert(side as usize, result);
-                    Go::On
-                },
-            )?;
-            for (side, result) in results {
-                let (verdict, metrics, info) = result?;
-                let is_first = !runs.iter().any(|run| run.side == side && run.verdict == verdict.valid);
-                let directory = match is_first && verdict.valid != Verdict::Valid {
-                    true => directory.relative(&self.store(&tests[side])?),
-                    false => String::new(),
-                };
-                runs.push(CurveRun::new(
-                    *value,
-                    Entry { side, info, schedule: schedule.clone(), verdict, metrics, directory },
-                ));
-            }
+        let Progress { checkpoint, earlier } = progress;
+        for line in earlier.values().filter(|line| line.value == step.value) {
+            runs.extend(line.measured.iter().filter(|run| run.side < step.sides.len()).cloned());
         }
-        Ok(())
+
+        let budget = self.plan.budget();
+        let measure = |seed: &u64| {
+            let schedule = step.conditions.schedule(*seed)?;
+            let mut measured = Vec::new();
+            for (position, side) in step.sides.iter().enumerate() {
+                let test = self.simulated_test(side, &step.sides[0], &step.conditions, *seed, &schedule)?;
+                let (verdict, metrics, info) = test.measured(&budget)?;
+                let schedule = schedule.clone();
+                let entry = Entry { side: position, info, schedule, verdict, metrics, directory: String::new() };
+                measured.push((CurveRun::new(step.value.unwrap_or_default(), entry), test));
+            }
+            Ok(measured)
+        };
+        let waiting = self.plan.seeds.iter().filter(|seed| !earlier.contains_key(&(step.value, *seed)));
+        let jobs = waiting.take_while(|_| self.may_go_on(interrupted));
+        pool::run_each(jobs, self.jobs, measure, |seed, of_seed| {
+            let mut measured = Vec::new();
+            for (mut run, test) in of_seed {
+                let is_first = !runs.iter().any(|other| other.side == run.side && other.verdict == run.verdict);
+                if is_first && run.verdict != Verdict::Valid {
+                    run.directory = directory.relative(&self.store(&test)?);
+                }
+                run.metrics.retain(|metric| metric.value.is_finite());
+                measured.push(run);
+            }
+            runs.extend(measured.iter().cloned());
+            checkpoint.add(&FinishedSeed { value: step.value, seed, stored: Vec::new(), measured })?;
+            Ok(ControlFlow::Continue(()))
+        })
     }
 }
 

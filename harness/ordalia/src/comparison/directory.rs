@@ -58,12 +58,12 @@ impl Directory {
     }
 
     /// The directory with a link to each run.
-    pub(super) fn links(&self) -> PathBuf {
+    fn links(&self) -> PathBuf {
         self.root.join("runs")
     }
 
     /// Makes the link to a run, unless it exists.
-    pub(super) fn link(&self, side: usize, seed: u64, run: &RunDirectory) -> Result<(), Failure> {
+    fn link(&self, side: usize, seed: u64, run: &RunDirectory) -> Result<(), Failure> {
         let link = self.links().join(format!("seed-{seed}-side-{}", side + 1));
         if !link.is_symlink() {
             // Joining an absolute path does not change it.

@@ -9,13 +9,13 @@ mod curves;
 mod directory;
 mod environment;
 mod runs;
+mod seeds;
 mod shards;
 mod side;
 mod stored;
 
-use std::ops::Range;
 use std::path::Path;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 pub use by::By;
 use conditions::Conditions;
@@ -23,18 +23,17 @@ pub use directory::Directory;
 pub use environment::SimEnvironment;
 use ordalia_checker::Verdict;
 use ordalia_runner::Observer;
-use ordalia_store::metrics::comparison::{Comparison, Entry, Unit, Unlike, compare};
+use ordalia_store::metrics::comparison::{Comparison, Entry,  Unlike, compare};
 use ordalia_store::metrics::metrics_of;
 use ordalia_store::plan::{Command, Mode, TestPlan, span};
 use ordalia_store::record::{RunDirectory, RunInfo, read_json};
 pub use shards::{ComparisonSettings, MergedComparison, merge};
-use side::Side;
+use seeds::Step;
 pub use stored::stored;
 use tokio::sync::watch;
 
 use crate::Catalog;
 use crate::Failure;
-use crate::run::info_of;
 
 /// The settings of a comparison, with the targets to compare.
 pub struct Sides<'a> {
@@ -50,6 +49,12 @@ pub struct Sides<'a> {
     pub environment: SimEnvironment,
     /// The directory for stored runs.
     pub results: &'a Path,
+    /// How many seeds run in parallel. Real runs that share a machine disturb each other's metrics.
+    pub jobs: usize,
+    /// No seed begins after this time.
+    pub deadline: Option<Instant>,
+    /// True to begin anew, even if an unfinished comparison could be resumed.
+    pub fresh: bool,
 }
 
 /// The runs of a comparison.
@@ -87,77 +92,21 @@ impl Sides<'_> {
             observer.note(note);
         }
         let directory = Directory::create(self.results)?;
-        let mut later = Command::new([self.catalog.program(), "compare"]);
-        later.flag_if("--results", (self.results != Path::new("results")).then(|| self.results.display()));
-        later.flag("--runs", directory.links().display());
-        observer.note(&format!("if this is cut off, make the page of the finished runs with: {later}/*"));
+        let mut progress = self.open_progress(&sides, &conditions, None, observer)?;
         if self.warm_up.is_some() {
             self.warm_up(&sides, &conditions, observer, interrupted)?;
         }
         let seeds = self.plan.seeds.range().unwrap_or_default();
-        let runs = self.make_runs(&sides, &conditions, (&directory, ""), &seeds, observer, interrupted)?;
+        let step = Step { value: None, sides, conditions };
+        let runs = self.make_runs(&step, seeds, &directory, &mut progress, observer, interrupted)?;
         let directories: Vec<RunDirectory> = runs.entries.iter().map(|(_, run)| run.clone()).collect();
         let comparison = runs.compare(&directory, self.results, Verdict::Valid)?;
         // All commands can read compressed histories.
         for run in &directories {
             run.compress().map(drop)?;
         }
+        progress.finish_unless(*interrupted.borrow())?;
         Ok((comparison, directory))
-    }
-
-    /// Makes the runs of the seeds in `range`: for each seed one run of each side. Each seed starts with another side. The names of the
-    /// stored schedules begin with `prefix`.
-    fn make_runs(
-        &self,
-        sides: &[Side],
-        conditions: &Conditions,
-        (directory, prefix): (&Directory, &str),
-        range: &Range<u64>,
-        observer: &dyn Observer,
-        interrupted: &watch::Receiver<bool>,
-    ) -> Result<Runs, Failure> {
-        let mut entries = Vec::new();
-        let seeds = self.plan.seeds.iter().enumerate().filter(|(_, seed)| range.contains(seed));
-        let count = self.plan.seeds.len().min(range.end - range.start);
-        for (at, (position, seed)) in seeds.enumerate() {
-            let schedule = conditions.schedule(seed)?;
-            let path = directory.keep_schedule(&format!("{prefix}{seed}"), &schedule)?;
-            let mut of_seed = Vec::new();
-            for turn in 0..sides.len() {
-                let number = (position + turn) % sides.len();
-                let side = &sides[number];
-                observer.note(&format!("seed {seed} ({} of {count}), {}", at + 1, side.name));
-                let run = match self.plan.mode {
-                    Mode::Sim => {
-                        self.store(&self.simulated_test(side, &sides[0], conditions, seed, &schedule)?)?
-                    }
-                    Mode::Real => self.real(side, conditions, seed, &path, observer, interrupted)?,
-                };
-                // A run that was interrupted cannot be compared.
-                if *interrupted.borrow() {
-                    break;
-                }
-                let entry = entry(number, info_of(&run)?, &run, directory.relative(&run))?;
-                observer.note(&line(&side.name, seed, &entry));
-                let done = at * sides.len() + turn + 1;
-                let all = count.saturating_mul(sides.len() as u64);
-                observer.tested(&side.name, entry.verdict.valid, done as u64, all);
-                of_seed.push((entry, run));
-            }
-            if *interrupted.borrow() {
-                break;
-            }
-            if prefix.is_empty() {
-                for (entry, run) in &of_seed {
-                    directory.link(entry.side, seed, run)?;
-                }
-            }
-            entries.append(&mut of_seed);
-        }
-        let names = sides.iter().map(|side| side.name.clone()).collect();
-        let notes = conditions.notes.clone();
-        let interrupted = *interrupted.borrow();
-        Ok(Runs { names, entries, notes, interrupted, command: self.command().to_string() })
     }
 
     /// The command that repeats the comparison.
@@ -191,16 +140,6 @@ fn entry(side: usize, info: RunInfo, run: &RunDirectory, directory: String) -> R
     })
 }
 
-/// A line for a run that is done.
-fn line(side: &str, seed: u64, entry: &Entry) -> String {
-    let metrics = &entry.metrics;
-    let p99 = metrics.latency.map_or("–".to_owned(), |all| Unit::Microseconds.text(all.invocation.p99_us));
-    let unavailable = Unit::Milliseconds.text(metrics.unavailable_ms as f64);
-    let verdict = entry.verdict.valid;
-    let ok = Unit::PerSecond.text(metrics.ok_per_s);
-    format!("seed {seed}, {side}: {verdict}, {ok} ok, p99 {p99}, unavailable {unavailable}")
-}
-
 impl Runs {
     /// Compares the sides, and writes `compare.json` and the page. The verdict is at least `least`.
     fn compare(self, directory: &Directory, results: &Path, least: Verdict) -> Result<Comparison, Failure> {
@@ -216,7 +155,7 @@ impl Runs {
         let mut comparison = compare(&names, entries).map_err(refused)?;
         comparison.verdict = comparison.verdict.max(least);
         if interrupted {
-            notes.push("Interrupted: only seeds with a run of every side are compared.".to_owned());
+            notes.push("Interrupted, or out of time: only seeds with a run of every side are compared.".to_owned());
             comparison.verdict = comparison.verdict.max(Verdict::Unknown);
         }
         notes.append(&mut comparison.notes);

@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
 use super::conditions::Conditions;
+use super::seeds::Step;
 use super::{Directory, Runs, Sides, entry, side};
 use crate::run::info_of;
 use crate::shard::{
@@ -61,6 +62,23 @@ impl TestResult for Pair {
 type Notes = Vec<String>;
 
 impl Sides<'_> {
+    /// Defines `shards` shards of this comparison.
+    ///
+    /// # Errors
+    /// Fails if the sides cannot be compared, or if this executable or a file that a side names cannot be read.
+    pub fn definition(&self, shards: u32) -> Result<Definition, Failure> {
+        let (sides, notes) = side::sides(self, 2)?;
+        let conditions = Conditions::new(self.catalog, self.plan.clone(), &sides, notes)?;
+        let settings = ComparisonSettings {
+            sides: sides.iter().map(|side| side.name.clone()).collect(),
+            plan: TestPlan { seeds: Seeds::default(), ..conditions.plan },
+            seeds: self.plan.seeds.range().unwrap_or_default(),
+            command: self.command().to_string(),
+        };
+        let plans: Vec<TestPlan> = sides.iter().map(|side| side.plan(&settings.plan)).collect();
+        Definition::new(Tests::Comparison(Box::new(settings)), shards, &plans)
+    }
+
     /// Makes the runs of one shard, and publishes them. When `interrupted` becomes true, it publishes the complete pairs so far.
     ///
     /// # Errors
@@ -76,30 +94,18 @@ impl Sides<'_> {
         for note in &conditions.notes {
             observer.note(note);
         }
-        let settings = ComparisonSettings {
-            sides: sides.iter().map(|side| side.name.clone()).collect(),
-            plan: TestPlan { seeds: Seeds::default(), ..conditions.plan.clone() },
-            seeds: self.plan.seeds.range().unwrap_or_default(),
-            command: self.command().to_string(),
-        };
-        let own = assignment.shard.part(&settings.seeds);
-        let plans: Vec<TestPlan> = sides.iter().map(|side| side.plan(&settings.plan)).collect();
-        let definition =
-            Definition::new(Tests::Comparison(Box::new(settings)), assignment.shard.count(), &plans)?;
-        let worker = Worker::begin(assignment, definition, false)?;
+        let own = assignment.shard.part(&self.plan.seeds.range().unwrap_or_default());
+        let worker = Worker::begin(assignment, self.definition(assignment.shard.count())?)?;
         let work = worker.directory();
         let here = Sides { plan: self.plan.clone(), results: &work, ..*self };
+        // The journal is removed with the work directory.
+        let mut progress = here.open_progress(&sides, &conditions, None, observer)?;
         if self.warm_up.is_some() {
             here.warm_up(&sides, &conditions, observer, interrupted)?;
         }
-        let runs = here.make_runs(
-            &sides,
-            &conditions,
-            (&Directory::create(&work)?, ""),
-            &own,
-            observer,
-            interrupted,
-        )?;
+        let step = Step { value: None, sides, conditions };
+        let directory = Directory::create(&work)?;
+        let runs = here.make_runs(&step, own.clone(), &directory, &mut progress, observer, interrupted)?;
         for (_, run) in &runs.entries {
             run.compress().map(drop)?;
         }
@@ -110,7 +116,6 @@ impl Sides<'_> {
             planned: own.end - own.start,
             runs: pairs.iter().flat_map(|pair| &pair.runs).map(String::as_str).collect(),
             interrupted: runs.interrupted,
-            is_resumable: false,
         };
         worker.publish(&outcome, &|text| observer.note(text))
     }

@@ -64,7 +64,7 @@ pub(crate) fn check_length(plan: &TestPlan, nodes: usize, profile: &Profile) -> 
     let interval_ms = span::in_ms(plan.real_fault_interval()).clamp(10, longest);
     let faults = span::in_ms(plan.time_limit()) / interval_ms;
     // A fault takes about 100 bytes, and 12 for each link that it names: half of them on average.
-    let names_links = !profile.presets.is_empty() || profile.kinds.keys().any(|kind| kind.is_of_links());
+    let names_links = !profile.presets.is_empty() || profile.all_kinds().iter().any(|kind| kind.is_of_links());
     let links = if names_links { (nodes * nodes / 2) as u64 } else { 0 };
     let size = faults.saturating_mul(100 + 12 * links);
     if size <= MAX_SCHEDULE {
@@ -102,7 +102,7 @@ pub(crate) fn random_schedule(
 /// The error for faults of which none is possible.
 fn impossible_faults(plan: &TestPlan, nodes: u16, profile: &Profile) -> Failure {
     let faults = plan.faults.clone().unwrap_or_else(|| profile.to_string());
-    if profile.kinds.is_empty() && profile.presets.is_empty() {
+    if profile.all_kinds().is_empty() {
         return Failure::wrong(
             "faults",
             format!("{faults:?} only says when faults begin; add a kind, as in kill,{faults}"),

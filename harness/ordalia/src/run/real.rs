@@ -301,7 +301,8 @@ pub(super) fn generate(
 /// Whether the nodes of the first group are connected to each other.
 fn has_inner_links(target: &dyn Target, nodes: u16, groups: &[Group]) -> bool {
     let all = NodeId::all(nodes);
-    let first = groups.first().map_or(&[][..], |group| &group.nodes);
+    let sets = Group::replica_sets(groups);
+    let first = sets.first().map_or(&[][..], |group| &group.nodes);
     let is_linked =
         |node: &NodeId| target.layout().neighbours(*node, &all).iter().any(|peer| first.contains(peer));
     first.iter().any(is_linked)

@@ -2,7 +2,7 @@
 //! claim to tolerate them.
 
 use ordalia_nemesis::{FaultKind, Schedule, Scope};
-use ordalia_node::{Group, NodeConfig, NodeId, Reconfigure};
+use ordalia_node::{ NodeConfig, NodeId, Reconfigure};
 #[cfg(feature = "real")]
 use ordalia_runner::target::Target;
 use ordalia_store::plan::TestPlan;
@@ -33,7 +33,7 @@ pub(crate) fn simulated(entry: &TargetEntry, plan: &TestPlan) -> Scope {
     }
     Scope::new(&kinds, assumes, nodes.iter().any(has_neighbours))
         .supporting(support)
-        .electing(!Group::electing(&groups).is_empty())
+        .with_groups(groups)
         .beyond(plan.beyond_assumptions)
 }
 
@@ -46,7 +46,7 @@ pub(crate) fn real(target: &dyn Target, default_nodes: u16, plan: &TestPlan) -> 
     let info = target.info();
     Scope::new(&info.faults, info.fault_model.assumes, has_links)
         .supporting(info.support)
-        .electing(!Group::electing(&groups).is_empty())
+        .with_groups(groups)
         .beyond(plan.beyond_assumptions)
 }
 

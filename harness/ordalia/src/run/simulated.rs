@@ -137,6 +137,14 @@ impl SimTest {
         Self { settings: settings.clone(), command: None, ..self.clone() }
     }
 
+    /// The same test without its planted bugs.
+    #[must_use]
+    pub fn without_bugs(&self) -> Self {
+        let mut settings = self.settings.clone();
+        settings.target.bugs.clear();
+        self.with(&settings)
+    }
+
     /// Simulates the test without checking it. `watch` selects what is recorded in addition to the history.
     ///
     /// # Errors

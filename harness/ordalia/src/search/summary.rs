@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_checker::Verdict;
-use serde::Serialize;
+use ordalia_campaign::junit::TestCase;
+use serde::{Deserialize, Serialize};
 
 use super::Tested;
 
@@ -28,22 +29,44 @@ pub struct Searched {
     pub never_fired: BTreeSet<String>,
     /// The triggers of the target file for which no fault has waited.
     pub not_awaited: BTreeSet<String>,
-    /// The number of kinds of log lines and changes of the cluster that were seen.
-    pub features: usize,
+    /// The time until the last test ended, in milliseconds.
+    pub wall_ms: u64,
     /// Whether the search was interrupted before a finding. The same search then goes on.
     pub is_interrupted: bool,
 }
 
 /// What a search is expected to try.
-#[derive(Debug)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct Expected {
     /// The profiles of the target. Empty if the search was not to choose faults.
-    pub profiles: BTreeSet<&'static str>,
+    pub profiles: BTreeSet<String>,
     /// The triggers that the target file declares.
     pub triggers: Vec<String>,
 }
 
 impl Searched {
+    /// The whole search as one test case with this name.
+    pub fn test_case(&self, name: &str) -> TestCase {
+        let mut case = TestCase::new(name, self.wall_ms as f64 / 1e3);
+        for tested in self.finding.iter().chain(&self.unknown) {
+            let title = format!("seed {} is {}", tested.seed, tested.verdict);
+            let mut details = tested.why.clone().unwrap_or_default();
+            if let Some(run) = &tested.run {
+                details += &format!("\nrun: {}", run.display());
+            }
+            case.add_problem(tested.verdict, &title, &details);
+        }
+        if self.finding.is_none() {
+            for what in &self.not_tested {
+                case.add_problem(Verdict::Unknown, "not tested", what);
+            }
+        }
+        if self.is_interrupted {
+            case.add_problem(Verdict::Unknown, "interrupted", "the same command goes on");
+        }
+        case
+    }
+
     pub(super) fn new(tests: &[Tested], expected: &Expected, is_interrupted: bool) -> Self {
         let mut profiles = BTreeMap::new();
         let mut effective = BTreeMap::<_, u64>::new();
@@ -82,7 +105,7 @@ impl Searched {
                 .filter(|(_, has_fired)| !has_fired)
                 .map(|(name, _)| name.clone())
                 .collect(),
-            features: tests.iter().map(|tested| tested.new.len()).sum(),
+            wall_ms: tests.last().map_or(0, |last| last.after_ms),
             is_interrupted,
         }
     }
@@ -93,7 +116,7 @@ fn not_tested(tests: &[Tested], effective: &BTreeMap<String, u64>, expected: &Ex
     let mut all =
         Vec::from_iter(missed.map(|(kind, _)| format!("no {kind} fault had an effect in any test")));
     let is_untried = |name: &&str| tests.iter().all(|tested| tested.profile != *name);
-    let untried = Vec::from_iter(expected.profiles.iter().copied().filter(is_untried));
+    let untried = Vec::from_iter(expected.profiles.iter().map(String::as_str).filter(is_untried));
     if tests.is_empty() || !expected.profiles.is_empty() && effective.is_empty() {
         all.push("no test with faults was completed; give the search more time".to_owned());
     } else if !untried.is_empty() {
@@ -110,31 +133,17 @@ fn not_tested(tests: &[Tested], effective: &BTreeMap<String, u64>, expected: &Ex
 
 #[cfg(test)]
 mod tests {
-    use super::super::state::weight;
     use super::*;
 
     fn valid(kills: u64, has_fired: bool) -> Tested {
         let effective = [("kill".to_owned(), kills)].into();
         let triggers = [("elected".to_owned(), has_fired)].into();
-        let profile = "mixed".to_owned();
-        let new = BTreeSet::new();
-        Tested {
-            seed: 0,
-            profile,
-            verdict: Verdict::Valid,
-            why: None,
-            run: None,
-            after_ms: 0,
-            new,
-            effective,
-            triggers,
-            has_compared_states: None,
-        }
+        Tested { verdict: Verdict::Valid, effective, triggers, ..Tested::new(0, "mixed", 0) }
     }
 
     fn searched(tests: &[Tested], is_interrupted: bool) -> Searched {
         let expected =
-            Expected { profiles: ["mixed"].into(), triggers: vec!["elected".into(), "other".into()] };
+            Expected { profiles: ["mixed".to_owned()].into(), triggers: vec!["elected".into(), "other".into()] };
         Searched::new(tests, &expected, is_interrupted)
     }
 
@@ -165,16 +174,5 @@ mod tests {
         assert_eq!(Vec::from_iter(searched(&[valid(1, false)], false).never_fired), ["elected"]);
         assert_eq!(Vec::from_iter(searched(&[valid(1, false)], false).not_awaited), ["other"]);
         assert!(searched(&[valid(1, true), valid(1, false)], false).never_fired.is_empty());
-    }
-
-    #[test]
-    fn a_profile_that_finds_nothing_new_is_chosen_less_often() {
-        let old = valid(1, true);
-        let new = Tested { new: [1].into(), ..valid(1, true) };
-        let percent = |tests: &[Tested]| (100.0 * weight(tests, "mixed")) as u32;
-        assert_eq!(
-            [percent(&[]), percent(&vec![old.clone(); 9]), percent(&[old.clone(), old, new])],
-            [100, 33, 55]
-        );
     }
 }

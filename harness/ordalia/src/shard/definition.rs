@@ -1,8 +1,6 @@
 //! What all shards must agree on.
 
-use std::collections::BTreeSet;
 use std::fmt;
-use std::path::Path;
 use std::str::FromStr;
 
 use ordalia_campaign::CampaignSettings;
@@ -15,6 +13,8 @@ use serde::{Deserialize, Serialize};
 use super::SweepSettings;
 use crate::Failure;
 use crate::comparison::ComparisonSettings;
+use crate::resume::input_checksums;
+use crate::search::SearchSettings;
 
 /// The tests of all shards together, by the command that runs them.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -35,6 +35,8 @@ pub enum Tests {
     Sweep(Box<SweepSettings>),
     /// A comparison of several sides.
     Comparison(Box<ComparisonSettings>),
+    /// A search with real processes.
+    Search(Box<SearchSettings>),
 }
 
 /// The settings of a set of shards as this program sees them, ready to be stored and compared.
@@ -64,6 +66,7 @@ impl Definition {
             Tests::Campaign(campaign) | Tests::Gate { campaign, .. } => campaign.name(),
             Tests::Sweep(_) => "sim",
             Tests::Comparison(_) => "compare",
+            Tests::Search(_) => "search",
         };
         let name = name.to_owned();
         let build = binary_checksum();
@@ -76,7 +79,7 @@ impl Definition {
         let plans = Vec::from_iter(plans);
         let has_real_tests = plans.iter().any(|plan| plan.mode == Mode::Real);
         let version = env!("CARGO_PKG_VERSION").to_owned();
-        let inputs = inputs(plans)?;
+        let inputs = input_checksums(plans)?;
         let settings = Settings { format: FORMAT, version, build, shards, inputs, tests };
         let content = serde_json::to_vec(&settings)?;
         Ok(Self {
@@ -91,6 +94,11 @@ impl Definition {
 
     pub(crate) fn with_campaign_file(self, text: &str) -> Self {
         Self { campaign_file: Some(text.to_owned()), ..self }
+    }
+
+    /// The name of the batch: that of a campaign, or else of its command.
+    pub fn name(&self) -> &str {
+        &self.name
     }
 
     /// The name of the directory of the shards: `NAME-CHECKSUM`, followed by the time of the submission if there is one.
@@ -127,35 +135,12 @@ impl Definition {
         if *settings != self.checksum {
             return Err(Failure::usage(format!(
                 "this worker is refused: expected the tests of the submitter, with the checksum {settings}, found {}; the \
-                 campaign's file, or a file that it names, has another content or path here",
+                 campaign's file, a target file or a schedule has another content or path here",
                 self.checksum
             )));
         }
         Ok(())
     }
-}
-
-/// A checksum of this program and of the files that a plan names. If it has changed, earlier results are about another test.
-pub(crate) fn fingerprint(plan: &TestPlan) -> Result<String, RecordError> {
-    Ok(checksum((binary_checksum() + &inputs([plan])?.concat()).as_bytes()))
-}
-
-/// The checksums of the target files, executables and schedules of the plans.
-fn inputs<'a>(plans: impl IntoIterator<Item = &'a TestPlan>) -> Result<Vec<String>, RecordError> {
-    let files = |plan: &'a TestPlan| {
-        let target = TestPlan::is_file(&plan.target).then(|| Path::new(&plan.target));
-        [target, plan.executable.as_deref(), plan.schedule.as_deref()].into_iter().flatten()
-    };
-    let read = |path: &Path| {
-        // The path may come from stored settings, and reading a pipe would wait for ever.
-        let content = match std::fs::metadata(path) {
-            Ok(found) if !found.is_file() => Err(std::io::Error::other("expected a regular file")),
-            _ => std::fs::read(path),
-        };
-        content.map_err(|source| RecordError::Io { path: path.to_owned(), source })
-    };
-    let paths: BTreeSet<&Path> = plans.into_iter().flat_map(files).collect();
-    paths.into_iter().map(|path| Ok(checksum(&read(path)?))).collect()
 }
 
 /// One submission of a campaign to a scheduler. Its text is `STAMP-CHECKSUM-BUILD`, from which a worker knows where its

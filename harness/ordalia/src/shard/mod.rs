@@ -1,4 +1,4 @@
-//! Runs a part of a campaign, a gate, a sweep or a comparison, and merges the parts.
+//! Runs a part of a campaign, a gate, a sweep, a comparison or a search, and merges the parts.
 //!
 //! [`ordalia_campaign::shard`] describes the files. Here a [`Definition`] says what all shards must agree on, a [`Worker`] publishes
 //! the results of one shard, and `import` copies its stored runs to where they are merged.
@@ -11,7 +11,6 @@ mod worker;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-pub(crate) use definition::fingerprint;
 pub use definition::{Definition, Submission, Tests};
 pub(crate) use import::{import, replace_command};
 use ordalia_campaign::shard::{Merged, Shard, ShardError, Storage};
@@ -21,9 +20,7 @@ pub(crate) use worker::Outcome;
 pub use worker::{Published, Worker};
 
 use crate::Failure;
-
-/// Receives a message for the user.
-pub type Note<'a> = &'a dyn Fn(&str);
+pub use crate::resume::Note;
 
 /// Where shards write their results.
 #[derive(Clone)]
@@ -43,6 +40,8 @@ pub struct Assignment {
     pub destination: Destination,
     /// The submission that started this worker; absent if the user or a matrix of CI did.
     pub submission: Option<Submission>,
+    /// True to begin anew, even if an earlier attempt at the shard has left its work directory.
+    pub fresh: bool,
 }
 
 /// Converts an error of shards. All but those of the storage are wrong usage.

@@ -2,7 +2,6 @@
 //! failure, as a sweep on one machine does.
 
 use std::ops::Range;
-use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use ordalia_campaign::shard::{Merged, Shards, TestResult};
@@ -14,8 +13,9 @@ use serde::{Deserialize, Serialize};
 
 use super::worker::Outcome;
 use super::{Assignment, Definition, Note, Published, Tests, Worker, as_failure, note_attempts};
+use crate::resume::Resume;
 use crate::run::SimTests;
-use crate::sweep::{SeedResult, Sweep, Swept};
+use crate::sweep::{SeedResult, Sweep, SweepWatcher, Swept};
 use crate::{Catalog, Failure};
 
 /// All that determines the tests of a sweep and its result.
@@ -54,42 +54,43 @@ impl TestResult for SeedResult {
 }
 
 impl SweepSettings {
-    fn definition(&self, shards: u32) -> Result<Definition, Failure> {
+    /// Defines `shards` shards of this sweep.
+    ///
+    /// # Errors
+    /// Fails if this executable, or the schedule of the plan, cannot be read.
+    pub fn definition(&self, shards: u32) -> Result<Definition, Failure> {
         Definition::new(Tests::Sweep(Box::new(self.clone())), shards, [&self.plan])
     }
 
     fn sweep<'a>(&self, tests: &'a SimTests, seeds: Range<u64>, jobs: usize) -> Sweep<'a> {
         let Self { fail_fast, check_determinism, demands_points, .. } = *self;
-        Sweep { tests, seeds, jobs, time: None, fail_fast, check_determinism, demands_points }
+        Sweep { tests, seeds, jobs, time: None, fail_fast, check_determinism, demands_points, resume: None }
     }
 }
 
-/// Runs the seeds of one shard on `jobs` threads, and publishes their results. `stop` and `on_progress` are those of
-/// [`Sweep::run`].
+/// Runs the seeds of one shard on `jobs` threads, and publishes their results.
 ///
 /// # Errors
 /// Fails if the sweep fails, or if the results cannot be published.
 pub fn sweep_shard(
-    (settings, tests): (&SweepSettings, &SimTests),
+    settings: &SweepSettings,
+    tests: &SimTests,
     assignment: &Assignment,
     jobs: usize,
-    stop: &AtomicBool,
-    on_progress: &dyn Fn(&Swept),
-    note: Note<'_>,
+    watcher: SweepWatcher<'_>,
 ) -> Result<Published, Failure> {
-    let worker = Worker::begin(assignment, settings.definition(assignment.shard.count())?, false)?;
+    let worker = Worker::begin(assignment, settings.definition(assignment.shard.count())?)?;
+    let directory = worker.directory();
     let seeds = assignment.shard.part(&settings.seeds);
-    let mut results = Vec::new();
     let planned = seeds.end - seeds.start;
-    let swept = settings.sweep(tests, seeds, jobs).run_each(stop, &mut |so_far, result| {
-        results.push(result);
-        on_progress(so_far);
-    })?;
-    let Swept { wall_s, assertions, interrupted, .. } = swept;
-    let totals = Totals { wall_s, assertions };
-    let outcome =
-        Outcome { totals, tests: &results, planned, runs: Vec::new(), interrupted, is_resumable: false };
-    worker.publish(&outcome, note)
+    let resume = Some(Resume { directory: &directory, fresh: false });
+    let sweep = Sweep { resume, ..settings.sweep(tests, seeds, jobs) };
+
+    let mut results = Vec::new();
+    let swept = sweep.run_each(watcher, &mut |result| results.push(result.clone()))?;
+    let totals = Totals { wall_s: swept.wall_s, assertions: swept.assertions };
+    let outcome = Outcome { totals, tests: &results, planned, runs: Vec::new(), interrupted: swept.interrupted };
+    worker.publish(&outcome, watcher.note)
 }
 
 /// Merges the shards of a sweep, and returns its tests with the result. The wall time is that of the slowest shard.

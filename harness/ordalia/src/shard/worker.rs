@@ -47,16 +47,9 @@ pub struct Published {
     pub planned: u64,
     /// Whether the worker was interrupted.
     pub interrupted: bool,
-}
-
-impl Published {
     /// The worst verdict of the shard's own tests, and at least unknown if some were not run. What only all shards together can
     /// show, such as coverage points, does not count.
-    pub fn verdict(&self) -> Verdict {
-        let is_complete = self.verdicts.len() as u64 == self.planned && !self.interrupted;
-        let least = if is_complete { Verdict::Valid } else { Verdict::Unknown };
-        self.verdicts.iter().copied().fold(least, Verdict::max)
-    }
+    pub verdict: Verdict,
 }
 
 /// What a worker has to publish.
@@ -67,8 +60,6 @@ pub(crate) struct Outcome<'a, X, T> {
     /// The directories of the runs to upload, relative to the work directory.
     pub runs: Vec<&'a str>,
     pub interrupted: bool,
-    /// Whether another attempt can continue in the work directory if this one was interrupted.
-    pub is_resumable: bool,
 }
 
 impl<X, T> Outcome<'_, X, T> {
@@ -79,13 +70,13 @@ impl<X, T> Outcome<'_, X, T> {
 }
 
 impl Worker {
-    /// Checks that the results can be written, and locks a work directory. With `resumes`, that is the one of an earlier attempt
-    /// that has not published its tests to the same destination, if there is one.
+    /// Checks that the results can be written, and locks a work directory. Unless the assignment is fresh, that is the one of an earlier
+    /// attempt that has not published its tests to the same destination, if there is one.
     ///
     /// # Errors
     /// Fails if the worker differs from its submitter, or if the storage or the work directory cannot be written.
-    pub fn begin(assignment: &Assignment, definition: Definition, resumes: bool) -> Result<Self, Failure> {
-        let Assignment { shard, destination, submission } = assignment;
+    pub fn begin(assignment: &Assignment, definition: Definition) -> Result<Self, Failure> {
+        let Assignment { shard, destination, submission, fresh } = assignment;
         if let Some(submission) = &submission {
             definition.check(submission)?;
         }
@@ -96,7 +87,8 @@ impl Worker {
         let is_repeated = submission.is_none() && set.finished()?.contains(&shard.number());
         let attempt = format!("{:012x}", rand::random::<u64>() >> 16);
         let parent = Path::new(SHARDS).join(&name).join("work");
-        let (work, lock) = match resumes.then(|| abandoned(&local, &parent, *shard, &set)).flatten() {
+        let earlier = if *fresh { None } else { abandoned(&local, &parent, *shard, &set) };
+        let (work, lock) = match earlier {
             Some(found) => found,
             None => create(&local, parent.join(format!("{}.{attempt}", shard.file_name())), &set)?,
         };
@@ -146,10 +138,16 @@ impl Worker {
         for error in &left_out {
             note(&format!("not uploaded, and kept in the work directory: {error}"));
         }
-        if !(outcome.interrupted && outcome.is_resumable) {
+        // Another attempt continues in the work directory of one that was interrupted.
+        if !outcome.interrupted {
             self.finish_work(left_out.is_empty(), note);
         }
-        Ok(Published { address, verdicts, planned: outcome.planned, interrupted: outcome.is_interrupted() })
+        let interrupted = outcome.is_interrupted();
+        let mut verdict = verdicts.iter().copied().max().unwrap_or(Verdict::Valid);
+        if interrupted || (verdicts.len() as u64) < outcome.planned {
+            verdict = verdict.max(Verdict::Unknown);
+        }
+        Ok(Published { address, verdicts, planned: outcome.planned, interrupted, verdict })
     }
 
     fn upload<X: Serialize, T: TestResult>(

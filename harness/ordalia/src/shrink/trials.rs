@@ -1,13 +1,11 @@
 //! Runs the smaller tests with real processes, and keeps their outcomes in a journal.
 
 use std::collections::BTreeMap;
-use std::io;
+use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
-use std::thread::{Builder, ScopedJoinHandle};
 use std::time::{Duration, Instant};
 
-use anyhow::Context;
-use ordalia_campaign::not_valid;
+use ordalia_campaign::{not_valid, pool};
 use ordalia_campaign::shard::checksum;
 use ordalia_checker::{TestVerdict, Verdict};
 use ordalia_history::FaultPhase;
@@ -27,7 +25,7 @@ use super::strategy::{Outcome, Stop, Trial, Trials};
 use super::{Progress, RESULTS, Shrink};
 use crate::Failure;
 use crate::run::RealTest;
-use crate::shard::fingerprint;
+use crate::resume::fingerprint;
 
 const JOURNAL: &str = "trials.jsonl";
 
@@ -65,7 +63,7 @@ impl<'a> RealTrials<'a> {
         let path = ConfinedPath::new(&directory).join(JOURNAL);
         let journal = Journal::open(&path)?;
         let mut lines: Vec<Line> = read_json_lines(&path, "a trial; --fresh begins anew")?;
-        let system = fingerprint(&shrink.plan)?;
+        let system = fingerprint(std::slice::from_ref(&shrink.plan))?;
         lines.retain(|line| line.system == system);
         if !lines.is_empty() {
             on_progress(Progress::Resumed(lines.len()));
@@ -112,43 +110,45 @@ impl<'a> RealTrials<'a> {
     fn run_new(&mut self, trials: &[Trial<'_>]) -> Result<(), Failure> {
         let plans = trials.iter().map(|(test, _)| self.plan(test)).collect::<Result<Vec<_>, _>>()?;
         let shrink = self.shrink;
-        let directory = &self.directory;
-        let interrupted = &self.interrupted;
-        let ran: Vec<_> = std::thread::scope(|scope| {
-            let begin = |plan| {
-                Builder::new().spawn_scoped(scope, move || run_one(shrink, plan, directory, interrupted))
-            };
-            let end = |thread: io::Result<ScopedJoinHandle<'_, _>>| {
-                let thread = thread.context("cannot start a thread for a test")?;
-                thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
-            };
-            Vec::from_iter(plans.iter().map(begin)).into_iter().map(end).collect()
+        let directory = self.directory.clone();
+        let interrupted = self.interrupted.clone();
+        let execute = |position: &usize| Ok(run_one(shrink, &plans[*position], &directory, &interrupted));
+        pool::run_each(0..plans.len(), plans.len(), execute, |position, ran| {
+            self.record(trials[position], ran)?;
+            Ok(ControlFlow::Continue(()))
+        })
+    }
+
+    /// Judges the run of a trial, and adds its outcome to the journal.
+    fn record(
+        &mut self,
+        (test, number): Trial<'_>,
+        ran: Result<Option<(RunDirectory, TestVerdict)>, Failure>,
+    ) -> Result<(), Failure> {
+        let outcome = match ran {
+            Ok(Some((run, verdict))) => self.outcome(test, run, &verdict)?,
+            Ok(None) => return Ok(()),
+            // Until one test has run, the cause is more likely in the setup than in the faults.
+            Err(failure) if self.known.is_empty() => return Err(failure),
+            Err(failure) => Outcome::Undecided(failure.to_string()),
+        };
+
+        let faults: Vec<u64> = test.faults.iter().map(|fault| fault.origin).collect();
+        let fault_ms = test.faults.iter().map(|fault| fault.timed.for_ms).fold(0, u64::saturating_add);
+        let earlier_tries = self.known.range((key(test), 0)..=(key(test), u8::MAX)).count();
+        (self.on_progress)(Progress::Tried {
+            count: self.count() + 1,
+            size: test.into(),
+            faults: &faults,
+            fault_time: Duration::from_millis(fault_ms),
+            tries: earlier_tries + 1,
+            fails: matches!(outcome, Outcome::Failed(_)),
+            undecided: if let Outcome::Undecided(why) = &outcome { Some(why) } else { None },
         });
-        for (&(test, number), ran) in trials.iter().zip(ran) {
-            let outcome = match ran {
-                Ok(Some((run, verdict))) => self.outcome(test, run, &verdict)?,
-                Ok(None) => continue,
-                // Until one test has run, the cause is more likely in the setup than in the faults.
-                Err(failure) if self.known.is_empty() => return Err(failure),
-                Err(failure) => Outcome::Undecided(failure.to_string()),
-            };
-            let why = if let Outcome::Undecided(why) = &outcome { Some(why.as_str()) } else { None };
-            let fails = matches!(outcome, Outcome::Failed(_));
-            (self.on_progress)(Progress::Tried {
-                count: self.count() + 1,
-                size: test.into(),
-                faults: &Vec::from_iter(test.faults.iter().map(|fault| fault.origin)),
-                fault_time: Duration::from_millis(
-                    test.faults.iter().map(|fault| fault.timed.for_ms).fold(0, u64::saturating_add),
-                ),
-                tries: 1 + self.known.range((key(test), 0)..=(key(test), u8::MAX)).count(),
-                fails,
-                undecided: why,
-            });
-            let line = Line { system: self.system.clone(), test: key(test), number, outcome };
-            self.journal.add(&line)?;
-            self.known.insert((line.test, number), line.outcome);
-        }
+
+        let line = Line { system: self.system.clone(), test: key(test), number, outcome };
+        self.journal.add(&line)?;
+        self.known.insert((line.test, number), line.outcome);
         Ok(())
     }
 
@@ -260,10 +260,13 @@ pub(super) fn failing(
         .zip(schedule.faults)
         .map(|(fault, timed)| Traced { origin: fault.origin, timed })
         .collect();
+    let info = crate::run::info_of(run)?;
     let mut view = ClusterView::default();
     let mut leaders = Vec::new();
     each_json_line(&run.status(), "the status of a node", |StatusSample { time, node, status, .. }| {
-        view.update(node, status);
+        if info.elects_main_leader(node) {
+            view.update(node, status);
+        }
         let leader =
             view.roles().leader.filter(|leader| leaders.last().is_none_or(|(_, last)| last != leader));
         leaders.extend(leader.map(|leader| (time, leader)));

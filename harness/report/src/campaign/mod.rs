@@ -7,6 +7,7 @@ mod runs;
 
 use maud::{Markup, PreEscaped, html};
 use ordalia_campaign::{Summary, Totals};
+use ordalia_history::verdict::Verdict;
 use ordalia_store::record::ConfinedPath;
 
 use crate::markup::{SCRIPT, STYLE, appearance, document};
@@ -70,6 +71,9 @@ fn banner(summary: &Summary) -> Markup {
         section.verdict.(class) {
             div.word { span.sign aria-hidden="true" { (sign) } span { (summary.verdict) } }
             p.because { (because(summary)) }
+            @for cell in &summary.cells {
+                @if let Some(why) = cell.missed_expectation() { p.because { (cell.cell.name) ": " (why) "." } }
+            }
             @for point in &summary.not_reached { p.because { "Not reached in " (point) } }
             @for gap in &summary.gaps { p.because { "Incomplete: " (gap) "." } }
             dl.metrics {
@@ -84,6 +88,10 @@ fn banner(summary: &Summary) -> Markup {
 
 /// The reason for the verdict, in a few sentences.
 fn because(summary: &Summary) -> String {
+    if summary.cells.iter().any(|cell| cell.cell.expected_violation().is_some()) {
+        let passed = summary.cells.iter().filter(|cell| cell.verdict == Verdict::Valid).count();
+        return format!("{passed} of {} showed what they expect.", format::many(summary.cells.len(), "cell"));
+    }
     let Totals { jobs, done, unknown, invalid, .. } = summary.totals;
     let worst =
         summary.cells.iter().flat_map(|cell| cell.findings.iter().map(move |finding| (cell, finding)));

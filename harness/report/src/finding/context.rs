@@ -30,7 +30,9 @@ impl Explanation<'_> {
     pub(super) fn leader_at(&self, ns: u64) -> Option<Leader> {
         let mut view = ClusterView::default();
         for (node, status) in self.statuses_at(ns) {
-            view.update(node, status.cloned());
+            if self.loaded.info.as_ref().is_none_or(|info| info.elects_main_leader(node)) {
+                view.update(node, status.cloned());
+            }
         }
         view.leader()
     }
@@ -45,6 +47,7 @@ impl Explanation<'_> {
         let role = |status: &Status| {
             format!("{}{}", status.role, status.term.map_or(String::new(), |term| format!(", term {term}")))
         };
+        let group_of = |node| self.loaded.info.as_ref()?.group_of(node);
         let table = html! {
             table.moments {
                 thead { tr { th { "node" } th { "last known role" } th { "its log until about then" } } }
@@ -52,7 +55,7 @@ impl Explanation<'_> {
                     @let logs = self.logs(*node, &moments, &files);
                     @for (nth, at) in moments.iter().enumerate() {
                         tr {
-                            th scope="row" { (node) div.quiet { (format::precise_time(*at)) } }
+                            th scope="row" { (node) @if let Some(group) = group_of(*node) { " (" (group) ")" } div.quiet { (format::precise_time(*at)) } }
                             td { (self.statuses_at(*at).get(node).map_or("–".to_owned(), |status| status.map_or("no answer".to_owned(), role))) }
                             td { @if logs[nth].is_empty() { span.quiet { "nothing new" } } @else { pre { (logs[nth]) } } }
                         }

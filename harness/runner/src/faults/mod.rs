@@ -216,20 +216,20 @@ impl<'a> Driver<'a> {
         let node = self.world.target.probes()?.wait_for_trigger(trigger).await;
         // Asking for the leader takes time, in which the moment would pass.
         let view = match timed.fault.role() {
-            Some(Role::Leader) => self.observe().await,
+            Some(Role::Leader) => self.observe(timed.group.as_deref()).await,
             _ => ClusterView::default(),
         };
         Some(Input::Fired { node, receiver: None, view })
     }
 
-    async fn observe(&self) -> ClusterView {
+    async fn observe(&self, group: Option<&str>) -> ClusterView {
         if self.world.info.site.is_here() {
-            let view = self.world.cluster_view_within(ROLE_TIMEOUT).await;
+            let view = self.world.group_view(group, ROLE_TIMEOUT).await;
             if view.roles().leader.is_some() {
                 return view;
             }
         }
-        self.world.cluster_view_within(PATIENT_ROLE_TIMEOUT).await
+        self.world.group_view(group, PATIENT_ROLE_TIMEOUT).await
     }
 
     /// Passes an input to the nemesis, and does what it says until the fault must wait or is over.
@@ -243,7 +243,10 @@ impl<'a> Driver<'a> {
                 self.journal.write(record)?;
             }
             input = match next {
-                Next::Observe => Input::View(self.observe().await),
+                Next::Observe => {
+                    let group = self.nemesis.borrow().group(fault).map(str::to_owned);
+                    Input::View(self.observe(group.as_deref()).await)
+                }
                 Next::Begin(number, injection) => Input::Done(self.begin(number, &injection).await),
                 Next::End(number, injection) => {
                     let outcome = self.end(number, &injection).await;

@@ -86,7 +86,7 @@ fn check_fault(target: &TargetInfo, fault: &TimedFault, is_direct: bool) -> Resu
 /// Fails if there is no single leader among at least three nodes, or links cannot be cut. The text says what was expected.
 pub fn check_leaders_in_turn(target: &dyn Target, nodes: u16) -> Result<(), String> {
     let groups = target.layout().groups(nodes);
-    match groups.iter().filter(|group| group.elects).map(|group| group.nodes.len()).sum() {
+    match ordalia_node::Group::electing(&groups).len() {
         0 => Err("expected a target with a leader, such as a target file with [leader]".to_owned()),
         found @ 1..3 => Err(format!("expected at least 3 nodes that elect a leader, found {found}")),
         _ if !target.info().faults.contains(&FaultKind::Partition) => {

@@ -20,7 +20,7 @@ pub(super) fn check_fail_fast(
     let workload = settings.plan.workload.as_deref().unwrap_or_default();
     Err(RunError::Settings(format!(
         "--fail-fast cannot end a test of the workload {workload} early, because its checkers need the whole history; \
-         leave it out, or stop at the first of several short tests with --test-count"
+         leave it out, or stop at the first of several short tests with --seeds"
     )))
 }
 

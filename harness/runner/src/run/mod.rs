@@ -347,7 +347,7 @@ fn describe(target: &dyn Target, settings: &TestSettings) -> RunInfo {
         ..RunInfo::default()
     };
     info.set_budget(&plan.budget());
-    info
+    info.with_groups(&target.layout().groups(nodes))
 }
 
 /// Says which of the requested kinds of fault the schedule lacks, because the test is too short for them.

@@ -55,7 +55,8 @@ pub(crate) struct World<'t> {
     pub(crate) info: TargetInfo,
     pub(crate) nodes: Vec<NodeId>,
     pub(crate) addresses: BTreeMap<NodeId, SocketAddr>,
-    /// The addresses of the nodes that elect a leader.
+    pub(crate) groups: Vec<Group>,
+    /// The addresses of the nodes that elect the main leader.
     pub(crate) electing: BTreeMap<NodeId, SocketAddr>,
     /// The nodes that serve clients.
     pub(crate) for_clients: Vec<NodeId>,
@@ -123,6 +124,7 @@ impl<'t> World<'t> {
         Ok(Self {
             target,
             info,
+            groups,
             electing,
             stopped: Stopped::new(target, &for_clients),
             client_error: OnceLock::new(),
@@ -313,15 +315,19 @@ impl<'t> World<'t> {
         view.settled() || self.target.probes().is_some() && view.names_no_leader()
     }
 
-    /// The current status of all nodes that elect a leader.
+    /// The current status of the nodes that elect the main leader.
     pub(crate) async fn cluster_view(&self) -> ClusterView {
-        self.cluster_view_within(STATUS_TIMEOUT).await
+        self.group_view(None, STATUS_TIMEOUT).await
     }
 
-    /// The status of all nodes that elect a leader, as far as they answer within this time.
-    pub(crate) async fn cluster_view_within(&self, timeout: Duration) -> ClusterView {
+    /// The status of the nodes that elect the leader of a group, or the main leader, as far as they answer within this time.
+    pub(crate) async fn group_view(&self, group: Option<&str>, timeout: Duration) -> ClusterView {
+        let electing = Group::electing_for(&self.groups, group);
+        let mut addresses = self.addresses.clone();
+        addresses.retain(|node, _| electing.contains(node));
+
         let mut view = ClusterView::default();
-        for (node, report) in ask_all(self.target, &self.electing, timeout).await {
+        for (node, report) in ask_all(self.target, &addresses, timeout).await {
             view.update(node, report.map(|report| report.status));
         }
         view

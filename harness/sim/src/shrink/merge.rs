@@ -17,13 +17,15 @@ pub(super) fn merged(a: &TimedFault, b: &TimedFault) -> Option<TimedFault> {
 }
 
 fn waits(timed: &TimedFault) -> bool {
-    timed.triggers().next().is_some()
+    // A fault with a group may wait for the leader of that group.
+    timed.triggers().next().is_some() || (timed.group.is_some() && timed.fault.role().is_some())
 }
 
 fn spanning(a: &TimedFault, b: &TimedFault, fault: Fault) -> TimedFault {
     let at_ms = a.at_ms.min(b.at_ms);
     let end_ms = (a.at_ms.saturating_add(a.for_ms)).max(b.at_ms.saturating_add(b.for_ms));
-    TimedFault { at_ms, for_ms: end_ms - at_ms, fault, ..a.clone() }
+    let group = if a.group == b.group { a.group.clone() } else { None };
+    TimedFault { at_ms, for_ms: end_ms - at_ms, group, fault, ..a.clone() }
 }
 
 #[cfg(test)]

@@ -1,14 +1,14 @@
-//! Faults, loads and clusters that belong together, for targets that elect a leader.
+//! Chooses the faults, the load and the cluster of a seed together, from one of the [profiles](TestProfile).
 //!
-//! Independent draws spend most of their time on large clusters and on operations between faults, and they overwrite what a defect
-//! has damaged before a client reads it. These profiles have many changes of the leader in a small cluster, and a load that keeps
-//! or shows the damage.
+//! Independent choices spend most of their time on large clusters and on operations between faults. The profiles that the
+//! simulator uses have many changes of the leader in a small cluster, so they are for targets that elect one.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use ordalia_nemesis::{FaultKind, Preset};
 use ordalia_node::Group;
+use ordalia_store::plan::{SIMULATED_SHARES, TestProfile};
 
 use super::{Draws, Swarm};
 use crate::rng::Rng;
@@ -17,110 +17,47 @@ use crate::{Environment, Latency};
 /// A shorter test would have too few answers at the rates of the profiles.
 const SHORTEST_LOAD: Duration = Duration::from_secs(20);
 
-/// The ranges from which a seed draws.
-struct TestProfile {
-    /// One of them is used.
-    presets: &'static [Preset],
-    nodes: &'static [u16],
-    clients_per_node: &'static [usize],
-    rates: &'static [u32],
-    client_timeouts_ms: &'static [u64],
-    keys: &'static [u64],
-    /// With a few writes of each key, a lost one is still missing at the end. Empty for the default of the workload.
-    writes_per_key: &'static [u64],
-    /// Whether the load is so light that options may have their [extremes](ordalia_node::OptionInfo::extremes).
-    is_light: bool,
-    /// Whether the first writes under a new leader are read from every node.
-    aimed_reads: bool,
-}
-
-/// Finds lost and repeated writes, and replicas that differ.
-const LASTING: TestProfile = TestProfile {
-    presets: &[Preset::Rounds],
-    nodes: &[3, 3, 3, 4, 5, 5],
-    clients_per_node: &[2, 4, 8],
-    rates: &[20, 40, 80],
-    // Impatient clients keep reading during a cut. Patient ones are still there when a deposed leader answers.
-    client_timeouts_ms: &[300, 1_000, 3_000],
-    keys: &[1, 2, 4],
-    writes_per_key: &[3, 6, 12],
-    is_light: true,
-    aimed_reads: true,
-};
-
-/// Finds stale reads: each node has a free client that reads the only key, just after another node has written it.
-const HOT: TestProfile = TestProfile {
-    nodes: &[3, 3, 4, 5],
-    clients_per_node: &[6, 10],
-    rates: &[200, 400],
-    keys: &[1],
-    writes_per_key: &[],
-    is_light: false,
-    ..LASTING
-};
-
-/// The sequences that are known to break consensus algorithms. They need five nodes for their exact form.
-const SCRIPTED: TestProfile = TestProfile {
-    presets: &[Preset::Figure8, Preset::VoteStorm, Preset::SplitChange],
-    nodes: &[5],
-    ..LASTING
-};
-
-/// Finds what a leader keeps of its earlier term. Its clients must stay with it, and their keys must outlast the sequence.
-const COMEBACK: TestProfile = TestProfile {
-    presets: &[Preset::Comeback],
-    clients_per_node: &[4],
-    rates: &[20, 40],
-    client_timeouts_ms: &[3_000],
-    keys: &[4, 8],
-    writes_per_key: &[],
-    is_light: false,
-    aimed_reads: false,
-    ..SCRIPTED
-};
-
-/// Each seed has one of these. With `None` it keeps its independent draws.
-const SHARES: [Option<&TestProfile>; 8] = [
-    None,
-    Some(&COMEBACK),
-    Some(&LASTING),
-    Some(&LASTING),
-    Some(&LASTING),
-    Some(&LASTING),
-    Some(&HOT),
-    Some(&SCRIPTED),
-];
-
 impl Swarm {
     /// What a seed draws from its profile. `None` if it has none, or if the target or the plan does not allow it.
     pub(super) fn correlated(&self, seed: u64, independent: &Draws) -> Option<Draws> {
         let mut rng = Rng::of_setting(seed, "profile");
-        let profile = (*rng.pick(&SHARES))?;
-        let sizes = Vec::from_iter(profile.nodes.iter().copied().filter(|nodes| self.sizes.contains(nodes)));
-        let presets =
-            Vec::from_iter(profile.presets.iter().copied().filter(|preset| self.scope.claims(*preset)));
+        let share = *rng.pick(&SIMULATED_SHARES);
+        let profiles = Vec::from_iter(share.iter().filter_map(|name| TestProfile::find(name)));
+        let load = profiles.first()?.simulated.as_ref()?;
+
+        // The target must allow one of the sizes, and one of the sequences of faults.
+        let sizes = Vec::from_iter(load.nodes.iter().copied().filter(|nodes| self.sizes.contains(nodes)));
+        let mut presets = Vec::from_iter(profiles.iter().filter_map(|profile| profile.preset()));
+        presets.retain(|preset| self.scope.claims(*preset));
         if sizes.is_empty() || presets.is_empty() {
             return None;
         }
         let nodes = *rng.pick(&sizes);
         let preset = *rng.pick(&presets);
-        self.allows_profiles(self.plan.nodes.unwrap_or(nodes)).then(|| Draws {
+        if !self.allows_profiles(self.plan.nodes.unwrap_or(nodes)) {
+            return None;
+        }
+
+        let is_light = load.leaders_in_turn.contains(&true);
+        // Clients of a Byzantine protocol believe no single node.
+        let trusts_single_nodes = !self.scope.tolerates_byzantine();
+        Some(Draws {
             nodes,
-            clients_per_node: *rng.pick(profile.clients_per_node),
-            rate: (*rng.pick(profile.rates)).into(),
-            client_timeout: Duration::from_millis(*rng.pick(profile.client_timeouts_ms)),
-            keys: Some(*rng.pick(profile.keys)),
-            writes_per_key: (!profile.writes_per_key.is_empty()).then(|| *rng.pick(profile.writes_per_key)),
+            clients_per_node: *rng.pick(load.clients_per_node),
+            rate: (*rng.pick(load.rates)).into(),
+            client_timeout: Duration::from_millis(*rng.pick(load.client_timeouts_ms)),
+            keys: Some(*rng.pick(load.keys)),
+            writes_per_key: (!load.writes_per_key.is_empty()).then(|| *rng.pick(load.writes_per_key)),
             // Other faults would disturb the steps of an exact sequence.
             kinds: if preset == Preset::Rounds { self.added_kinds(&mut rng) } else { BTreeSet::new() },
             presets: vec![preset],
             interval_ms: rng.between(1_000, 3_000),
             at_triggers: independent.at_triggers,
             environment: fast(independent.environment),
-            has_extremes: profile.is_light && self.plan.rate.is_none(),
-            // Clients of a Byzantine protocol believe no single node.
-            leaders_in_turn: profile.is_light && !self.scope.tolerates_byzantine(),
-            aimed_reads: profile.aimed_reads && !self.scope.tolerates_byzantine(),
+            // An extreme value of an option would be too slow for a higher rate.
+            has_extremes: is_light && self.plan.rate.is_none(),
+            leaders_in_turn: is_light && trusts_single_nodes,
+            aimed_reads: load.aimed_reads && trusts_single_nodes,
         })
     }
 

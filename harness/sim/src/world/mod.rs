@@ -245,10 +245,24 @@ impl<'a> World<'a> {
         &mut self.nodes[id.index()]
     }
 
-    /// The status of the nodes that elect a leader. A paused node has none. A node with a damaged disk is left out.
+    /// The status of the nodes that elect the main leader.
     fn cluster_view(&self) -> ClusterView {
+        self.view_of(&self.electing)
+    }
+
+    /// The status of the nodes that elect the leader of a group, or the main leader.
+    fn group_view(&self, group: Option<&str>) -> ClusterView {
+        if group.is_none() {
+            return self.cluster_view();
+        }
+        let groups = (self.topology.groups)(self.settings.nodes, &self.settings.target.options);
+        self.view_of(&Group::electing_for(&groups, group))
+    }
+
+    /// The status of these nodes. A paused node has none. A node with a damaged disk is left out.
+    fn view_of(&self, nodes: &[NodeId]) -> ClusterView {
         let mut view = ClusterView::default();
-        let electing = self.electing.iter().filter_map(|id| self.nodes.get(id.index()));
+        let electing = nodes.iter().filter_map(|id| self.nodes.get(id.index()));
         let usable = electing.filter(|node| !node.disk.is_damaged());
         for node in usable {
             // Only triggers depend on the fields of a status, and the simulator sees those in the trace.

@@ -34,7 +34,8 @@ impl World<'_> {
         self.wait_until(READY_LIMIT_NS, |world| world.is_ready());
         self.begin_load();
 
-        let mut engine = SimEngine { world: self, info: settings.info(fault_model.assumes), records: None };
+        let info = settings.info(fault_model.assumes).with_groups(&groups);
+        let mut engine = SimEngine { world: self, info, records: None };
         let driver =
             Driver::new(&mut engine, workload, &settings.schedule, groups, fault_model.election_timeout);
         let Ok(()) = driver.run_simulated();

@@ -82,14 +82,8 @@ impl Node for Sensor {
     fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
         let (core, sensors) = NodeId::all(nodes).into_iter().partition(|node| node.number() <= CORE);
         vec![
-            Group { name: "core", nodes: core, takes_clients: true, followers_refuse: false, elects: true },
-            Group {
-                name: "sensors",
-                nodes: sensors,
-                takes_clients: true,
-                followers_refuse: false,
-                elects: false,
-            },
+            Group { takes_clients: true, elects: true, ..Group::new("core", core) },
+            Group::new("sensors", sensors),
         ]
     }
 

@@ -72,7 +72,7 @@ pub struct Predicted {
 }
 
 /// One run of one side, with one value of the setting.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, serde::Deserialize)]
 pub struct CurveRun {
     /// The position of the run's side in the list of sides.
     pub side: usize,
@@ -83,10 +83,10 @@ pub struct CurveRun {
     /// The verdict on the run.
     pub verdict: Verdict,
     /// Why the run is not valid. Empty if it is valid.
-    #[serde(skip_serializing_if = "String::is_empty")]
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub why: String,
     /// The directory of the run, relative to that of `compare.json`. Empty if the run was not stored.
-    #[serde(skip_serializing_if = "String::is_empty")]
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub directory: String,
     /// The metrics of the run.
     pub metrics: Vec<Metric>,

@@ -1,24 +1,23 @@
 //! A collection of latencies whose memory is bounded.
 
-use std::collections::BTreeMap;
-
+use hdrhistogram::Histogram;
 use ordalia_history::verdict::quantile;
 
 /// The most operations of a run whose latencies are all kept.
 const MAX_EXACT: usize = 500_000;
 
-/// The leading bits of a latency that choose its bucket. The middle of a bucket is within 2⁻⁸ of each latency in it.
-const BITS: u32 = 8;
+/// The decimal digits that a histogram keeps of each latency.
+const SIGNIFICANT_DIGITS: u8 = 2;
 
-/// Latencies in nanoseconds. In a long run they are counted in a histogram with logarithmic buckets, as in HdrHistogram.
+/// Latencies in nanoseconds. In a long run they are counted in a histogram.
 #[derive(Clone, Debug)]
 pub struct Latencies(Kept);
 
 #[derive(Clone, Debug)]
 enum Kept {
     Exact(Vec<u64>),
-    /// The number of latencies by the middle of their bucket, and the highest latency.
-    Histogram(BTreeMap<u64, u64>, u64),
+    /// The histogram, and the exact highest latency.
+    Histogram(Histogram<u32>, u64),
 }
 
 impl From<Vec<u64>> for Latencies {
@@ -37,20 +36,22 @@ impl Latencies {
 
     /// An empty collection for some of the latencies of a run with so many operations.
     pub fn for_run(operations: usize) -> Self {
-        Self(if Self::are_exact(operations) {
-            Kept::Exact(Vec::new())
-        } else {
-            Kept::Histogram(BTreeMap::new(), 0)
-        })
+        if Self::are_exact(operations) {
+            return Self(Kept::Exact(Vec::new()));
+        }
+        let histogram = Histogram::new(SIGNIFICANT_DIGITS).expect("a histogram can have up to five digits");
+        Self(Kept::Histogram(histogram, 0))
     }
 
     /// Adds a latency, in nanoseconds.
     pub fn add(&mut self, ns: u64) {
         match &mut self.0 {
             Kept::Exact(all) => all.push(ns),
-            Kept::Histogram(counts, max_ns) => {
-                let width = 1 << (u64::BITS - ns.leading_zeros()).saturating_sub(BITS);
-                *counts.entry(ns - ns % width + width / 2).or_default() += 1;
+            Kept::Histogram(histogram, max_ns) => {
+                // Only `record` makes the histogram grow, and it refuses latencies of centuries.
+                if histogram.record(ns).is_err() {
+                    histogram.saturating_record(ns);
+                }
                 *max_ns = ns.max(*max_ns);
             }
         }
@@ -64,24 +65,13 @@ impl Latencies {
                 ascending.sort_unstable();
                 Some(fractions.map(|q| quantile(&ascending, q).unwrap_or_default()))
             }
-            Kept::Histogram(counts, max_ns) if !counts.is_empty() => {
-                Some(fractions.map(|q| of_histogram(counts, q).map_or(*max_ns, |ns| ns.min(*max_ns))))
+            Kept::Histogram(histogram, max_ns) if !histogram.is_empty() => {
+                let middle_of_bucket = |q| histogram.median_equivalent(histogram.value_at_quantile(q)).min(*max_ns);
+                Some(fractions.map(|q| if q >= 1.0 { *max_ns } else { middle_of_bucket(q) }))
             }
             _ => None,
         }
     }
-}
-
-/// The middle of the bucket that has a quantile; `None` if the quantile is the maximum.
-fn of_histogram(counts: &BTreeMap<u64, u64>, q: f64) -> Option<u64> {
-    let all: u64 = counts.values().sum();
-    let rank = (all as f64 * q).ceil() as u64;
-    let mut below = 0;
-    let has_rank = |(_, count): &(&u64, &u64)| {
-        below += **count;
-        below >= rank
-    };
-    counts.iter().find(has_rank).filter(|_| rank < all).map(|(middle_ns, _)| *middle_ns)
 }
 
 #[cfg(test)]
@@ -103,6 +93,5 @@ mod tests {
             assert!(exact.abs_diff(close) * 250 <= exact, "{exact} and {close}");
         }
         assert_eq!(close[100], exact[100]);
-        assert!(matches!(counted.0, Kept::Histogram(counts, _) if counts.len() < 4_000));
     }
 }

@@ -8,6 +8,7 @@
 //! | `settings` | the definition of each setting; start here |
 //! | `setting`, `stored` | a setting by its name, and a plan in files |
 //! | `test_plan`, `check` | the defaults of a plan, its command, and which values are possible |
+//! | `profiles` | faults and loads that belong together, from which seeds choose |
 //! | `target` | a target as text: `kv --reads lease --bug NAME` |
 //! | `command` | a command line for a shell |
 //! | `concurrency`, `rate`, `seeds`, `values`, [`span`], [`bytes`] | values in the format of files and of the command line |
@@ -22,6 +23,7 @@ mod command;
 mod concurrency;
 mod error;
 mod mode;
+mod profiles;
 mod rate;
 mod seeds;
 mod setting;
@@ -38,6 +40,7 @@ pub use command::Command;
 pub use concurrency::Concurrency;
 pub use error::PlanError;
 pub use mode::Mode;
+pub use profiles::{Load, PROFILES, SIMULATED_SHARES, TestProfile};
 pub use rate::Rate;
 pub use seeds::Seeds;
 pub use setting::{Section, Setting, Spec};

@@ -127,6 +127,9 @@ pub struct RunInfo {
     pub seed: u64,
     /// The number of nodes.
     pub nodes: u16,
+    /// The groups of the nodes. Empty if all nodes are in one group.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub groups: Vec<ordalia_node::Group>,
     /// The plan of the test, with the defaults and the drawn settings filled in.
     pub plan: TestPlan,
     /// The names of the fault profile; `schedule` if a schedule was given; empty for no faults.
@@ -233,6 +236,29 @@ pub struct RunInfo {
 }
 
 impl RunInfo {
+    /// Records the groups of the nodes, if there are several.
+    #[must_use]
+    pub fn with_groups(self, groups: &[ordalia_node::Group]) -> Self {
+        Self { groups: if groups.len() > 1 { groups.to_vec() } else { Vec::new() }, ..self }
+    }
+
+    /// The name of a node's group. `None` if all nodes are in one group.
+    pub fn group_of(&self, node: NodeId) -> Option<&str> {
+        self.groups.iter().find(|group| group.nodes.contains(&node)).map(|group| group.name.as_str())
+    }
+
+    /// The name of a node's replica set. Terms, leaders and states are compared only within a replica set.
+    pub fn replica_set_of(&self, node: NodeId) -> &str {
+        let group = self.groups.iter().find(|group| group.nodes.contains(&node));
+        group.map_or("", |group| group.replica_set.as_ref().unwrap_or(&group.name))
+    }
+
+    /// True if a node may be the main leader: it is in the first replica set that elects, or there is only one group.
+    pub fn elects_main_leader(&self, node: NodeId) -> bool {
+        let main = self.groups.iter().find(|group| group.elects).and_then(|group| group.nodes.first());
+        main.is_none_or(|member| self.replica_set_of(*member) == self.replica_set_of(node))
+    }
+
     /// Reads a `run.json`.
     ///
     /// # Errors

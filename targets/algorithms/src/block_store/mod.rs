@@ -209,7 +209,7 @@ impl Node for BlockStore {
     }
 
     fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
-        let (data, name) = Group::split(nodes, ("data nodes", nodes.saturating_sub(1)), "name node");
+        let (data, name) = Group::split(nodes, ("data-nodes", nodes.saturating_sub(1)), "name-node");
         vec![Group { takes_clients: true, ..data }, name]
     }
 

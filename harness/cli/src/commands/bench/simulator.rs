@@ -3,7 +3,7 @@
 //! Each measurement is a sweep over the same seeds, as `ordalia sim` does it, including the checkers.
 
 use std::io::Write;
-use std::sync::atomic::AtomicBool;
+use std::ops::ControlFlow;
 use std::time::{Duration, Instant};
 
 use ordalia::Catalog;
@@ -11,7 +11,8 @@ use ordalia::Failure;
 use ordalia::run::SimTests;
 use ordalia::sweep::processors;
 use ordalia_checker::{Budget, Verdict};
-use ordalia_sim::{Effort, Go, try_sweep};
+use ordalia_campaign::pool;
+use ordalia_sim::Effort;
 use ordalia_store::plan::{Mode, TestPlan};
 use serde::Serialize;
 
@@ -81,16 +82,16 @@ fn measure(catalog: &Catalog, args: &BenchArgs, faults: bool, cores: usize) -> R
     };
     let tests = SimTests::new(catalog, &plan)?;
     let mut metrics = Metrics { faults, cores, ..Metrics::default() };
-    let run = |seed| -> Result<_, Failure> {
+    let run = |seed: &u64| -> Result<_, Failure> {
         let before = processor_time();
-        let judged = tests.test(seed).check(&Budget::default())?;
+        let judged = tests.test(*seed).check(&Budget::default())?;
         Ok((judged, processor_time().saturating_sub(before)))
     };
     let started = Instant::now();
-    try_sweep(args.seeds.clone(), cores, &AtomicBool::new(false), run, |_, ((verdict, effort), took)| {
+    pool::run_each(args.seeds.clone(), cores, run, |_, ((verdict, effort), took)| {
         metrics.add(verdict.valid, &effort);
         metrics.processor_s += took.as_secs_f64();
-        Go::On
+        Ok(ControlFlow::Continue(()))
     })?;
     metrics.wall_s = started.elapsed().as_secs_f64();
     Ok(metrics)

@@ -125,6 +125,16 @@ impl Watcher for Display {
         self.view.count(state.tally());
     }
 
+    fn skipped(&self, cell: &Cell, jobs: u64) {
+        let mut state = self.state();
+        state.total = state.total.saturating_sub(jobs);
+        let estimate = match cell.plan.mode {
+            Mode::Sim => &mut state.sim,
+            Mode::Real => &mut state.real,
+        };
+        estimate.left = estimate.left.saturating_sub(jobs);
+    }
+
     fn interrupted(&self, _: &Cell, job: Job) {
         self.state().running.remove(&job);
     }

@@ -1,95 +1,124 @@
 //! `ordalia campaign`: runs a matrix of tests, or resumes it: here, as one shard, or through a scheduler.
 
 mod display;
-mod submit;
 mod summary;
 
 use std::path::Path;
 use std::time::{Duration, Instant};
 
 pub use display::Display;
-use ordalia::campaign::{Campaign, read};
+use ordalia::campaign::{Campaign, Reuse, read};
 use ordalia::shard::{Assignment, Worker};
 use ordalia::{Catalog, Failure};
-use ordalia_campaign::shard::{Shard, Shards};
-use ordalia_campaign::{CampaignSettings, Division, Limits};
-use ordalia_checker::Verdict;
+use ordalia_campaign::shard::Shards;
+use ordalia_campaign::{CampaignDirectory, CampaignSettings, Division, Limits, Plan, Summary};
 
-use crate::args::{CampaignArgs, On};
-use crate::commands::shard::print_note;
-use crate::commands::{interrupt, shard};
+use crate::args::{BatchArgs, CampaignArgs, LimitArgs};
+use crate::commands::batch::{self, CarriedFile, Outputs, Size, Submitter, print_note};
+use crate::commands::interrupt;
 use crate::exit::Outcome;
 use crate::view::waiting;
 
 /// What happens when a campaign is interrupted.
 pub const INTERRUPTED: &str = "stopping the campaign; run the same command to resume it";
 
-/// Runs a campaign, or resumes it.
+/// Runs the campaign of a file, or resumes it.
 pub fn campaign(catalog: &Catalog, args: &CampaignArgs) -> Outcome {
     let (plan, text) = read(catalog, &args.file)?;
-    let budget = args.time.or(plan.budget);
-    let limits = Limits {
-        jobs: args.jobs.or(plan.jobs),
-        real_jobs: args.real_jobs.map_or(plan.real_jobs, usize::from),
-        stop_early: args.stop_early.unwrap_or(plan.stop_early),
-        deadline: budget.map(|budget| Instant::now() + budget),
-        reserve: budget.map_or(Duration::ZERO, |budget| plan.reserve(budget)),
-    };
-    let campaign = Campaign {
-        catalog,
-        plan: &plan,
+    let outputs = Outputs::new(&args.batch, &args.output);
+    let mut campaign = Campaign {
         text: &text,
-        order: plan.jobs_in_order(),
-        limits,
-        results: args.output.results.clone(),
-        check_time: args.budget.check_time,
-        check_memory: args.budget.check_memory,
+        check_time: args.check_limits.check_time,
+        check_memory: args.check_limits.check_memory,
         shrink: args.shrink.then_some(args.shrink_time),
-        fresh: args.fresh,
+        ..new(catalog, &plan, &args.batch.limits, &outputs)
     };
-    match (args.shard, args.on) {
-        (Some(own), _) => run_shard(campaign, own, args),
-        (None, On::Local) if args.print => Err(Failure::usage("--print needs --on slurm or --on kubernetes")),
-        (None, On::Local) => run_here(&campaign, args),
-        (None, On::Slurm) => submit::on_slurm(&campaign, args),
-        (None, On::Kubernetes) => submit::on_kubernetes(&campaign, args),
-    }
-}
+    campaign.limits.real_jobs = args.real_jobs.map_or(plan.real_jobs, usize::from);
+    campaign.limits.stop_early = args.fail_fast.unwrap_or(plan.stop_early);
 
-fn run_here(campaign: &Campaign<'_>, args: &CampaignArgs) -> Outcome {
-    let interrupted = interrupt::flag(INTERRUPTED)?;
-    let (directory, summary) = campaign.run(&Display::new(args.output.display.plain), &interrupted)?;
-    summary::print(&directory, &summary, args.output.display.json)?;
+    if !args.batch.is_local() {
+        return distribute(campaign, &args.batch, &outputs, vec![carried(&args.file, &plan, &text)]);
+    }
+    let (directory, summary) = run_here(&campaign, &outputs)?;
+    summary::print(&directory, &summary, outputs.json)?;
     Ok(Some(summary.verdict))
 }
 
-fn run_shard(mut campaign: Campaign<'_>, own: Shard, args: &CampaignArgs) -> Outcome {
-    shard::check_count(own.count(), campaign.plan.job_count(), "run")?;
-    let assignment =
-        Assignment { submission: args.submission.clone(), ..shard::assignment(own, &campaign.results)? };
-    let division = Division::of_campaign(campaign.plan);
-    campaign.order.retain(|job| division.has(own, *job));
-    campaign.results.clone_from(&assignment.destination.local);
-    let worker = Worker::begin(&assignment, campaign.definition(own.count())?, !args.fresh)?;
+/// A campaign with all jobs of a plan, whose budget begins now. The flags override the limits of the plan.
+pub fn new<'a>(catalog: &'a Catalog, plan: &'a Plan, limits: &LimitArgs, outputs: &Outputs) -> Campaign<'a> {
+    Campaign {
+        catalog,
+        plan,
+        text: "",
+        order: plan.jobs_in_order(),
+        limits: within(plan, limits, limits.budget.or(plan.budget)),
+        results: crate::storage::local(&outputs.results).to_owned(),
+        check_time: None,
+        check_memory: None,
+        shrink: None,
+        reuse: if limits.fresh { Reuse::Nothing } else { Reuse::All },
+        stores_simulated: true,
+    }
+}
+
+/// The limits for running a plan within a budget that begins now.
+pub fn within(plan: &Plan, limits: &LimitArgs, budget: Option<Duration>) -> Limits {
+    Limits {
+        jobs: limits.jobs_or(plan.jobs),
+        real_jobs: plan.real_jobs,
+        stop_early: plan.stop_early,
+        deadline: budget.and_then(|budget| Instant::now().checked_add(budget)),
+        reserve: budget.map_or(Duration::ZERO, |budget| plan.reserve(budget)),
+    }
+}
+
+/// The file of a campaign, for workers that cannot read it. The name of the copy gives the campaign its default name.
+pub fn carried(file: &Path, plan: &Plan, text: &str) -> CarriedFile {
+    CarriedFile { path: file.display().to_string(), name: format!("{}.toml", plan.name), text: text.to_owned() }
+}
+
+/// Runs a campaign in this process, and writes its JUnit report.
+pub fn run_here(campaign: &Campaign<'_>, outputs: &Outputs) -> Result<(CampaignDirectory, Summary), Failure> {
+    crate::storage::expect_directory(&outputs.results)?;
     let interrupted = interrupt::flag(INTERRUPTED)?;
-    let worked = campaign.run_shard(&worker, 0, &Display::new(args.output.display.plain), &interrupted)?;
+    let (directory, summary) = campaign.run(&Display::new(outputs.plain), &interrupted)?;
+    outputs.write_junit(|| summary.test_cases())?;
+    Ok((directory, summary))
+}
+
+/// Runs one shard of a campaign, or submits all of them.
+pub fn distribute(campaign: Campaign<'_>, args: &BatchArgs, outputs: &Outputs, files: Vec<CarriedFile>) -> Outcome {
+    let size = Size { count: campaign.plan.job_count(), unit: "run" };
+    if let Some(assignment) = batch::assignment(args, outputs, size)? {
+        return run_shard(campaign, &assignment, outputs);
+    }
+    let Some(on) = args.on else { return Ok(None) };
+    let define = |shards| campaign.definition(shards);
+    let submitter = Submitter {
+        schedulers: campaign.plan.schedulers.clone(),
+        files,
+        has_job_for_each_cpu: campaign.plan.jobs.is_none(),
+        ..Submitter::new(campaign.catalog, args, outputs, size, &define)
+    };
+    submitter.submit(on)
+}
+
+fn run_shard(mut campaign: Campaign<'_>, assignment: &Assignment, outputs: &Outputs) -> Outcome {
+    let division = Division::of_campaign(campaign.plan);
+    campaign.order.retain(|job| division.has(assignment.shard, *job));
+    let worker = Worker::begin(assignment, campaign.definition(assignment.shard.count())?)?;
+    let interrupted = interrupt::flag(INTERRUPTED)?;
+    let worked = campaign.run_shard(&worker, 0, &Display::new(outputs.plain), &interrupted)?;
     let published = campaign.publish(worker, &[worked], None, &print_note)?;
-    shard::print(own, published.verdict(), &published, "run")?;
-    // A scheduler takes every other status than 0 for a crash, and would run the shard again.
-    let is_done_for_scheduler = assignment.submission.is_some() && !published.interrupted;
-    Ok((!is_done_for_scheduler).then(|| published.verdict()))
+    batch::conclude_shard(assignment, &published, "run")
 }
 
 /// Merges the shards of a campaign, and prints its summary.
-pub fn merge(
-    catalog: &Catalog,
-    shards: (&Shards, &CampaignSettings),
-    results: &Path,
-    json: bool,
-) -> Result<Verdict, Failure> {
+pub fn merge(catalog: &Catalog, shards: &Shards, settings: &CampaignSettings, outputs: &Outputs) -> Outcome {
     let merged = waiting("merging", || {
-        ordalia::campaign::merge(catalog, shards, Division::of_campaign, results, &print_note)
+        ordalia::campaign::merge(catalog, (shards, settings), Division::of_campaign, &outputs.results, &print_note)
     })?;
-    summary::print(&merged.directory, &merged.summary, json)?;
-    Ok(merged.summary.verdict)
+    summary::print(&merged.directory, &merged.summary, outputs.json)?;
+    outputs.write_junit(|| merged.summary.test_cases())?;
+    Ok(Some(merged.summary.verdict))
 }

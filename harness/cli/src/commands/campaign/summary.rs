@@ -3,6 +3,7 @@
 use std::io::Write;
 
 use ordalia_campaign::{CampaignDirectory, CellSummary, Detection, Finding, Summary, Totals};
+use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::{count, many};
 
 use crate::commands::table::table;
@@ -36,6 +37,10 @@ pub fn print(directory: &CampaignDirectory, summary: &Summary, json: bool) -> an
         writeln!(out, "incomplete: {gap}")?;
     }
     for cell in &summary.cells {
+        // The table below has the violations that were expected.
+        if cell.cell.expected_violation().is_some() && cell.verdict == Verdict::Valid {
+            continue;
+        }
         for finding in &cell.findings {
             write!(out, "{}", text(cell, finding))?;
         }
@@ -43,14 +48,39 @@ pub fn print(directory: &CampaignDirectory, summary: &Summary, json: bool) -> an
     for point in &summary.not_reached {
         writeln!(out, "  not reached in {point}")?;
     }
+    write!(out, "{}", expected(summary))?;
     write!(out, "{}", planted(summary))?;
     Ok(writeln!(out, "page: {}", directory.page().display())?)
 }
 
-/// For each cell with a planted bug: whether it was found, by which checkers, and how long that took. Empty if there are
+/// For each cell that expects a violation: how often it was found, and how long that took. Empty if there are no such cells.
+fn expected(summary: &Summary) -> String {
+    let mut rows = Vec::new();
+    let mut met = 0;
+    for cell in &summary.cells {
+        let Some(expectation) = cell.cell.expected_violation() else { continue };
+        let outcome = match cell.verdict {
+            Verdict::Valid => "met",
+            Verdict::Unknown => "UNKNOWN",
+            Verdict::Invalid => "MISSED",
+        };
+        met += u64::from(cell.verdict == Verdict::Valid);
+        let found = format!("{} of {}", cell.found, cell.runs());
+        let seconds = cell.wall_ms.checked_div(cell.found).map_or("–".to_owned(), |ms| format!("{:.1}", ms as f64 / 1e3));
+        rows.push([outcome.to_owned(), found, seconds, expectation.to_string(), cell.cell.name.clone()]);
+    }
+    if rows.is_empty() {
+        return String::new();
+    }
+    let total = many(rows.len(), "expected violation");
+    let header = ["", "found in", "seconds each", "expected", "cell"].map(ToOwned::to_owned);
+    format!("{}{met} of {total} found\n", table([header].into_iter().chain(rows), &[1, 2]))
+}
+
+/// For each other cell with a planted bug: whether it was found, by which checkers, and how long that took. Empty if there are
 /// no such cells.
 fn planted(summary: &Summary) -> String {
-    let cells = summary.cells.iter().filter(|cell| !cell.cell.plan.bugs.is_empty());
+    let cells = summary.cells.iter().filter(|cell| !cell.cell.plan.bugs.is_empty() && cell.cell.expect.is_none());
     let rows: Vec<[String; 4]> = cells.clone().map(detection).collect();
     if rows.is_empty() {
         return String::new();
@@ -65,9 +95,9 @@ fn planted(summary: &Summary) -> String {
 /// The row of a cell with a planted bug.
 fn detection(cell: &CellSummary) -> [String; 4] {
     let target = cell.cell.plan.target_words();
-    let ran = cell.valid + cell.unknown + cell.invalid;
+    let ran = cell.runs();
     match &cell.detection {
-        Some(Detection { checkers, runs, wall_ms }) => {
+        Some(Detection { checkers, runs, wall_ms, .. }) => {
             [target, checkers.join(", "), runs.to_string(), (wall_ms / 1000).to_string()]
         }
         None => [target, "missed".to_owned(), ran.to_string(), "–".to_owned()],
@@ -80,7 +110,7 @@ fn text(cell: &CellSummary, finding: &Finding) -> String {
     if finding.seeds.len() > LISTED {
         seeds.push("…".to_owned());
     }
-    let runs = many(cell.valid + cell.unknown + cell.invalid, "run");
+    let runs = many(cell.runs(), "run");
     format!(
         "  {}: {} is {} in {} of {runs}, seeds {}: {}\n    to repeat: {}\n",
         cell.cell.name,

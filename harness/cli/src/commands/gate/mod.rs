@@ -11,16 +11,17 @@ use std::time::{Duration, Instant};
 use machine::machine;
 use ordalia::Catalog;
 use ordalia::Failure;
-use ordalia::campaign::{Campaign, read};
+use ordalia::campaign::{Campaign, Reuse, read};
 use ordalia_campaign::gate::order::order;
 use ordalia_campaign::gate::{Baseline, BaselineError, GateReport, compare};
 use ordalia_campaign::{Job, Limits, Plan, StopEarly, Summary};
 use ordalia_checker::Verdict;
 use ordalia_store::plan::unknown;
-pub use shard::conclude_merged;
+pub use shard::merge;
 
 use crate::args::GateArgs;
-use crate::commands::campaign::{Display, INTERRUPTED};
+use crate::commands::batch::Outputs;
+use crate::commands::campaign::{self, Display, INTERRUPTED};
 use crate::commands::interrupt;
 use crate::exit::Outcome;
 use crate::streams::note;
@@ -42,18 +43,43 @@ pub fn gate(catalog: &Catalog, args: &GateArgs) -> Outcome {
     let (mut plan, text) = read(catalog, &file)?;
     baseline.check_plan(&args.baseline, &plan.checksum()).map_err(as_usage)?;
     plant(catalog, &mut plan, &args.bugs)?;
-    if !plan.lists_runs() {
-        return Err(too_large(plan.job_count()));
+    check_plan(&plan)?;
+    if !args.batch.is_local() {
+        return shard::distribute(catalog, (&plan, &text, &file), &baseline, args);
     }
-    if let Some(own) = args.shard {
-        return shard::run(catalog, (&plan, &text), &baseline, own, args);
-    }
-    let run = |jobs, budget| run(catalog, &plan, &text, jobs, args, budget);
-    let (found, is_interrupted) = rounds(&plan, &baseline, order(&plan, &baseline), args, run)?;
+
+    // Only the first round is resumed. The later ones repeat its jobs, and must not take its results.
+    let mut reuse = if args.batch.limits.fresh { Reuse::Nothing } else { Reuse::BuiltIn };
+    let run_round = |jobs, budget| {
+        let reuse = std::mem::replace(&mut reuse, Reuse::Nothing);
+        run(&Campaign { reuse, ..round(catalog, &plan, &text, jobs, args, budget) }, args)
+    };
+    let (found, is_interrupted) = rounds(&plan, &baseline, order(&plan, &baseline), args, run_round)?;
     // An interrupted gate never passes.
     let verdict = found.verdict().max(if is_interrupted { Verdict::Unknown } else { Verdict::Valid });
-    outputs::print(found, &args.results, &args.output)?;
+    outputs::print(found, &outputs_of(args))?;
     Ok(Some(verdict))
+}
+
+fn outputs_of(args: &GateArgs) -> Outputs {
+    Outputs {
+        results: args.results.clone(),
+        json: false,
+        plain: args.plain,
+        junit: args.batch.junit.clone(),
+        gate: args.output.clone(),
+    }
+}
+
+/// Checks that a campaign can be compared with a baseline.
+fn check_plan(plan: &Plan) -> Result<(), Failure> {
+    if let Some(cell) = plan.cells.iter().find(|cell| cell.expected_violation().is_some()) {
+        return Err(Failure::usage(format!(
+            "the cell {:?} expects a violation, but a gate expects what its baseline has; leave out `expect`, or use `campaign`",
+            cell.name
+        )));
+    }
+    if plan.lists_runs() { Ok(()) } else { Err(too_large(plan.job_count())) }
 }
 
 /// The error for a campaign whose summary would not list the runs that the gate compares.
@@ -74,7 +100,7 @@ fn rounds(
     mut run: impl FnMut(Vec<Job>, Option<Duration>) -> Result<Summary, Failure>,
 ) -> Result<(GateReport, bool), Failure> {
     let begun = Instant::now();
-    let summary = run(jobs, args.budget)?;
+    let summary = run(jobs, args.batch.limits.budget)?;
     let here = (!args.any_machine).then(machine);
     let mut found = compare(&summary, &[], baseline, here.as_deref());
     let doubtful = doubtful(plan, &found);
@@ -82,7 +108,7 @@ fn rounds(
     if !doubtful.is_empty() && !summary.interrupted {
         for round in 2..=ROUNDS {
             note!("some real runs differ from the baseline: round {round} of {ROUNDS} of these runs");
-            let left = args.budget.map(|budget| budget.saturating_sub(begun.elapsed()));
+            let left = args.batch.limits.budget.map(|budget| budget.saturating_sub(begun.elapsed()));
             again.push(run(doubtful.clone(), left)?);
         }
         found = compare(&summary, &again, baseline, here.as_deref());
@@ -102,21 +128,15 @@ fn relative_to(baseline: &Path, path: &str) -> PathBuf {
     baseline.parent().unwrap_or(Path::new("")).join(path)
 }
 
-/// Runs the jobs in their order, until the budget is used up.
-fn run(
-    catalog: &Catalog,
-    plan: &Plan,
-    text: &str,
-    order: Vec<Job>,
-    args: &GateArgs,
-    budget: Option<Duration>,
-) -> Result<Summary, Failure> {
+/// Runs one round in this process.
+fn run(round: &Campaign<'_>, args: &GateArgs) -> Result<Summary, Failure> {
     let interrupted = interrupt::flag(INTERRUPTED)?;
-    Ok(campaign(catalog, plan, text, order, args, budget).run(&Display::new(args.plain), &interrupted)?.1)
+    let (_, summary) = round.run(&Display::new(args.plain), &interrupted)?;
+    Ok(summary)
 }
 
-/// The campaign of one round, whose budget begins now.
-fn campaign<'a>(
+/// A new campaign with the jobs of one round, whose budget begins now.
+fn round<'a>(
     catalog: &'a Catalog,
     plan: &'a Plan,
     text: &'a str,
@@ -124,25 +144,9 @@ fn campaign<'a>(
     args: &GateArgs,
     budget: Option<Duration>,
 ) -> Campaign<'a> {
-    let limits = Limits {
-        jobs: args.jobs.or(plan.jobs),
-        real_jobs: plan.real_jobs,
-        stop_early: StopEarly::Never,
-        deadline: budget.map(|budget| Instant::now() + budget),
-        reserve: budget.map_or(Duration::ZERO, |budget| plan.reserve(budget)),
-    };
-    Campaign {
-        catalog,
-        plan,
-        text,
-        order,
-        limits,
-        results: crate::storage::local(&args.results).to_owned(),
-        check_time: None,
-        check_memory: None,
-        shrink: None,
-        fresh: true,
-    }
+    let limits = Limits { stop_early: StopEarly::Never, ..campaign::within(plan, &args.batch.limits, budget) };
+    let whole = campaign::new(catalog, plan, &args.batch.limits, &outputs_of(args));
+    Campaign { text, order, limits, reuse: Reuse::Nothing, ..whole }
 }
 
 /// Plants bugs in all targets that have them. The cells keep their names, so they are compared with the same cells of

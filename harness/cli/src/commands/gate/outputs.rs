@@ -7,11 +7,13 @@ use std::path::Path;
 use anyhow::Context;
 use ordalia_campaign::gate::{GateReport, annotations, junit, markdown};
 
-use crate::args::GateOutputArgs;
+use crate::commands::batch::{Outputs, write_file};
 use crate::streams::stdout;
 
-/// Prints the summary, and writes the requested files. `results` is the directory of the stored runs.
-pub fn print(found: GateReport, results: &Path, args: &GateOutputArgs) -> anyhow::Result<()> {
+/// Prints the summary, and writes the requested files.
+pub fn print(found: GateReport, outputs: &Outputs) -> anyhow::Result<()> {
+    let results = &outputs.results;
+    let args = &outputs.gate;
     let found = &GateReport {
         results: args.results_url.clone().unwrap_or_else(|| results.display().to_string()),
         ..found
@@ -34,11 +36,9 @@ pub fn print(found: GateReport, results: &Path, args: &GateOutputArgs) -> anyhow
             .filter(|_| args.results_url.is_none());
         let results =
             relative.map_or(found.results.clone(), |path| Path::new(".").join(path).display().to_string());
-        write_whole(path, &markdown::markdown(&GateReport { results, ..found.clone() }))?;
+        write_file(path, &markdown::markdown(&GateReport { results, ..found.clone() }))?;
     }
-    if let Some(path) = &args.junit {
-        write_whole(path, &junit::junit(found))?;
-    }
+    outputs.write_junit(|| junit::test_cases(found))?;
     if args.github {
         for line in annotations::annotations(found) {
             writeln!(out, "{line}")?;
@@ -48,11 +48,6 @@ pub fn print(found: GateReport, results: &Path, args: &GateOutputArgs) -> anyhow
         }
     }
     Ok(())
-}
-
-fn write_whole(path: &Path, text: &str) -> anyhow::Result<()> {
-    let parent = path.parent().map_or(Ok(()), fs::create_dir_all);
-    parent.and_then(|()| fs::write(path, text)).with_context(|| format!("cannot write {}", path.display()))
 }
 
 fn append(path: &Path, text: &str) -> anyhow::Result<()> {

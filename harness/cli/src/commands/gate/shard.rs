@@ -3,70 +3,99 @@
 use std::path::Path;
 
 use ordalia::Catalog;
-use ordalia::campaign::MergedCampaign;
-use ordalia::shard::Worker;
+use ordalia::campaign::{Campaign, Reuse};
+use ordalia::shard::{Assignment, Worker};
 use ordalia_campaign::gate::order::order;
 use ordalia_campaign::gate::{Baseline, Concern, compare};
-use ordalia_campaign::shard::Shard;
-use ordalia_campaign::{Division, Plan, PlanRecord, Summary};
+use ordalia_campaign::shard::Shards;
+use ordalia_campaign::{CampaignSettings, Division, Plan, PlanRecord, Summary};
 use ordalia_checker::Verdict;
 
 use super::machine::machine;
-use super::{campaign, outputs, rounds};
-use crate::args::{GateArgs, GateOutputArgs};
-use crate::commands::campaign::Display;
-use crate::commands::shard::print_note;
-use crate::commands::{interrupt, shard};
+use super::{outputs, outputs_of, round, rounds};
+use crate::args::GateArgs;
+use crate::commands::batch::{self, CarriedFile, Outputs, Size, Submitter, print_note};
+use crate::commands::campaign::{Display, carried};
+use crate::commands::interrupt;
 use crate::exit::Outcome;
+use crate::view::waiting;
+
+/// Runs one shard of a gate, or submits all of them. The campaign has this plan, this text and this file.
+pub fn distribute(catalog: &Catalog, (plan, text, file): (&Plan, &str, &Path), baseline: &Baseline, args: &GateArgs) -> Outcome {
+    let outputs = outputs_of(args);
+    let size = Size { count: plan.job_count(), unit: "run" };
+    let whole = round(catalog, plan, text, order(plan, baseline), args, None);
+    if let Some(assignment) = batch::assignment(&args.batch, &outputs, size)? {
+        return run_shard(whole, baseline, &assignment, args);
+    }
+    let Some(on) = args.batch.on else { return Ok(None) };
+
+    let define = |shards| whole.gate_definition(shards, baseline, args.any_machine);
+    let baseline_file = CarriedFile {
+        path: args.baseline.display().to_string(),
+        name: "baseline.json".to_owned(),
+        text: serde_json::to_string(baseline)?,
+    };
+    let mut submitter = Submitter {
+        schedulers: plan.schedulers.clone(),
+        files: vec![carried(file, plan, text), baseline_file],
+        has_job_for_each_cpu: plan.jobs.is_none(),
+        ..Submitter::new(catalog, &args.batch, &outputs, size, &define)
+    };
+    // A copy of the baseline does not lie beside its campaign.
+    if args.campaign.is_none() {
+        submitter.words = vec!["--campaign".to_owned(), file.display().to_string()];
+    }
+    submitter.submit(on)
+}
 
 /// Runs the jobs of one shard, with the further rounds that its real cells need. Its verdict is that of its new findings: metrics
 /// and missing findings can be judged only with all seeds.
-pub fn run(
-    catalog: &Catalog,
-    (plan, text): (&Plan, &str),
-    baseline: &Baseline,
-    own: Shard,
-    args: &GateArgs,
-) -> Outcome {
-    shard::check_count(own.count(), plan.job_count(), "run")?;
+fn run_shard(mut own: Campaign<'_>, baseline: &Baseline, assignment: &Assignment, args: &GateArgs) -> Outcome {
+    let plan = own.plan;
     let division = Division::of_gate(plan);
-    let mut jobs = order(plan, baseline);
-    jobs.retain(|job| division.has(own, *job));
-    let first = campaign(catalog, plan, text, jobs.clone(), args, args.budget);
-    let definition = first.gate_definition(own.count(), baseline, args.any_machine)?;
-    let worker = Worker::begin(&shard::assignment(own, &args.results)?, definition, false)?;
+    own.order.retain(|job| division.has(assignment.shard, *job));
+    let definition = own.gate_definition(assignment.shard.count(), baseline, args.any_machine)?;
+    let worker = Worker::begin(assignment, definition)?;
     let interrupted = interrupt::flag("publishing the results so far")?;
+
     let record = PlanRecord::new(plan);
     let mut worked = Vec::new();
-    let (found, _) = rounds(plan, baseline, jobs, args, |jobs, budget| {
-        let round = campaign(catalog, plan, text, jobs, args, budget);
+    let (found, _) = rounds(plan, baseline, own.order.clone(), args, |jobs, budget| {
+        // Each round of a shard has a journal of its own, so all of them can be resumed.
+        let round = Campaign { reuse: Reuse::BuiltIn, ..round(own.catalog, plan, own.text, jobs, args, budget) };
         let done = round.run_shard(&worker, worked.len(), &Display::new(args.plain), &interrupted)?;
         let summary = Summary::new(plan, &record, &done);
         worked.push(done);
         Ok(summary)
     })?;
-    let published = first.publish(worker, &worked, Some(machine()), &print_note)?;
-    let new = found.concerns.iter().filter(|concern| matches!(concern, Concern::NewFinding { .. }));
+
+    let mut published = own.publish(worker, &worked, Some(machine()), &print_note)?;
+    let new_findings = found.concerns.iter().filter(|concern| matches!(concern, Concern::NewFinding { .. }));
     let least = if published.interrupted { Verdict::Unknown } else { Verdict::Valid };
-    let verdict = new.map(Concern::verdict).fold(least, Verdict::max);
-    shard::print(own, verdict, &published, "run")?;
-    Ok(Some(verdict))
+    published.verdict = new_findings.map(Concern::verdict).fold(least, Verdict::max);
+    batch::conclude_shard(assignment, &published, "run")
 }
 
-/// Compares merged shards with their baseline. Metrics of real runs count only if all shards ran on the machine of the baseline,
-/// or with `any_machine`.
-pub fn conclude_merged(
-    merged: &MergedCampaign,
-    (baseline, any_machine): (&Baseline, bool),
-    results: &Path,
-    output: &GateOutputArgs,
+/// Merges the shards of a gate, and compares them with their baseline. Metrics of real runs count only if all shards ran on the
+/// machine of the baseline, or with `any_machine`.
+pub fn merge(
+    catalog: &Catalog,
+    shards: &Shards,
+    settings: &CampaignSettings,
+    baseline: &Baseline,
+    any_machine: bool,
+    outputs: &Outputs,
 ) -> Outcome {
+    let merged = waiting("merging", || {
+        ordalia::campaign::merge(catalog, (shards, settings), Division::of_gate, &outputs.results, &print_note)
+    })?;
     if merged.summary.totals.jobs > Plan::MAX_LISTED {
         return Err(super::too_large(merged.summary.totals.jobs));
     }
-    let other = merged.machines.iter().find(|machine| **machine != baseline.machine).filter(|_| !any_machine);
-    let found = compare(&merged.summary, &merged.again, baseline, other.map(String::as_str));
+    let other_machine = merged.machines.iter().find(|machine| !any_machine && **machine != baseline.machine);
+    let found = compare(&merged.summary, &merged.again, baseline, other_machine.map(String::as_str));
     let verdict = found.verdict();
-    outputs::print(found, results, output)?;
+    outputs::print(found, outputs)?;
     Ok(Some(verdict))
 }

@@ -24,15 +24,14 @@ pub fn update(catalog: &Catalog, args: &GateArgs) -> Outcome {
     let former = former(args)?;
     let file = campaign_file(args, former.as_ref())?;
     let (plan, text) = read(catalog, &file)?;
-    if !plan.lists_runs() {
-        return Err(super::too_large(plan.job_count()));
-    }
-    let mut summaries = vec![super::run(catalog, &plan, &text, plan.jobs_in_order(), args, None)?];
+    super::check_plan(&plan)?;
+    let run = |jobs| super::run(&super::round(catalog, &plan, &text, jobs, args, None), args);
+    let mut summaries = vec![run(plan.jobs_in_order())?];
     let real = real_jobs(&plan);
     if !real.is_empty() {
         for at in 2..=args.repetitions {
             note!("repetition {at} of {}", args.repetitions);
-            summaries.push(super::run(catalog, &plan, &text, real.clone(), args, None)?);
+            summaries.push(run(real.clone())?);
         }
     }
     if summaries.iter().any(|summary| summary.interrupted) {

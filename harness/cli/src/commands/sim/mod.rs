@@ -67,11 +67,12 @@ pub fn sim(catalog: &Catalog, args: &SimArgs) -> Outcome {
         test.settings.check().map_err(Failure::Usage)?;
         return one(test);
     }
-    let default = if args.time.is_some() { 0..u64::MAX } else { DEFAULT_SEEDS };
+    let default = if args.batch.limits.budget.is_some() { 0..u64::MAX } else { DEFAULT_SEEDS };
     let seeds = args.seeds.clone().unwrap_or(default);
-    match args.shard {
-        Some(own) => sweeping::run_shard(&tests, seeds, own, args),
-        None => sweeping::sweep(catalog, &tests, seeds, args),
+    if args.batch.is_local() {
+        sweeping::sweep(catalog, &tests, seeds, args)
+    } else {
+        sweeping::distribute(catalog, &tests, seeds, args)
     }
 }
 

@@ -3,16 +3,14 @@
 use std::collections::BTreeMap;
 use std::io::Write;
 use std::ops::Range;
-use std::path::Path;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use ordalia::Catalog;
 use ordalia::Failure;
+use ordalia::resume::Resume;
 use ordalia::run::{SimTest, SimTests, fault_lines, shrink};
 use ordalia::shard::{SweepSettings, merge_sweep, sweep_shard};
-use ordalia::sweep::{DETERMINISM, Sweep, Swept};
-use ordalia_campaign::shard::{Shard, Shards};
+use ordalia::sweep::{DETERMINISM, Sweep, SweepWatcher, Swept};
+use ordalia_campaign::shard::Shards;
 use ordalia_history::verdict::text::{count, many};
 use ordalia_node::Assertions;
 use ordalia_report::Story;
@@ -22,8 +20,8 @@ use ordalia_store::record::read_json;
 
 use super::{Storing, record, repeat};
 use crate::args::SimArgs;
-use crate::commands::shard::print_note;
-use crate::commands::{interrupt, shard};
+use crate::commands::batch::{self, Outputs, Size, Submitter, print_note};
+use crate::commands::interrupt;
 use crate::exit::Outcome;
 use crate::streams::{note, print_json, stdout};
 use crate::view::{Tally, View, waiting};
@@ -33,19 +31,29 @@ const LISTED: usize = 3;
 
 /// Runs all seeds of a range, then shrinks and stores the first failing test.
 pub fn sweep(catalog: &Catalog, tests: &SimTests, seeds: Range<u64>, args: &SimArgs) -> Outcome {
-    let jobs = args.jobs.or(None);
-    let fail_fast = args.fails_fast();
-    let check_determinism = args.check_determinism;
-    let time = args.time;
-    let demands_points = args.demand_points;
-    let sweep = Sweep { tests, seeds, jobs, time, fail_fast, check_determinism, demands_points };
-    let swept = with_progress(&sweep.seeds, args, |stop, on_progress| sweep.run(stop, on_progress))?;
-    conclude(catalog, tests, &swept, &Storing::new(args), args.output.display.json)
+    let limits = &args.batch.limits;
+    let outputs = Outputs::new(&args.batch, &args.output);
+    let sweep = Sweep {
+        tests,
+        seeds,
+        jobs: limits.jobs_or(None),
+        time: limits.budget,
+        fail_fast: args.fails_fast(),
+        check_determinism: args.check_determinism,
+        demands_points: args.demand_points,
+        resume: Some(Resume { directory: &outputs.results, fresh: limits.fresh }),
+    };
+    let swept = with_progress(&sweep.seeds, args, |watcher| sweep.run(watcher))?;
+    conclude(catalog, tests, &swept, &Storing::new(args), &outputs)
 }
 
-/// Runs the seeds of one shard, and publishes their results.
-pub fn run_shard(tests: &SimTests, seeds: Range<u64>, own: Shard, args: &SimArgs) -> Outcome {
-    shard::check_count(own.count(), seeds.end - seeds.start, "seed")?;
+/// Runs the seeds of one shard, or submits all shards.
+pub fn distribute(catalog: &Catalog, tests: &SimTests, seeds: Range<u64>, args: &SimArgs) -> Outcome {
+    if args.batch.limits.budget.is_some() {
+        return Err(Failure::usage("--budget cannot be used with --shard or --on, which divide a range of --seeds"));
+    }
+    let outputs = Outputs::new(&args.batch, &args.output);
+    let size = Size { count: seeds.end - seeds.start, unit: "seed" };
     let settings = SweepSettings {
         plan: args.plan(),
         seeds,
@@ -54,61 +62,45 @@ pub fn run_shard(tests: &SimTests, seeds: Range<u64>, own: Shard, args: &SimArgs
         demands_points: args.demand_points,
         shrink_time: args.shrink_time,
     };
-    let assignment = shard::assignment(own, &args.output.results)?;
-    let published = with_progress(&own.part(&settings.seeds), args, |stop, on_progress| {
-        sweep_shard((&settings, tests), &assignment, args.jobs.or(None), stop, on_progress, &print_note)
-    })?;
-    shard::print(own, published.verdict(), &published, "seed")?;
-    Ok(Some(published.verdict()))
+    if let Some(assignment) = batch::assignment(&args.batch, &outputs, size)? {
+        let jobs = args.batch.limits.jobs_or(None);
+        let run = |watcher: SweepWatcher<'_>| sweep_shard(&settings, tests, &assignment, jobs, watcher);
+        let published = with_progress(&assignment.shard.part(&settings.seeds), args, run)?;
+        return batch::conclude_shard(&assignment, &published, "seed");
+    }
+    let Some(on) = args.batch.on else { return Ok(None) };
+    Submitter::new(catalog, &args.batch, &outputs, size, &|shards| settings.definition(shards)).submit(on)
 }
 
 /// Merges the shards of a sweep, then shrinks and stores the first failing test.
-pub fn merge(
-    catalog: &Catalog,
-    shards: &Shards,
-    settings: &SweepSettings,
-    results: &Path,
-    json: bool,
-) -> Outcome {
+pub fn merge(catalog: &Catalog, shards: &Shards, settings: &SweepSettings, outputs: &Outputs) -> Outcome {
     let (tests, swept) = waiting("merging", || merge_sweep(catalog, shards, settings, &print_note))?;
-    let storing =
-        Storing { results, budget: settings.plan.budget(), shrink_time: settings.shrink_time, real: 0 };
-    conclude(catalog, &tests, &swept, &storing, json)
+    let storing = Storing { results: &outputs.results, budget: settings.plan.budget(), shrink_time: settings.shrink_time, real: 0 };
+    conclude(catalog, &tests, &swept, &storing, outputs)
 }
 
-/// Calls `run` with a flag that Ctrl-C sets, and with a function that shows the progress of these seeds.
+/// Calls `run` with a watcher that shows the progress of these seeds, and that Ctrl-C interrupts.
 fn with_progress<T>(
     seeds: &Range<u64>,
     args: &SimArgs,
-    run: impl FnOnce(&AtomicBool, &dyn Fn(&Swept)) -> Result<T, Failure>,
+    run: impl FnOnce(SweepWatcher<'_>) -> Result<T, Failure>,
 ) -> Result<T, Failure> {
-    let stop = Arc::new(AtomicBool::new(false));
-    let interrupted = Arc::clone(&stop);
-    interrupt::on_interrupt("printing the results so far", move || {
-        interrupted.store(true, Ordering::Relaxed);
-    })?;
-    // With a time limit, the seconds are counted.
-    let total = args.time.map_or(seeds.end - seeds.start, |time| time.as_secs());
-    let done = |so_far: &Swept| if args.time.is_some() { so_far.wall_s as u64 } else { so_far.ran };
-    let unit = if args.time.is_some() { "second" } else { "seed" };
-    let tally = |so_far: &Swept| Tally {
-        findings: so_far.by_checker.clone(),
-        now: line(so_far),
-        ..Tally::new(done(so_far), total, unit)
-    };
+    let interrupted = interrupt::flag("printing the results so far; run the same command to resume")?;
     let view = View::new(&format!("sim {}", args.plan().target_words()), args.output.display.plain);
-    run(&stop, &|so_far| view.count(tally(so_far)))
+    let show = |so_far: &Swept| {
+        let tally = match args.batch.limits.budget {
+            Some(budget) => Tally::new(so_far.wall_s as u64, budget.as_secs(), "second"),
+            None => Tally::new(so_far.ran, seeds.end - seeds.start, "seed"),
+        };
+        view.count(Tally { findings: so_far.by_checker.clone(), now: line(so_far), ..tally });
+    };
+    run(SweepWatcher { is_interrupted: &|| *interrupted.borrow(), on_progress: &show, note: &print_note })
 }
 
 /// Prints the result of a sweep, then shrinks and stores the first failing test.
-fn conclude(
-    catalog: &Catalog,
-    tests: &SimTests,
-    swept: &Swept,
-    storing: &Storing<'_>,
-    json: bool,
-) -> Outcome {
-    print(tests, swept, json)?;
+fn conclude(catalog: &Catalog, tests: &SimTests, swept: &Swept, storing: &Storing<'_>, outputs: &Outputs) -> Outcome {
+    print(tests, swept, outputs.json)?;
+    outputs.write_junit(|| vec![swept.test_case(tests)])?;
     if let Some((seed, checker, _)) = swept.failures.first().filter(|(_, checker, _)| checker != DETERMINISM)
     {
         note!("shrinking the test of seed {seed} while {checker} still fails");

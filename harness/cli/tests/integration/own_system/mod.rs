@@ -10,6 +10,7 @@ mod impostors;
 mod maelstrom;
 mod operations;
 mod programs;
+mod roles;
 mod searching;
 mod status;
 mod systems;

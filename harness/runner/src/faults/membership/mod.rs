@@ -187,8 +187,7 @@ fn most_absent(nodes: usize, has_commands: bool) -> usize {
 
 /// The nodes that can be members.
 fn candidates(world: &World<'_>) -> Vec<NodeId> {
-    let groups = world.target.layout().groups(world.nodes.len() as u16);
-    groups.into_iter().map(|group| group.nodes).find(|nodes| !nodes.is_empty()).unwrap_or_default()
+    ordalia_node::Group::replica_sets(&world.groups).into_iter().next().map(|set| set.nodes).unwrap_or_default()
 }
 
 #[cfg(test)]

@@ -98,7 +98,7 @@ impl World<'_> {
 
     fn fire(&mut self, trigger: &str, node: NodeId, receiver: Option<NodeId>) {
         for fault in self.injectors.nemesis.listeners(trigger) {
-            self.advance_fault(fault, Input::Fired { node, receiver, view: self.cluster_view() });
+            self.advance_fault(fault, Input::Fired { node, receiver, view: self.group_view(self.injectors.nemesis.group(fault)) });
         }
     }
 
@@ -111,7 +111,7 @@ impl World<'_> {
                 self.note_fault(record);
             }
             input = match next {
-                Next::Observe => Input::View(self.cluster_view()),
+                Next::Observe => Input::View(self.group_view(self.injectors.nemesis.group(fault))),
                 Next::Begin(number, injection) => Input::Done(self.inject(number, &injection)),
                 Next::End(number, injection) => Input::Done(self.undo(number, &injection)),
                 Next::Wait(until_ns, alarm) => {

@@ -40,11 +40,11 @@ pub const LEFT_OUT: &str = "state_left_out";
 pub(super) struct StatusJudge<'a> {
     info: &'a RunInfo,
     faults: Vec<FaultWindow>,
-    /// The first node that was seen to lead in each term, and when.
-    leaders: BTreeMap<u64, (NodeId, u64)>,
+    /// The first node that was seen to lead in each term of each replica set, and when.
+    leaders: BTreeMap<(&'a str, u64), (NodeId, u64)>,
     nodes: BTreeMap<NodeId, Seen>,
-    /// The highest term that any node has reported.
-    highest_term: u64,
+    /// The highest term that any node of each replica set has reported.
+    highest_terms: BTreeMap<&'a str, u64>,
     terms: u64,
     commit_indexes: u64,
     judgement: Judgement,
@@ -96,7 +96,7 @@ impl<'a> StatusJudge<'a> {
             faults,
             leaders: BTreeMap::new(),
             nodes: BTreeMap::new(),
-            highest_term: 0,
+            highest_terms: BTreeMap::new(),
             terms: 0,
             commit_indexes: 0,
             judgement,
@@ -111,7 +111,8 @@ impl<'a> StatusJudge<'a> {
         if is_absent || self.may_have_restarted(node, &seen, pid, time) {
             seen.term = None;
             seen.commit_index = None;
-            seen.forgotten_term = seen.may_have_lost_data.then_some(self.highest_term);
+            let highest_term = self.highest_terms.get(self.info.replica_set_of(node)).copied().unwrap_or(0);
+            seen.forgotten_term = seen.may_have_lost_data.then_some(highest_term);
         }
         let is_leader = status.as_ref().is_some_and(Status::is_leader);
         seen.has_led |= is_leader;
@@ -143,7 +144,8 @@ impl<'a> StatusJudge<'a> {
 
     fn add_term(&mut self, node: NodeId, seen: &mut Seen, now: Since) {
         self.terms += 1;
-        self.highest_term = self.highest_term.max(now.value);
+        let highest_term = self.highest_terms.entry(self.info.replica_set_of(node)).or_default();
+        *highest_term = now.value.max(*highest_term);
         seen.has_term = true;
         // A node that has not read its disk yet may say 0.
         let before = seen.term.or(seen.durable_term.filter(|_| now.value > 0));
@@ -157,8 +159,10 @@ impl<'a> StatusJudge<'a> {
     }
 
     fn add_leader(&mut self, leader: NodeId, term: u64, time: u64) {
-        let (first, then) = *self.leaders.entry(term).or_insert((leader, time));
+        let replica_set = self.info.replica_set_of(leader);
+        let (first, then) = *self.leaders.entry((replica_set, term)).or_insert((leader, time));
         if first != leader {
+            let term = if replica_set.is_empty() { term.to_string() } else { format!("{term} of {replica_set}") };
             let one = node(&first.to_string());
             let other = node(&leader.to_string());
             self.broken(
@@ -252,10 +256,11 @@ impl<'a> StatusJudge<'a> {
     }
 
     fn compare_states(&mut self) {
-        let mut first = BTreeMap::<&str, &StateHash>::new();
+        // The first state that a node of each replica set has given for each index.
+        let mut first = BTreeMap::<(&str, &str), &StateHash>::new();
         let mut compared = 0;
         for other in &self.info.states {
-            let one = *first.entry(&other.index).or_insert(other);
+            let one = *first.entry((self.info.replica_set_of(other.node), &other.index)).or_insert(other);
             compared += u64::from(one.node != other.node);
             if one.node != other.node && one.hash != other.hash {
                 let [a, b] = [one, other].map(|state| node(&state.node.to_string()));
@@ -287,8 +292,10 @@ impl<'a> StatusJudge<'a> {
     /// Why the state of some node was compared with no other.
     fn left_out(&self) -> Option<String> {
         let states = &self.info.states;
-        let has_partner =
-            |one: &StateHash| states.iter().any(|other| other.node != one.node && other.index == one.index);
+        let has_partner = |one: &StateHash| {
+            let is_replica = |node| node != one.node && self.info.replica_set_of(node) == self.info.replica_set_of(one.node);
+            states.iter().any(|other| is_replica(other.node) && other.index == one.index)
+        };
         let is_compared = |node| states.iter().any(|own| own.node == node && has_partner(own));
         let alone = states.iter().rfind(|state| !is_compared(state.node));
         let alone = alone.map(|StateHash { node, index, .. }| {

@@ -1,0 +1,90 @@
+//! The results of a batch as test cases, which the command line writes in JUnit's XML format.
+
+use ordalia_history::verdict::Verdict;
+use ordalia_history::verdict::text::many;
+
+use crate::{CellSummary, Summary};
+
+/// One part of a batch that passes or fails on its own: a cell of a campaign, a side of a comparison, or a whole sweep.
+#[derive(Clone, Debug, PartialEq)]
+pub struct TestCase {
+    /// The name, which is the same in every run of the batch.
+    pub name: String,
+    /// The time of its tests, in seconds.
+    pub seconds: f64,
+    /// The worst verdict of its problems; valid without any.
+    pub verdict: Verdict,
+    /// True if none of its tests was run, and that does not fail the batch.
+    pub is_skipped: bool,
+    /// The title of the worst problem.
+    pub message: String,
+    /// All problems, as paragraphs.
+    pub details: String,
+}
+
+impl TestCase {
+    /// A test case that has passed so far.
+    pub fn new(name: &str, seconds: f64) -> Self {
+        Self {
+            name: name.to_owned(),
+            seconds,
+            verdict: Verdict::Valid,
+            is_skipped: false,
+            message: String::new(),
+            details: String::new(),
+        }
+    }
+
+    /// Adds a reason why the test case is unknown or invalid.
+    pub fn add_problem(&mut self, verdict: Verdict, title: &str, details: &str) {
+        if verdict > self.verdict {
+            self.verdict = verdict;
+            title.clone_into(&mut self.message);
+        }
+        if !self.details.is_empty() {
+            self.details += "\n\n";
+        }
+        self.details += &format!("{title}: {details}");
+    }
+}
+
+impl Summary {
+    /// Returns a test case for each cell, and one for what only the whole campaign lacks.
+    pub fn test_cases(&self) -> Vec<TestCase> {
+        let mut cases: Vec<TestCase> = self.cells.iter().map(CellSummary::test_case).collect();
+        let mut whole = TestCase::new(&self.name, 0.0);
+        for gap in &self.gaps {
+            whole.add_problem(Verdict::Unknown, "results are missing", &gap.to_string());
+        }
+        for point in &self.not_reached {
+            whole.add_problem(Verdict::Unknown, "a coverage point was not reached", point);
+        }
+        if whole.verdict != Verdict::Valid {
+            cases.push(whole);
+        }
+        cases
+    }
+}
+
+impl CellSummary {
+    fn test_case(&self) -> TestCase {
+        let mut case = TestCase::new(&self.cell.name, self.wall_ms as f64 / 1e3);
+        if self.cell.expected_violation().is_some() {
+            if let Some(why) = self.missed_expectation() {
+                case.add_problem(self.verdict, "the expected violation is missing", &why);
+            }
+            return case;
+        }
+        for finding in &self.findings {
+            let title = format!("{} is {} in {}", finding.checker, finding.verdict, many(finding.count, "run"));
+            let first = &finding.first;
+            let details = format!("seed {}: {}\nto repeat: {}", first.seed, first.why, first.repeat);
+            case.add_problem(finding.verdict, &title, &details);
+        }
+        let left = self.cell.plan.seeds.len().saturating_sub(self.runs());
+        if left > 0 {
+            case.add_problem(Verdict::Unknown, "not all seeds were run", &format!("{} left", many(left, "run")));
+        }
+        case
+    }
+}

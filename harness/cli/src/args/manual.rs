@@ -1,0 +1,22 @@
+//! The arguments of `manual`.
+
+use std::path::PathBuf;
+
+use clap::Subcommand;
+
+/// The subcommands of `manual`.
+#[derive(Debug, Subcommand)]
+pub enum ManualCommand {
+    /// Write the man pages
+    Man {
+        /// Directory for a page of each command [default: print the main page]
+        directory: Option<PathBuf>,
+    },
+    /// Print the whole reference as Markdown
+    Markdown,
+    /// Print the completions for a shell
+    Completions {
+        /// The shell
+        shell: clap_complete::Shell,
+    },
+}

@@ -1,0 +1,124 @@
+//! What all commands that run many tests have in common: shards, schedulers, and the report for CI.
+
+mod junit;
+mod submit;
+
+use std::io::Write;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context;
+use ordalia::Failure;
+use ordalia::shard::{Assignment, Published};
+use ordalia_campaign::junit::TestCase;
+use ordalia_checker::Verdict;
+use ordalia_history::verdict::text::{count, many};
+pub use submit::{CarriedFile, Submitter};
+
+use crate::args::{BatchArgs, GateOutputArgs, OutputArgs};
+use crate::exit::Outcome;
+use crate::streams::{note, stdout};
+
+/// Where the result of a batch goes.
+#[derive(Clone, Debug)]
+pub struct Outputs {
+    /// The directory for stored runs.
+    pub results: PathBuf,
+    pub json: bool,
+    pub plain: bool,
+    pub junit: Option<PathBuf>,
+    pub gate: GateOutputArgs,
+}
+
+impl Outputs {
+    pub fn new(batch: &BatchArgs, output: &OutputArgs) -> Self {
+        Self {
+            results: output.results.clone(),
+            json: output.display.json,
+            plain: output.display.plain,
+            junit: batch.junit.clone(),
+            gate: GateOutputArgs::default(),
+        }
+    }
+
+    /// Writes the test cases as JUnit XML, if that was requested.
+    pub fn write_junit(&self, cases: impl FnOnce() -> Vec<TestCase>) -> anyhow::Result<()> {
+        match &self.junit {
+            Some(path) => write_file(path, &junit::render(cases())?),
+            None => Ok(()),
+        }
+    }
+}
+
+/// Writes a file, and creates its directory first.
+pub fn write_file(path: &Path, text: &str) -> anyhow::Result<()> {
+    let parent = path.parent().map_or(Ok(()), std::fs::create_dir_all);
+    parent.and_then(|()| std::fs::write(path, text)).with_context(|| format!("cannot write {}", path.display()))
+}
+
+/// How many parts a batch can be divided into.
+#[derive(Clone, Copy)]
+pub struct Size {
+    pub count: u64,
+    /// What is divided, in the singular.
+    pub unit: &'static str,
+}
+
+impl Size {
+    /// Checks that there are not more shards than parts.
+    fn check(self, shards: u32) -> Result<(), Failure> {
+        if u64::from(shards) <= self.count {
+            return Ok(());
+        }
+        let parts = many(self.count, self.unit);
+        Err(Failure::usage(format!("expected at most one shard for each {}, found {shards} for {parts}", self.unit)))
+    }
+}
+
+/// The shard that this process is to run, if it has `--shard`.
+///
+/// A worker of a scheduler has the whole command line of its submitter, and ignores the flags that only the submitter needs.
+pub fn assignment(batch: &BatchArgs, outputs: &Outputs, size: Size) -> Result<Option<Assignment>, Failure> {
+    let Some(shard) = batch.shard else { return Ok(None) };
+    let is_submitted = batch.submission.is_some();
+    let has_summary = outputs.json || outputs.junit.is_some() || outputs.gate != GateOutputArgs::default();
+    if !is_submitted && batch.on.is_some() {
+        return Err(Failure::usage("--shard cannot be used with --on, which starts all shards"));
+    }
+    if !is_submitted && has_summary {
+        return Err(Failure::usage(
+            "--shard cannot be used with --json, --junit or the outputs of a gate; give them to `results merge`",
+        ));
+    }
+    size.check(shard.count())?;
+    Ok(Some(Assignment {
+        shard,
+        destination: crate::storage::open(&outputs.results)?,
+        submission: batch.submission.clone(),
+        // A worker that the scheduler starts again must resume.
+        fresh: batch.limits.fresh && !is_submitted,
+    }))
+}
+
+/// Prints a message of the library.
+pub fn print_note(text: &str) {
+    note!("{text}");
+}
+
+/// Prints what a shard has found and where its result is, and returns the outcome of its worker.
+pub fn conclude_shard(assignment: &Assignment, published: &Published, unit: &str) -> Outcome {
+    let with = |wanted| count(published.verdicts.iter().filter(|found| **found == wanted).count() as u64);
+    let [valid, unknown, invalid] = [Verdict::Valid, Verdict::Unknown, Verdict::Invalid].map(with);
+    let verdict = published.verdict;
+    let shard = assignment.shard;
+    let done = count(published.verdicts.len() as u64);
+    let planned = many(published.planned, unit);
+
+    let mut out = stdout();
+    writeln!(out, "{verdict}: shard {shard}: {done} of {planned}, {valid} valid, {unknown} unknown, {invalid} invalid")?;
+    writeln!(out, "result: {}", published.address)?;
+    writeln!(out, "`results merge` gives the verdict and the findings of all shards")?;
+
+    // A scheduler takes every other status than 0 for a crash, and would run the shard again.
+    let is_done_for_scheduler = assignment.submission.is_some() && !published.interrupted;
+    Ok(if is_done_for_scheduler { None } else { Some(verdict) })
+}

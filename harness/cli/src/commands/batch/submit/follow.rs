@@ -1,0 +1,133 @@
+//! Submits the shards that are missing, and waits for them.
+
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, bail};
+use ordalia_campaign::shard::{ShardSet, ranges};
+use ordalia_history::verdict::text::many;
+use tokio::sync::watch;
+
+use super::scheduler::{Activity, Scheduler};
+use crate::streams::note;
+use crate::view::{Tally, View};
+
+/// The least and the most time between two polls. It grows with the age of the job, to spare the scheduler.
+const PAUSES: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(30)];
+
+/// How long polls may fail, for example while a scheduler restarts.
+const PATIENCE: Duration = Duration::from_secs(300);
+
+/// How many polls the workers get to end by themselves after all shards have finished.
+const LAST_POLLS: usize = 5;
+
+/// Follows the job of a submission.
+pub struct Follower<'a, S> {
+    pub scheduler: &'a S,
+    pub set: &'a ShardSet,
+    /// The number of all shards.
+    pub shards: u32,
+    pub interrupted: watch::Receiver<bool>,
+}
+
+impl<S: Scheduler> Follower<'_, S> {
+    /// Returns whether all shards have finished. Missing shards are submitted again until a submission finishes none of them.
+    /// Unless it fails, no job is active afterwards.
+    pub fn run(&self, plain: bool) -> anyhow::Result<bool> {
+        let (mut activity, mut missing) = self.poll()?;
+        let view = View::new(&format!("shards on {}", S::NAME), plain);
+        let begun = Instant::now();
+        let mut submitted = Vec::new();
+        while !missing.is_empty() {
+            match activity {
+                _ if *self.interrupted.borrow() => return self.scheduler.cancel().map(|()| false),
+                Activity::Idle if submitted == missing => {
+                    self.explain(&missing);
+                    return Ok(false);
+                }
+                Activity::Idle => {
+                    let confirmation = self.scheduler.submit(&missing).context("the job is not submitted")?;
+                    note!(
+                        "submitted {} ({}): {}",
+                        many(missing.len(), "shard"),
+                        ranges(&missing),
+                        confirmation.trim()
+                    );
+                    submitted = missing;
+                }
+                Activity::Active(states) => {
+                    let states: Vec<String> =
+                        states.iter().map(|(state, count)| format!("{count} {state}")).collect();
+                    let all = u64::from(self.shards);
+                    let left = missing.len() as u64;
+                    view.count(Tally { now: states.join(", "), ..Tally::new(all - left, all, "shard") });
+                }
+                Activity::Stuck(why) => {
+                    self.scheduler.cancel()?;
+                    bail!("the workers cannot start, so the job is cancelled: {why}");
+                }
+            }
+            self.pause((begun.elapsed() / 30).clamp(PAUSES[0], PAUSES[1]));
+            (activity, missing) = self.poll_patiently()?;
+        }
+        if let Err(error) = self.end_job() {
+            note!("the job may be left: {error:#}");
+        }
+        Ok(true)
+    }
+
+    /// The activity, and the numbers of the shards that have not finished. In the other order, a shard that finishes in between
+    /// would seem to have failed.
+    fn poll(&self) -> anyhow::Result<(Activity, Vec<u32>)> {
+        let activity = self.scheduler.activity()?;
+        let finished = self.set.finished()?;
+        Ok((activity, (1..=self.shards).filter(|number| !finished.contains(number)).collect()))
+    }
+
+    fn poll_patiently(&self) -> anyhow::Result<(Activity, Vec<u32>)> {
+        let begun = Instant::now();
+        loop {
+            match self.poll() {
+                Err(error) if begun.elapsed() < PATIENCE && !*self.interrupted.borrow() => {
+                    note!("trying again: {error:#}")
+                }
+                Err(error) if *self.interrupted.borrow() => {
+                    self.scheduler.cancel().context("the job is not cancelled")?;
+                    return Err(error);
+                }
+                polled => return polled.context("the job goes on; run the same command to follow it again"),
+            }
+            self.pause(PAUSES[1]);
+        }
+    }
+
+    /// Waits, unless the user interrupts.
+    fn pause(&self, time: Duration) {
+        let begun = Instant::now();
+        while begun.elapsed() < time && !*self.interrupted.borrow() {
+            std::thread::sleep(Duration::from_millis(50));
+        }
+    }
+
+    /// Lets the workers remove their work directories, and then cancels what was requeued in vain.
+    fn end_job(&self) -> anyhow::Result<()> {
+        for _ in 0..LAST_POLLS {
+            if self.scheduler.activity()? == Activity::Idle {
+                break;
+            }
+            self.pause(PAUSES[0]);
+        }
+        self.scheduler.cancel()
+    }
+
+    /// Shows why the first of the shards that were just submitted has not finished.
+    fn explain(&self, missing: &[u32]) {
+        note!("the job has ended, but has finished none of its shards: {}", ranges(missing));
+        let Some(first) = missing.first() else { return };
+        match self.scheduler.log(*first, missing) {
+            Ok(log) => {
+                note!("the worker of shard {first} printed:\n{}", textwrap::indent(log.trim_end(), "  "))
+            }
+            Err(error) => note!("the output of the worker of shard {first} cannot be read: {error:#}"),
+        }
+    }
+}

@@ -1,0 +1,169 @@
+//! `--on`: lets a scheduler run the shards of a batch, follows them, and merges their results.
+//!
+//! Each worker gets the command line of the submitter, with the number of its shard. So every kind of batch is submitted in the
+//! same way.
+//!
+//! The submitter has almost no state. Which shards are done is read from their results, and its job is found by a name that
+//! follows from the submission. So it can be killed at any time, and the same command continues.
+
+mod follow;
+mod kubernetes;
+mod scheduler;
+mod slurm;
+mod state;
+
+use std::io::Write;
+use std::path::Path;
+
+use follow::Follower;
+use kubernetes::Kubernetes;
+use ordalia::shard::{Definition, Destination, Submission, as_failure};
+use ordalia::{Catalog, Failure};
+use ordalia_campaign::shard::{SHARDS, ShardSet, Shards, checksum};
+use ordalia_campaign::{Schedulers, Workers};
+use scheduler::{Job, Scheduler, text_of};
+use slurm::Slurm;
+use state::State;
+
+use super::{Outputs, Size};
+use crate::args::{BatchArgs, On};
+use crate::commands::interrupt;
+use crate::commands::results::merge;
+use crate::exit::Outcome;
+use crate::storage;
+use crate::streams::{note, stdout};
+
+/// The most characters of the batch's name in that of its job. Kubernetes allows 63 in the name of a pod's host.
+const MAX_NAME: usize = 32;
+
+/// A file that the command line names, and that workers without a shared directory get from the submitter.
+pub struct CarriedFile {
+    /// The path on the command line.
+    pub path: String,
+    /// The name of the worker's copy.
+    pub name: String,
+    pub text: String,
+}
+
+/// A batch that is ready to be submitted.
+pub struct Submitter<'a> {
+    pub catalog: &'a Catalog,
+    pub batch: &'a BatchArgs,
+    pub outputs: &'a Outputs,
+    pub size: Size,
+    /// Defines this number of shards.
+    pub define: &'a dyn Fn(u32) -> Result<Definition, Failure>,
+    /// The tables of the campaign's file, if the batch has one.
+    pub schedulers: Schedulers,
+    pub files: Vec<CarriedFile>,
+    /// Further words for the workers.
+    pub words: Vec<String>,
+    /// True if a worker is to run a test on each of its processors, unless `--jobs` is given.
+    pub has_job_for_each_cpu: bool,
+}
+
+impl<'a> Submitter<'a> {
+    /// A submitter for a batch without a campaign's file.
+    pub fn new(
+        catalog: &'a Catalog,
+        batch: &'a BatchArgs,
+        outputs: &'a Outputs,
+        size: Size,
+        define: &'a dyn Fn(u32) -> Result<Definition, Failure>,
+    ) -> Self {
+        Self {
+            catalog,
+            batch,
+            outputs,
+            size,
+            define,
+            schedulers: Schedulers::default(),
+            files: Vec::new(),
+            words: Vec::new(),
+            has_job_for_each_cpu: true,
+        }
+    }
+
+    /// Runs the batch as an array job of Slurm, or as an Indexed Job of Kubernetes.
+    pub fn submit(&self, on: On) -> Outcome {
+        let schedulers = match &self.batch.scheduler_file {
+            Some(file) => ordalia::campaign::schedulers(self.catalog, file)?,
+            None => self.schedulers.clone(),
+        };
+        match on {
+            On::Slurm => {
+                let settings = schedulers.slurm.ok_or_else(|| no_table("slurm", "shards"))?;
+                self.run(&settings.workers, |job| Slurm::new(job, &settings))
+            }
+            On::Kubernetes => {
+                let settings = schedulers.kubernetes.ok_or_else(|| no_table("kubernetes", "shards, image and secret"))?;
+                if !storage::is_url(&self.outputs.results) {
+                    return Err(Failure::usage(
+                        "--on kubernetes needs --results s3://BUCKET/PREFIX, because pods share no directory",
+                    ));
+                }
+                self.run(&settings.workers, |job| Kubernetes::new(job, &settings, self.catalog.program(), &self.files))
+            }
+        }
+    }
+
+    fn run<S: Scheduler>(&self, workers: &Workers, new_scheduler: impl Fn(Job) -> Result<S, Failure>) -> Outcome {
+        self.size.check(workers.shards)?;
+        let definition = (self.define)(workers.shards)?;
+        if self.batch.print {
+            let scheduler = new_scheduler(self.job(&definition, workers, &definition.submission())?)?;
+            let all: Vec<u32> = (1..=workers.shards).collect();
+            write!(stdout(), "{}", scheduler.describe(&all))?;
+            return Ok(None);
+        }
+
+        // An unfinished submission of the same tests is followed again.
+        let Destination { storage, local } = storage::open(&self.outputs.results)?;
+        let state = State::open(&local, &definition, (S::NAME, &storage.address("")), self.batch.limits.fresh)?;
+        let set = ShardSet::new(&storage, &definition.directory(Some(state.submission())));
+        let scheduler = new_scheduler(self.job(&definition, workers, state.submission())?)?;
+        definition.write(&set)?;
+        note!("{} {}", if state.is_resumed() { "resuming" } else { "the shards write to" }, set.address());
+
+        let interrupted = interrupt::flag("cancelling the job; run the same command to resume it")?;
+        let follower = Follower { scheduler: &scheduler, set: &set, shards: workers.shards, interrupted };
+        let is_complete = follower.run(self.outputs.plain)?;
+
+        let shards = Shards::open(vec![set.clone()], &set.address()).map_err(as_failure)?;
+        let verdict = merge::conclude(self.catalog, &shards, &Outputs { results: local, ..self.outputs.clone() })?;
+        if is_complete {
+            state.finish()?;
+        } else {
+            note!("run the same command to submit the missing shards");
+        }
+        Ok(verdict)
+    }
+
+    /// The job of a submission.
+    fn job(&self, definition: &Definition, workers: &Workers, submission: &Submission) -> Result<Job, Failure> {
+        let results = &self.outputs.results;
+        let place = if storage::is_url(results) { results.clone() } else { std::path::absolute(results)? };
+        let id = checksum(format!("{}/{submission}", place.display()).as_bytes());
+        let name: String = definition.name().chars().take(MAX_NAME).collect();
+
+        // The words after `--` belong to the program of a target, so our flags come before them.
+        let mut words = Vec::new();
+        for word in std::env::args_os().skip(1) {
+            words.push(text_of(Path::new(&word))?.to_owned());
+        }
+        let last_words = words.split_off(words.iter().position(|word| word == "--").unwrap_or(words.len()));
+        words.retain(|word| word != "--print");
+        words.extend(self.words.iter().cloned());
+        words.extend(["--submission".to_owned(), submission.to_string()]);
+        if self.has_job_for_each_cpu && self.batch.limits.jobs().is_none() {
+            words.extend(["--jobs".to_owned(), workers.cpus.to_string()]);
+        }
+
+        let logs = storage::local(results).join(SHARDS).join(definition.directory(Some(submission))).join("logs");
+        Ok(Job { name: format!("ordalia-{name}-{id}"), shards: workers.shards, words, last_words, logs })
+    }
+}
+
+fn no_table(name: &str, keys: &str) -> Failure {
+    Failure::usage(format!("--on {name}: expected a table [{name}] with {keys}, in the campaign's file or in --scheduler-file"))
+}

@@ -1,0 +1,206 @@
+//! Faults that are aimed at a group of nodes: `kill:cache`, or `pause:metadata:leader`.
+//!
+//! Such a fault is drawn like any other of its kind, and then gets nodes of its group in place of its own. A fault of links gets
+//! all links between these nodes and the rest of the cluster.
+
+use std::fmt;
+
+use ordalia_node::{Group, NodeId};
+
+use crate::draw::Draw;
+use crate::links::both_ways;
+use crate::{Fault, FaultKind, PartitionShape, Role, ScopeError, Selection, Targets};
+
+/// The kinds that choose their nodes by rules of their own.
+const NOT_AIMABLE: [FaultKind; 5] =
+    [FaultKind::RestartAll, FaultKind::Byzantine, FaultKind::Membership, FaultKind::Upgrade, FaultKind::Custom];
+
+/// The request for faults of one kind at one group.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Aim {
+    /// The kind of the faults.
+    pub kind: FaultKind,
+    /// The name of the group.
+    pub group: String,
+    /// Which of its nodes are hit. With `None`, each fault draws one of the possible selections.
+    pub selection: Option<Selection>,
+}
+
+impl Aim {
+    /// Parses `KIND:GROUP` or `KIND:GROUP:SELECTION`. `None` if a part of the text names nothing.
+    pub(crate) fn parse(text: &str, groups: &[Group]) -> Option<Self> {
+        let (kind, rest) = text.split_once(':')?;
+        let kind = *FaultKind::ALL.iter().find(|known| known.name() == kind)?;
+        let (group, selection) = match rest.split_once(':') {
+            Some((group, name)) => (group, Some(Selection::ALL.into_iter().find(|known| known.name() == name)?)),
+            None => (rest, None),
+        };
+        let group = groups.iter().find(|known| known.name == group)?;
+        Some(Self { kind, group: group.name.clone(), selection })
+    }
+
+    /// All texts that [`Aim::parse`] accepts for a kind and that are possible.
+    pub(crate) fn known(kind: FaultKind, groups: &[Group]) -> Vec<String> {
+        let mut known = Vec::new();
+        for group in groups {
+            for selection in [None].into_iter().chain(Selection::ALL.map(Some)) {
+                let aim = Self { kind, group: group.name.clone(), selection };
+                if aim.check(groups).is_ok() {
+                    known.push(aim.to_string());
+                }
+            }
+        }
+        known
+    }
+
+    /// Checks that such faults are possible in a cluster with these groups.
+    pub(crate) fn check(&self, groups: &[Group]) -> Result<(), ScopeError> {
+        let refuse = |why| Err(ScopeError::Aim { aim: self.to_string(), why });
+        let has_own_leader = groups.iter().any(|group| group.name == self.group && group.has_own_leader());
+        if NOT_AIMABLE.contains(&self.kind) {
+            return refuse("this kind of fault cannot be aimed at a group");
+        }
+        match self.selection {
+            Some(Selection::Leader) if !has_own_leader => {
+                refuse("this group has no leader of its own; in a target file, its role needs the probe `leader`")
+            }
+            Some(Selection::Leader) if !self.can_follow_leader() => refuse("of the faults of links, only a partition can follow a leader"),
+            _ => Ok(()),
+        }
+    }
+
+    /// The links of a fault are fixed when it is drawn. Only a partition can wait to see who leads.
+    fn can_follow_leader(&self) -> bool {
+        !self.kind.is_of_links() || self.kind == FaultKind::Partition
+    }
+
+    /// The selections that are drawn, for the group in a cluster of `cluster_size` nodes. Empty if none is possible.
+    pub(crate) fn selections(&self, group: &Group, cluster_size: usize) -> Vec<Selection> {
+        let size = group.nodes.len();
+        let is_possible = |selection: &Selection| match selection {
+            // A fault of links needs a node on its other side.
+            _ if size == 0 || (self.kind.is_of_links() && cluster_size < 2) => false,
+            Selection::One => true,
+            Selection::Minority | Selection::Majority => size >= 3,
+            Selection::All => size < cluster_size || !self.kind.is_of_links(),
+            Selection::Leader => group.has_own_leader() && self.can_follow_leader(),
+        };
+        let requested = Selection::ALL.into_iter().filter(|selection| self.selection.is_none_or(|own| own == *selection));
+        requested.filter(is_possible).collect()
+    }
+}
+
+impl fmt::Display for Aim {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}:{}", self.kind, self.group)?;
+        match self.selection {
+            Some(selection) => write!(f, ":{}", selection.name()),
+            None => Ok(()),
+        }
+    }
+}
+
+/// Replaces the nodes or the links of a drawn fault with those that a selection picks from a group.
+pub(crate) fn retarget(fault: &mut Fault, group: &Group, selection: Selection, draw: &mut Draw) {
+    let targets = match selection {
+        Selection::Leader => Targets::Role(Role::Leader),
+        _ => Targets::Nodes(draw.select(&group.nodes, selection, usize::MAX)),
+    };
+    // The links of a leader are known only when its fault begins.
+    let mut links = Vec::new();
+    if let Targets::Nodes(selected) = &targets {
+        let others: Vec<NodeId> = draw.nodes.iter().copied().filter(|node| !selected.contains(node)).collect();
+        links = both_ways(selected, &others);
+    }
+
+    if let Fault::Partition(partition) = fault {
+        partition.hub = None;
+        partition.shape = match &targets {
+            Targets::Role(_) => PartitionShape::Leader,
+            Targets::Nodes(selected) if selected.len() == 1 => PartitionShape::One,
+            Targets::Nodes(selected) if 2 * selected.len() > draw.nodes.len() => PartitionShape::Majority,
+            Targets::Nodes(_) => PartitionShape::Minority,
+        };
+    }
+    if let Some(own) = fault.links_mut() {
+        *own = links;
+    }
+    if let Some(own) = fault.targets_mut() {
+        *own = targets;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Profile, Schedule, Scope, Subject, generate_for};
+
+    /// `app` has n1 and n2, `metadata` elects among n3 to n5, and `cache` is n6.
+    fn groups() -> Vec<Group> {
+        let nodes = NodeId::all(6);
+        vec![
+            Group { takes_clients: true, ..Group::new("app", nodes[..2].to_vec()) },
+            Group { elects: true, ..Group::new("metadata", nodes[2..5].to_vec()) },
+            Group::new("cache", nodes[5..].to_vec()),
+        ]
+    }
+
+    fn parse(faults: &str) -> Result<Profile, String> {
+        Profile::parse_for(faults, &Scope::everything().with_groups(groups())).map_err(|error| error.to_string())
+    }
+
+    fn schedule(faults: &str) -> Schedule {
+        let subject = Subject { groups: groups(), ..Subject::new(6) };
+        let schedule = generate_for(1, &subject, 60_000, &parse(faults).unwrap());
+        assert!(schedule.faults.len() > 10 && schedule.check().is_ok(), "{faults}: {schedule:?}");
+        schedule
+    }
+
+    #[test]
+    fn an_aimed_fault_hits_only_its_group() {
+        for timed in schedule("kill:cache").faults {
+            assert_eq!(timed.label(None), "cache: kill n6");
+        }
+    }
+
+    #[test]
+    fn a_fault_can_follow_the_leader_of_a_group() {
+        for timed in schedule("partition:metadata:leader").faults {
+            assert_eq!(timed.label(None), "metadata: partition leader");
+        }
+    }
+
+    #[test]
+    fn a_fault_of_links_lies_between_its_nodes_and_all_others() {
+        let nodes = NodeId::all(6);
+        for timed in schedule("delay:app:all").faults {
+            assert_eq!(timed.fault.links(), both_ways(&nodes[..2], &nodes[2..]));
+        }
+    }
+
+    #[test]
+    fn faults_that_are_not_aimed_are_drawn_beside_aimed_ones() {
+        let faults = schedule("kill,kill:cache").faults;
+        assert!(faults.iter().any(|timed| timed.group.is_none()) && faults.iter().any(|timed| timed.group.is_some()));
+    }
+
+    #[test]
+    fn every_possible_aim_is_printed_as_it_was_given_and_gives_a_valid_schedule() {
+        let subject = Subject { groups: groups(), ..Subject::new(6) };
+        for name in FaultKind::ALL.iter().flat_map(|kind| Aim::known(*kind, &groups())) {
+            let profile = parse(&name).unwrap();
+            assert_eq!(profile.to_string(), name);
+            assert_eq!(generate_for(1, &subject, 20_000, &profile).check(), Ok(()), "{name}");
+        }
+    }
+
+    #[test]
+    fn a_group_without_elections_has_no_leader_to_hit() {
+        assert!(parse("kill:cache:leader").unwrap_err().contains("no leader of its own"));
+    }
+
+    #[test]
+    fn an_unknown_group_lists_the_known_ones() {
+        assert!(parse("kill:cahce").unwrap_err().contains("kill:cache"));
+    }
+}

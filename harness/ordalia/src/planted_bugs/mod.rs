@@ -1,0 +1,298 @@
+//! Measures how many seeds the simulator needs to find planted bugs.
+//!
+//! The measurement is a campaign. It has a cell for each bug and round, which expects a violation and ends at the first.
+
+mod correlation;
+
+use std::collections::BTreeSet;
+use std::ops::{ControlFlow, Range};
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::Context;
+pub use correlation::Correlation;
+use ordalia_campaign::{Cell, CellSummary, Expectation, Plan, Summary, pool};
+use ordalia_checker::{Budget, Verdict};
+use ordalia_node::BugInfo;
+use ordalia_sim::Tried;
+use ordalia_store::plan::{Seeds, TestPlan};
+use serde::Serialize;
+
+use crate::catalog::{TargetEntry, check_bugs};
+use crate::run::{SimTest, SimTests, fault_lines, shrink_if};
+use crate::{Catalog, Failure};
+
+/// The distance between the first seeds of two rounds.
+const SEEDS_PER_ROUND: u64 = 1_000_000;
+
+/// A target with one planted bug.
+#[derive(Clone, Copy, Debug)]
+pub struct PlantedBug {
+    target: TargetEntry,
+    bug: BugInfo,
+    /// The workload that the bug needs. With `None`, the seeds take turns with those of the target.
+    workload: Option<&'static str>,
+}
+
+impl PlantedBug {
+    /// The given bugs of a target, or all of them if none is given; without a target, those of all targets. A bug that several
+    /// workloads can show is listed once for each.
+    ///
+    /// # Errors
+    /// Fails if there is no such target, if it does not have one of the bugs, or if there are no bugs at all.
+    pub fn all(catalog: &Catalog, target: Option<&str>, names: &[String]) -> Result<Vec<Self>, Failure> {
+        let targets = match target {
+            Some(name) => vec![catalog.find_target(name)?],
+            None => catalog.targets().to_vec(),
+        };
+        let mut all = Vec::new();
+        for target in targets {
+            check_bugs(&target.info.into(), names)?;
+            for &bug in target.info.bugs {
+                if !names.is_empty() && !names.iter().any(|name| name == bug.name) {
+                    continue;
+                }
+                let Some((_, workloads)) = target.shown_by.iter().find(|(name, _)| *name == bug.name) else {
+                    all.push(Self { target, bug, workload: None });
+                    continue;
+                };
+                for &workload in *workloads {
+                    all.push(Self { target, bug, workload: Some(workload) });
+                }
+            }
+        }
+        if all.is_empty() {
+            let program = catalog.program();
+            let without = target.unwrap_or(program);
+            return Err(Failure::usage(format!("{without} has no planted bugs; see `{program} list bugs`")));
+        }
+        Ok(all)
+    }
+
+    /// The plan of the tests with this bug. A workload in `common` replaces the one that the bug needs.
+    pub fn plan(&self, common: &TestPlan) -> TestPlan {
+        let options = self.bug.with.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
+        TestPlan {
+            target: self.target.info.name.to_owned(),
+            bugs: vec![self.bug.name.to_owned()],
+            options: options.collect(),
+            workload: common.workload.clone().or(self.workload.map(str::to_owned)),
+            ..common.clone()
+        }
+    }
+}
+
+/// The settings of a measurement.
+pub struct Measurement<'a> {
+    /// The catalog in which the names of targets and workloads are looked up.
+    pub catalog: &'a Catalog,
+    /// The bugs to find.
+    pub bugs: Vec<PlantedBug>,
+    /// The settings of all tests. The target and its options come from the bug. Missing settings are random.
+    pub plan: TestPlan,
+    /// The seeds of the first round. Each further round adds a million to them.
+    pub seeds: Range<u64>,
+    /// How many rounds there are for each bug; at least 1.
+    pub rounds: u64,
+    /// How many more seeds are run for each bug that was found, to see which drawn settings matter.
+    pub sample: u64,
+    /// How many of these run in parallel.
+    pub jobs: usize,
+    /// The time limit for shrinking the first failing test of each bug; `None` disables shrinking.
+    pub shrink: Option<Duration>,
+    /// The directory for the shrunk tests, one file for each bug.
+    pub keep: Option<PathBuf>,
+}
+
+/// How a bug was found in one round.
+#[derive(Clone, Debug, Serialize)]
+pub struct Found {
+    /// How many seeds were needed.
+    pub seeds: u64,
+    /// The total time of their tests, in seconds.
+    pub seconds: f64,
+    /// The seed that found the bug.
+    pub seed: u64,
+    /// The name of the workload that found the bug.
+    pub workload: String,
+    /// The checkers that failed.
+    pub checkers: Vec<String>,
+    /// The kinds of faults in that test.
+    pub faults: Vec<String>,
+}
+
+/// The result for one bug.
+#[derive(Clone, Debug, Default, Serialize)]
+pub struct Row {
+    /// The target's name.
+    pub target: String,
+    /// The bug's name.
+    pub bug: String,
+    /// One entry for each round; `None` if the round missed the bug.
+    pub rounds: Vec<Option<Found>>,
+    /// The median of the seeds; absent if half of the rounds missed the bug.
+    pub median_seeds: Option<u64>,
+    /// The seconds of the median round.
+    pub median_seconds: Option<f64>,
+    /// The drawn settings that matter for the bug.
+    pub correlations: Vec<Correlation>,
+    /// The faults in the shrunk test, as text.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub shrunk: Option<Vec<String>>,
+    /// The number of operations in the shrunk test.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub shrunk_operations: Option<u64>,
+}
+
+impl Measurement<'_> {
+    /// The campaign that searches for the bugs. The rounds of a bug are consecutive cells.
+    ///
+    /// # Errors
+    /// Fails if the tests of a bug cannot be run, or if there would be too many.
+    pub fn campaign(&self) -> Result<Plan, Failure> {
+        let seeds = self.seeds.end - self.seeds.start;
+        let jobs = seeds.saturating_mul(self.rounds).saturating_mul(self.bugs.len() as u64);
+        if self.seeds.end > SEEDS_PER_ROUND || jobs > Plan::MAX_JOBS {
+            return Err(Failure::usage(format!(
+                "expected seeds below {SEEDS_PER_ROUND}, and at most {} tests for all bugs and rounds, found {jobs}",
+                Plan::MAX_JOBS
+            )));
+        }
+
+        let mut cells: Vec<Cell> = Vec::new();
+        for bug in &self.bugs {
+            let plan = bug.plan(&self.plan);
+            SimTests::with_all_workloads(self.catalog, &plan)?;
+            let workload = plan.workload.as_deref().unwrap_or("all workloads");
+            for round in 0..self.rounds {
+                let name = format!("sim {} · {workload} · round {}", plan.target_words(), round + 1);
+                // With a given workload, the entries of a bug for several workloads are the same.
+                if cells.iter().any(|cell| cell.name == name) {
+                    continue;
+                }
+                let offset = round * SEEDS_PER_ROUND;
+                let seeds = Seeds::from(self.seeds.start + offset..self.seeds.end + offset);
+                let plan = TestPlan { seeds, ..plan.clone() };
+                cells.push(Cell { name, plan, expect: Some(Expectation::any_violation()) });
+            }
+        }
+        Ok(Plan::new("planted-bugs", cells))
+    }
+
+    /// Returns a row for each bug from the summary of the campaign. This runs the sample and shrinks, unless the campaign was
+    /// interrupted.
+    ///
+    /// # Errors
+    /// Fails if a test cannot be run, or if a shrunk test cannot be written.
+    pub fn rows(&self, summary: &Summary) -> Result<Vec<Row>, Failure> {
+        let mut rows = Vec::new();
+        for cells in summary.cells.chunks(self.rounds as usize) {
+            let plan = &cells[0].cell.plan;
+            let tests = SimTests::with_all_workloads(self.catalog, plan)?;
+            let rounds: Vec<Option<Found>> = cells.iter().map(|cell| found_in(cell, &tests)).collect();
+            let median = median(&rounds);
+            let mut row = Row {
+                target: plan.target.clone(),
+                bug: plan.bugs.concat(),
+                median_seeds: median.map(|found| found.seeds),
+                median_seconds: median.map(|found| found.seconds),
+                ..Row::default()
+            };
+            if let Some(first) = rounds.iter().flatten().next()
+                && !summary.interrupted
+            {
+                row.correlations = self.correlations(&tests)?;
+                if let Some(time) = self.shrink {
+                    self.shrink(&tests.test(first.seed), first, time, &mut row)?;
+                }
+            }
+            rows.push(Row { rounds, ..row });
+        }
+        Ok(rows)
+    }
+
+    /// Runs more seeds, and finds the drawn settings that the failing ones have in common.
+    fn correlations(&self, tests: &SimTests) -> Result<Vec<Correlation>, Failure> {
+        let first_seed = self.rounds * SEEDS_PER_ROUND;
+        let seeds = first_seed..first_seed.saturating_add(self.sample);
+        let mut sampled = Vec::new();
+        let execute = |seed: &u64| fails_because_of_bug(&tests.test(*seed));
+        pool::run_each(seeds, self.jobs, execute, |seed, fails| {
+            sampled.push((tests.test(seed).settings.choices(), fails));
+            Ok(ControlFlow::Continue(()))
+        })?;
+        Ok(correlation::correlations(&sampled))
+    }
+
+    /// Shrinks a failing test, and adds its faults and the number of its operations to the row.
+    fn shrink(&self, test: &SimTest, found: &Found, time: Duration, row: &mut Row) -> Result<(), Failure> {
+        let budget = Budget::default();
+        let checkers: Vec<&str> = found.checkers.iter().map(String::as_str).collect();
+        let passes_without_bug = |test: &SimTest| {
+            let (verdict, effort) = test.without_bugs().check(&budget)?;
+            Ok(Tried { fails: verdict.valid != Verdict::Invalid, events: effort.events })
+        };
+        let shrunk = shrink_if(test, &checkers, &budget, time, &passes_without_bug)?;
+        let smallest = test.with(&shrunk.settings);
+        if let Some(directory) = &self.keep {
+            std::fs::create_dir_all(directory).with_context(|| directory.display().to_string())?;
+            smallest.write(&directory.join(format!("{}.json", row.bug)))?;
+        }
+        let (_, effort) = smallest.check(&budget)?;
+        row.shrunk = Some(fault_lines(&shrunk.settings));
+        row.shrunk_operations = Some(effort.operations);
+        Ok(())
+    }
+}
+
+/// How the cell of one round has found its bug.
+fn found_in(cell: &CellSummary, tests: &SimTests) -> Option<Found> {
+    let detection = cell.detection.as_ref()?;
+    let test = tests.test(detection.seed);
+    let kinds: BTreeSet<_> = test.settings.schedule.faults.iter().map(|timed| timed.fault.kind()).collect();
+    Some(Found {
+        seeds: detection.runs,
+        seconds: detection.wall_ms as f64 / 1e3,
+        seed: detection.seed,
+        workload: test.workload_name().to_owned(),
+        checkers: detection.checkers.clone(),
+        faults: kinds.into_iter().map(|kind| kind.name().to_owned()).collect(),
+    })
+}
+
+/// The round with the median number of seeds. A round that missed the bug is worse than any other.
+fn median(rounds: &[Option<Found>]) -> Option<&Found> {
+    let mut found: Vec<&Found> = rounds.iter().flatten().collect();
+    found.sort_by_key(|found| found.seeds);
+    found.get(rounds.len().saturating_sub(1) / 2).copied()
+}
+
+/// True if a test fails, but passes without its planted bug.
+fn fails_because_of_bug(test: &SimTest) -> Result<bool, Failure> {
+    let is_invalid = |test: &SimTest| Ok::<_, Failure>(test.check(&Budget::default())?.0.valid == Verdict::Invalid);
+    Ok(is_invalid(test)? && !is_invalid(&test.without_bugs())?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn median_seeds(rounds: &[Option<u64>]) -> Option<u64> {
+        let found = |seeds| Found {
+            seeds,
+            seconds: 0.0,
+            seed: 0,
+            workload: String::new(),
+            checkers: Vec::new(),
+            faults: Vec::new(),
+        };
+        let rounds: Vec<Option<Found>> = rounds.iter().map(|seeds| seeds.map(found)).collect();
+        median(&rounds).map(|found| found.seeds)
+    }
+
+    #[test]
+    fn a_missed_round_counts_as_the_worst() {
+        assert_eq!(median_seeds(&[Some(9), None, Some(2)]), Some(9));
+        assert_eq!(median_seeds(&[None, None, Some(2)]), None);
+    }
+}

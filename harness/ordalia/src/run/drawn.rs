@@ -1,0 +1,199 @@
+//! Draws the settings of a test with real processes from its seed.
+//!
+//! The seeds take turns with the [profiles](PROFILES) that the target allows. What the user or a target file has given is
+//! never drawn.
+
+use std::time::Duration;
+
+use ordalia_nemesis::{Profile, Scope};
+use ordalia_runner::check_leaders_in_turn;
+use ordalia_runner::target::Target;
+use ordalia_store::plan::{Concurrency, Mode, PROFILES, Rate, TestPlan, TestProfile};
+
+use super::real::generate;
+use super::{SimTests, real_scope, with_default_rate};
+use crate::catalog::{Startable, TargetEntry};
+use crate::{Catalog, Failure};
+
+/// The most nodes of a cluster whose size is drawn.
+const MAX_NODES: u16 = 5;
+
+/// The profile of a test, by name.
+pub(super) struct Chosen {
+    pub profile: &'static str,
+    /// Those among which its seed has chosen. They depend on the drawn cluster.
+    pub among: Vec<&'static str>,
+}
+
+/// The random numbers of a seed. Each setting has its own, so one that is given changes no other.
+#[derive(Clone, Copy)]
+struct Draws(u64);
+
+impl Draws {
+    fn index(self, setting: &str, choices: usize) -> usize {
+        // SplitMix64's finalizer. A checksum alone is linear, so the choices of a seed would depend on each other.
+        let mut bits = (u64::from(crc32fast::hash(setting.as_bytes())) << 32 ^ self.0)
+            .wrapping_mul(0x9e37_79b9_7f4a_7c15);
+        bits = (bits ^ bits >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+        bits = (bits ^ bits >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
+        ((bits ^ bits >> 31) % choices.max(1) as u64) as usize
+    }
+
+    fn pick<T: Copy>(self, setting: &str, choices: &[T]) -> Option<T> {
+        choices.get(self.index(setting, choices.len())).copied()
+    }
+
+    fn millis(self, setting: &str, choices: &[u64]) -> Option<Duration> {
+        self.pick(setting, choices).map(Duration::from_millis)
+    }
+}
+
+/// The plan with all settings that the seed draws, and its profile.
+///
+/// # Errors
+/// Fails if the target cannot be made.
+pub(super) fn draw(
+    catalog: &Catalog,
+    entry: &Startable,
+    given: &TestPlan,
+    seed: u64,
+) -> Result<(TestPlan, Chosen), Failure> {
+    let draws = Draws(seed);
+    let mut plan = entry.with_defaults(given.clone());
+    if let Startable::Own(own) = entry {
+        plan = with_cluster(catalog, own, plan, seed);
+    }
+    let target = entry.make(&plan)?;
+    let cluster = plan.clone();
+    let allowed = Allowed::new(target.as_ref(), entry, &cluster);
+    let has_faults = plan.faults.is_some() || plan.schedule.is_some();
+    let is_allowed =
+        |profile: &&TestProfile| has_faults || profile.needs.iter().all(|name| allowed.has(name));
+    let profiles = Vec::from_iter(PROFILES.iter().filter(is_allowed));
+    let profile = profiles[(seed % profiles.len() as u64) as usize];
+    if !has_faults {
+        plan.faults = Some(allowed.faults(profile, draws));
+    }
+    if plan.schedule.is_none() {
+        plan.fault_interval =
+            plan.fault_interval.or(draws.millis("fault-interval", profile.fault_intervals_ms));
+    }
+    if !has_faults && !allowed.has_room(profile, &plan, seed) {
+        plan.faults = Some(profile.needs.join(","));
+    }
+    // It cuts links, so it is not added to faults that were given.
+    let leads_in_turn = draws.pick("leaders-in-turn", profile.real.leaders_in_turn) == Some(true);
+    plan.leaders_in_turn |= leads_in_turn && !has_faults && allowed.can_lead_in_turn();
+    // Clients of a Byzantine protocol believe no single node.
+    plan.aimed_reads |= profile.real.aimed_reads && !allowed.scope.tolerates_byzantine();
+    plan.concurrency =
+        plan.concurrency.or(draws.pick("clients", profile.real.clients_per_node).map(Concurrency::PerNode));
+    plan.keys = plan.keys.or(draws.pick("keys", profile.real.keys));
+    plan.max_writes_per_key =
+        plan.max_writes_per_key.or(draws.pick("writes-per-key", profile.real.writes_per_key));
+    plan.client_timeout = plan.client_timeout.or(draws.millis("client-timeout", profile.real.client_timeouts_ms));
+    let workload = catalog.find_workload(plan.workload.as_deref().unwrap_or(entry.workload()))?;
+    let mut plan = with_default_rate(plan, &workload);
+    plan.rate = plan.rate.or(draws.pick("rate", profile.real.rates).map(|rate| Rate(Some(rate.into()))));
+    let name = |profile: &TestProfile| if has_faults { profile.real.name } else { profile.name };
+    Ok((plan, Chosen { profile: name(profile), among: profiles.into_iter().map(name).collect() }))
+}
+
+/// Draws the size and the options of a built-in target as the simulator does, and one of its workloads. If the simulator cannot
+/// run the target with what was given, they keep their defaults.
+fn with_cluster(catalog: &Catalog, own: &TargetEntry, plan: TestPlan, seed: u64) -> TestPlan {
+    // With a rate, no option gets an extreme that is too slow for the load of the real test.
+    let time_limit = Some(plan.time_limit());
+    let rate = plan.rate.or(Some(Rate(None)));
+    let simulated =
+        TestPlan { time_limit, rate, executable: None, hosts: Vec::new(), ..plan.in_mode(Mode::Sim) };
+    let Ok(tests) =
+        SimTests::with_all_workloads(catalog, &simulated).map(|tests| tests.with_at_most(MAX_NODES))
+    else {
+        return plan;
+    };
+    let draws = Draws(seed);
+    let mut workloads = tests.workload_names();
+    // Half of the tests leave out the workloads that only some bugs need.
+    if draws.index("rare-workloads", 2) == 0 {
+        workloads.retain(|name| own.workloads.contains(name));
+    }
+    let workload = plan.workload.clone().or(draws.pick("workload", &workloads).map(str::to_owned));
+    let drawn = tests.test(seed).settings;
+    let nodes = plan.nodes.or(plan.hosts.is_empty().then_some(drawn.nodes));
+    TestPlan { options: drawn.target.options, nodes, workload, ..plan }
+}
+
+/// The faults that a target claims to tolerate, and that are possible in its cluster.
+struct Allowed<'a> {
+    target: &'a dyn Target,
+    plan: &'a TestPlan,
+    scope: Scope,
+    nodes: u16,
+    /// The names of the kinds that `all` stands for.
+    kinds: Vec<&'static str>,
+}
+
+impl<'a> Allowed<'a> {
+    fn new(target: &'a dyn Target, entry: &Startable, plan: &'a TestPlan) -> Self {
+        let mut scope = real_scope(target, entry.nodes(), plan);
+        scope.claimed.retain(|kind| !(plan.direct && kind.is_of_links()));
+        let all = Profile::parse_for("all", &scope).map(|all| all.kinds).unwrap_or_default();
+        scope.claimed.retain(|kind| all.contains_key(kind));
+        let kinds = all.keys().map(|kind| kind.name()).collect();
+        Self { target, plan, scope, nodes: plan.nodes.unwrap_or(entry.nodes()), kinds }
+    }
+
+    /// Whether a schedule can be drawn with this fault alone.
+    fn has(&self, name: &str) -> bool {
+        let alone = TestPlan { faults: Some(name.to_owned()), ..self.plan.clone() };
+        generate(&alone, self.target, &self.scope, self.nodes, 0).is_ok()
+    }
+
+    fn can_lead_in_turn(&self) -> bool {
+        self.has("partition:leader") && check_leaders_in_turn(self.target, self.nodes).is_ok()
+    }
+
+    /// Whether the schedule of a seed has the kinds that its profile needs. In a short test, added kinds can take their place.
+    fn has_room(&self, profile: &TestProfile, plan: &TestPlan, seed: u64) -> bool {
+        let faults = generate(plan, self.target, &self.scope, self.nodes, seed)
+            .map(|drawn| drawn.faults)
+            .unwrap_or_default();
+        let needed = profile.needs.iter().filter_map(|name| Profile::parse(name).ok());
+        let mut kinds = needed.flat_map(|needed| needed.kinds.into_keys());
+        kinds.all(|kind| faults.iter().any(|timed| timed.fault.kind() == kind))
+    }
+
+    /// The list of faults of a test, as for `--faults`.
+    fn faults(&self, profile: &TestProfile, draws: Draws) -> String {
+        let is_mode = |name: &&str| Profile::MODES.contains(name);
+        let expanded = profile
+            .adds
+            .iter()
+            .flat_map(|name| if *name == "all" { &self.kinds[..] } else { std::slice::from_ref(name) });
+        let (modes, kinds): (Vec<&str>, Vec<&str>) = expanded.copied().partition(is_mode);
+        let kinds = Vec::from_iter(kinds.into_iter().filter(|name| self.has(name)));
+        let is_drawn = |name: &&str| draws.index(name, 2) == 0;
+        let mut names =
+            Vec::from_iter(profile.needs.iter().copied().chain(kinds.iter().copied().filter(is_drawn)));
+        if names.is_empty() {
+            names.extend(draws.pick("only-fault", &kinds));
+        }
+        if names.is_empty() {
+            return "none".to_owned();
+        }
+        names.extend(modes.into_iter().filter(is_drawn));
+        names.join(",")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_settings_of_a_seed_are_independent() {
+        let pairs = (0..64).map(|seed| (Draws(seed).index("kill", 2), Draws(seed).index("pause", 2)));
+        assert_eq!(std::collections::BTreeSet::from_iter(pairs).len(), 4);
+    }
+}

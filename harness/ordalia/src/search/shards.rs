@@ -1,0 +1,108 @@
+//! The shards of a search. Each searches for the whole time, with seeds of its own.
+
+use std::path::Path;
+use std::time::Duration;
+
+use ordalia_campaign::shard::{Merged, Shard, Shards};
+use ordalia_checker::Verdict;
+use ordalia_store::plan::TestPlan;
+use serde::{Deserialize, Serialize};
+
+use super::source::TestSource;
+use super::summary::Expected;
+use super::{Search, SearchWatcher, Searched, Tested, link_worst_run};
+use crate::Failure;
+use crate::resume::{Note, Resume};
+use crate::shard::{Assignment, Definition, Outcome, Published, Tests, Worker, as_failure, import, note_attempts};
+
+/// The distance between the seeds of two shards. It is larger than every random first seed.
+const SEEDS_PER_SHARD: u64 = 10_000_000_000;
+
+/// All that determines the tests of a search.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct SearchSettings {
+    /// The settings that all tests share, with the first seed if it was given.
+    pub plan: TestPlan,
+    /// How long each shard searches.
+    time: Duration,
+}
+
+impl SearchSettings {
+    fn belongs_to(&self, shard: Shard, seed: u64) -> bool {
+        let first = self.plan.seeds.get(0).unwrap_or_default();
+        seed.wrapping_sub(first) / SEEDS_PER_SHARD == u64::from(shard.number() - 1)
+    }
+}
+
+impl Search<'_> {
+    /// Defines `shards` shards of this search.
+    ///
+    /// # Errors
+    /// Fails if this executable, or a file that the plan names, cannot be read.
+    pub fn definition(&self, shards: u32) -> Result<Definition, Failure> {
+        let settings = SearchSettings { plan: self.plan.clone(), time: self.time };
+        Definition::new(Tests::Search(Box::new(settings)), shards, [&self.plan])
+    }
+
+    /// Searches with the seeds of one shard, and publishes the tests with the runs that are not valid.
+    ///
+    /// # Errors
+    /// Fails like [`Search::run`], or if the results cannot be published.
+    pub fn run_shard(&self, assignment: &Assignment, watcher: SearchWatcher<'_>) -> Result<Published, Failure> {
+        let worker = Worker::begin(assignment, self.definition(assignment.shard.count())?)?;
+        let directory = worker.directory();
+        let offset = u64::from(assignment.shard.number() - 1) * SEEDS_PER_SHARD;
+        let first_seed = self.first.settings().seed().wrapping_add(offset);
+        let resume = Resume { directory: &directory, fresh: false };
+        let (mut tests, expected) = TestSource::new(self, first_seed, resume, watcher)?.run()?;
+
+        // The merge copies each run to another place.
+        for run in tests.iter_mut().filter_map(|tested| tested.run.as_mut()) {
+            *run = run.strip_prefix(&directory).unwrap_or(run).to_owned();
+        }
+        let has_finding = tests.iter().any(|tested| tested.verdict == Verdict::Invalid);
+        let outcome = Outcome {
+            totals: expected,
+            tests: &tests,
+            planned: tests.len().max(1) as u64,
+            runs: tests.iter().filter_map(|tested| tested.run.as_ref()?.to_str()).collect(),
+            interrupted: *watcher.interrupted.borrow() && !has_finding,
+        };
+        worker.publish(&outcome, watcher.note)
+    }
+}
+
+/// Merges the shards of a search, and copies their runs to `results`.
+///
+/// # Errors
+/// Fails if the shards do not belong together.
+pub fn merge(shards: &Shards, settings: &SearchSettings, results: &Path, note: Note<'_>) -> Result<Searched, Failure> {
+    let belongs = |shard, tested: &Tested| settings.belongs_to(shard, tested.seed);
+    let merged: Merged<Expected, Tested> = shards.merge(belongs).map_err(as_failure)?;
+    note_attempts(&merged, note);
+
+    let mut tests = Vec::new();
+    for (attempt, mut tested) in merged.tests {
+        if let Some(run) = tested.run.take() {
+            match import(&merged.attempts[attempt], &run.to_string_lossy(), results) {
+                Ok(copied) => tested.run = Some(results.join(copied)),
+                Err(error) => note(&format!("the run of seed {} is not copied: {error:#}", tested.seed)),
+            }
+        }
+        tests.push(tested);
+    }
+    tests.sort_by_key(|tested| tested.after_ms);
+
+    let mut expected = Expected::default();
+    for attempt in merged.attempts {
+        expected.profiles.extend(attempt.header.totals.profiles);
+        expected.triggers = attempt.header.totals.triggers;
+    }
+    let mut searched = Searched::new(&tests, &expected, false);
+    for gap in merged.gaps {
+        searched.not_tested.push(gap.to_string());
+        searched.verdict = searched.verdict.max(Verdict::Unknown);
+    }
+    link_worst_run(&searched, results)?;
+    Ok(searched)
+}

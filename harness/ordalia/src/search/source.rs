@@ -1,0 +1,218 @@
+//! The tests of a search, as an endless source of jobs for the pool.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
+use std::time::{Duration, Instant};
+
+use ordalia_campaign::Checkpoint;
+use ordalia_campaign::pool::{self, JobSource};
+use ordalia_checker::{TestVerdict, Verdict};
+use ordalia_history::verdict::text::many;
+use ordalia_nemesis::FaultKind;
+use ordalia_runner::Observer;
+use ordalia_store::plan::span;
+use tokio::sync::watch;
+
+use super::summary::Expected;
+use super::{Search, SearchWatcher, Tested};
+use crate::Failure;
+use crate::resume::Resume;
+use crate::run::RealTest;
+
+/// How many unknown runs are kept.
+const MAX_KEPT_UNKNOWN: usize = 10;
+
+pub(super) struct TestSource<'a> {
+    search: &'a Search<'a>,
+    /// Where the runs are stored: the directory of results, or the work directory of a shard.
+    directory: &'a Path,
+    watcher: SearchWatcher<'a>,
+    checkpoint: Checkpoint<Tested>,
+    /// The finished tests, including those of earlier processes.
+    tests: Vec<Tested>,
+    next_seed: u64,
+    /// The profiles that the cluster of some test has allowed.
+    profiles: BTreeSet<&'static str>,
+    time_before: Duration,
+    started: Instant,
+    /// Tells the running tests to stop.
+    cancel: watch::Sender<bool>,
+}
+
+/// A test that has ended.
+pub(super) struct Ended {
+    /// The directory of its run, which may exist even if the test has failed.
+    run: Option<PathBuf>,
+    verdict: Result<TestVerdict, Failure>,
+}
+
+impl<'a> TestSource<'a> {
+    /// Opens the journal, and takes over the tests of earlier processes.
+    pub fn new(
+        search: &'a Search<'a>,
+        first_seed: u64,
+        resume: Resume<'a>,
+        watcher: SearchWatcher<'a>,
+    ) -> Result<Self, Failure> {
+        let (mut checkpoint, tests) = resume.open::<Tested>("search", &(), std::slice::from_ref(&search.plan))?;
+        checkpoint.lock()?;
+
+        let time_before = Duration::from_millis(tests.last().map_or(0, |last| last.after_ms));
+        if !tests.is_empty() {
+            let count = many(tests.len(), "test");
+            let time = span::text(Duration::from_secs(time_before.as_secs()));
+            (watcher.note)(&format!("resuming after {count} in {time}; if the system has changed, use --fresh"));
+        }
+        // Without a given seed, this process has drawn another first seed than the earlier ones.
+        let next_seed = match tests.iter().map(|tested| tested.seed).min() {
+            Some(lowest) if search.plan.seeds.is_empty() => lowest,
+            _ => first_seed,
+        };
+        Ok(Self {
+            search,
+            directory: resume.directory,
+            watcher,
+            checkpoint,
+            tests,
+            next_seed,
+            profiles: search.first.allowed_profiles().iter().copied().collect(),
+            time_before,
+            started: Instant::now(),
+            cancel: watch::Sender::new(false),
+        })
+    }
+
+    /// Runs tests until the search ends, and returns all of them with what the search was expected to try.
+    pub fn run(mut self) -> Result<(Vec<Tested>, Expected), Failure> {
+        let cancelled = self.cancel.subscribe();
+        let threads = self.search.jobs;
+        let ran = pool::run(&mut self, threads, |test| run_test(test, cancelled.clone()));
+        crate::results::repair_links(self.directory)?;
+        ran?;
+
+        let expected = self.expected();
+        if self.has_finding() || !*self.watcher.interrupted.borrow() {
+            // `removed.jsonl` still has the command of each test whose run was not kept.
+            self.checkpoint.finish()?;
+        }
+        Ok((self.tests, expected))
+    }
+
+    fn elapsed(&self) -> Duration {
+        self.time_before.saturating_add(self.started.elapsed())
+    }
+
+    fn has_finding(&self) -> bool {
+        self.tests.iter().any(|tested| tested.verdict == Verdict::Invalid)
+    }
+
+    fn expected(&self) -> Expected {
+        let first = &self.search.first;
+        let info = first.target().info();
+        let has_faults = info.faults.iter().any(|kind| *kind != FaultKind::ClientCut);
+        let mut expected = Expected { profiles: BTreeSet::new(), triggers: info.own_triggers };
+        if first.settings().has_drawn_kinds && has_faults {
+            expected.profiles = self.profiles.iter().map(|name| (*name).to_owned()).collect();
+        }
+        expected
+    }
+
+    /// Removes the run of a test. Without a verdict, the test was stopped early.
+    fn discard(&self, test: &RealTest, run: Option<&Path>, verdict: Option<Verdict>) -> Result<(), Failure> {
+        let Some(name) = run.and_then(|run| run.strip_prefix(self.directory).ok()) else {
+            return Ok(());
+        };
+        let why = match verdict {
+            Some(_) => "a search found no violation in it",
+            None => "a search stopped it early",
+        };
+        let command = Some(test.settings().command.clone());
+        crate::results::remove(self.directory, &name.to_string_lossy(), verdict, command, why)?;
+        Ok(())
+    }
+}
+
+impl JobSource for TestSource<'_> {
+    type Job = Box<RealTest>;
+    type Outcome = Ended;
+    type Error = Failure;
+
+    fn tick(&mut self, has_failed: bool) {
+        if has_failed || *self.watcher.interrupted.borrow() || self.has_finding() {
+            self.cancel.send_replace(true);
+        }
+    }
+
+    fn next_job(&mut self) -> Result<Option<Self::Job>, Failure> {
+        if *self.cancel.borrow() || self.elapsed() >= self.search.time {
+            return Ok(None);
+        }
+        // Tests that were running when an earlier process ended are run again, and the finished ones are skipped.
+        while self.tests.iter().any(|tested| tested.seed == self.next_seed) {
+            self.next_seed = self.next_seed.wrapping_add(1);
+        }
+        let plan = self.search.plan.with_seed(self.next_seed);
+        self.next_seed = self.next_seed.wrapping_add(1);
+
+        let mut test = RealTest::new(self.search.catalog, &plan, self.search.results)?.stored_in(self.directory);
+        self.profiles.extend(test.allowed_profiles());
+        if self.search.first.settings().allows_hazards {
+            test.allow_hazards();
+        }
+        Ok(Some(Box::new(test)))
+    }
+
+    fn finish(&mut self, test: Self::Job, ended: Ended) -> Result<(), Failure> {
+        // A test that was cancelled proves nothing, unless it has found a violation all the same.
+        let is_invalid = ended.verdict.as_ref().is_ok_and(|verdict| verdict.valid == Verdict::Invalid);
+        if *self.cancel.borrow() && !is_invalid {
+            return self.discard(&test, ended.run.as_deref(), None);
+        }
+
+        let settings = test.settings();
+        let profile = test.profile().unwrap_or_default();
+        let mut tested = Tested::new(settings.seed(), profile, span::in_ms(self.elapsed()));
+        match ended.verdict {
+            Ok(verdict) => tested.add_verdict(&verdict, &settings.schedule),
+            // Until one test has a verdict, the cause is more likely in the target file than in the faults.
+            Err(failure) if self.tests.is_empty() => return Err(failure),
+            Err(failure) => tested.why = Some(failure.to_string()),
+        }
+
+        let unknown_before = self.tests.iter().filter(|earlier| earlier.verdict == Verdict::Unknown).count();
+        let is_kept = match tested.verdict {
+            Verdict::Valid => false,
+            Verdict::Unknown => unknown_before < MAX_KEPT_UNKNOWN,
+            Verdict::Invalid => true,
+        };
+        if is_kept {
+            tested.run = ended.run;
+        } else {
+            self.discard(&test, ended.run.as_deref(), Some(tested.verdict))?;
+        }
+
+        self.checkpoint.add(&tested)?;
+        self.tests.push(tested);
+        (self.watcher.on_test)(&self.tests);
+        Ok(())
+    }
+}
+
+/// Learns the directory of a run.
+struct DirectoryObserver(OnceLock<PathBuf>);
+
+impl Observer for DirectoryObserver {
+    fn directory(&self, root: &Path) {
+        self.0.get_or_init(|| root.to_owned());
+    }
+}
+
+fn run_test(test: &RealTest, cancelled: watch::Receiver<bool>) -> Ended {
+    let observer = DirectoryObserver(OnceLock::new());
+    let verdict = match pool::catch_panic(|| test.run(&observer, cancelled)) {
+        Ok(ran) => ran.map(|(_, verdict)| verdict),
+        Err(why) => Err(anyhow::Error::msg(why).into()),
+    };
+    Ended { run: observer.0.into_inner(), verdict }
+}

@@ -1,0 +1,84 @@
+//! One test of a search: a line of its journal, and of the result of a shard.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use ordalia_campaign::not_valid;
+use ordalia_campaign::shard::TestResult;
+use ordalia_checker::{TestVerdict, Verdict};
+use ordalia_nemesis::Schedule;
+use ordalia_store::record::{LEFT_OUT, NEVER_FIRED, STATUS};
+use serde::{Deserialize, Serialize};
+
+/// One test of a search.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Tested {
+    /// The seed from which its settings were drawn.
+    pub seed: u64,
+    /// The name of its profile.
+    pub profile: String,
+    /// The verdict. A test that could not be completed is unknown.
+    pub verdict: Verdict,
+    /// The checker and the reason, unless it is valid.
+    pub why: Option<String>,
+    /// Its directory. Only runs that are not valid are kept.
+    pub run: Option<PathBuf>,
+    /// The time from the start of the search to the end of the test, in milliseconds.
+    pub after_ms: u64,
+    /// For each kind of fault in its schedule, how many had an effect.
+    pub effective: BTreeMap<String, u64>,
+    /// For each trigger in its schedule, whether it fired.
+    pub triggers: BTreeMap<String, bool>,
+    /// Whether the states of all replicas were compared; `None` if the target gives none.
+    pub has_compared_states: Option<bool>,
+}
+
+impl Tested {
+    /// A test without a verdict so far.
+    pub(super) fn new(seed: u64, profile: &str, after_ms: u64) -> Self {
+        Self {
+            seed,
+            profile: profile.to_owned(),
+            verdict: Verdict::Unknown,
+            why: None,
+            run: None,
+            after_ms,
+            effective: BTreeMap::new(),
+            triggers: BTreeMap::new(),
+            has_compared_states: None,
+        }
+    }
+
+    /// Takes over the verdict on a run with this schedule, and its evidence of what was tested.
+    pub(super) fn add_verdict(&mut self, verdict: &TestVerdict, schedule: &Schedule) {
+        self.verdict = verdict.valid;
+        self.why = not_valid(verdict).first().map(|worst| format!("{}: {}", worst.checker, worst.why));
+
+        let detail = |checker: &str, name: &str| verdict.checkers.get(checker)?.details.get(name);
+        if let Some(counts) = detail("faults", "effective") {
+            self.effective = BTreeMap::deserialize(counts).unwrap_or_default();
+        }
+        let never_fired = detail("faults", NEVER_FIRED).and_then(|names| Vec::<String>::deserialize(names).ok());
+        let never_fired = never_fired.unwrap_or_default();
+        for fault in &schedule.faults {
+            for trigger in fault.triggers() {
+                self.triggers.insert(trigger.to_owned(), !never_fired.iter().any(|name| name == trigger));
+            }
+        }
+        if let Some(compared) = detail(STATUS, "states_compared") {
+            self.has_compared_states = Some(compared != 0 && detail(STATUS, LEFT_OUT).is_none());
+        }
+    }
+}
+
+impl TestResult for Tested {
+    type Id = u64;
+
+    fn id(&self) -> u64 {
+        self.seed
+    }
+
+    fn verdict(&self) -> Verdict {
+        self.verdict
+    }
+}

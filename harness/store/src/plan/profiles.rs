@@ -1,0 +1,200 @@
+//! Faults and loads that belong together, for real processes and for the simulator.
+//!
+//! A stale read needs a leader that is cut off for longer than an election, clients that do not hang at it, and so few keys that
+//! one is written at the new leader and then read at the old one. Independent random choices hardly ever have all of that at
+//! once. They also tend to overwrite what a defect has damaged before a client reads it.
+
+use ordalia_nemesis::Preset;
+
+/// The faults and the ranges of the load for one kind of test.
+#[derive(Debug)]
+pub struct TestProfile {
+    /// The name in the output of a search.
+    pub name: &'static str,
+    /// Faults as for `--faults`. A target that does not have all of them does not get this profile.
+    pub needs: &'static [&'static str],
+    /// Further faults, each of which half of the real tests have. `all` stands for each kind that the target claims to tolerate.
+    pub adds: &'static [&'static str],
+    /// The fault intervals of real tests. Faults are shortened to fit between two others, so those that must outlast an election
+    /// need a long interval.
+    pub fault_intervals_ms: &'static [u64],
+    /// The load with real processes. Its rates are low, so that a small machine runs several tests at a time.
+    pub real: Load,
+    /// The load in the simulator. `None` if the simulator does not use the profile, because its independent choices cover it.
+    pub simulated: Option<Load>,
+}
+
+/// The values from which a seed chooses its load. A value that is listed twice is chosen twice as often.
+#[derive(Debug)]
+pub struct Load {
+    /// The name that stands for the profile in a test whose faults are given.
+    pub name: &'static str,
+    /// The sizes of the cluster. Empty if the profile does not choose one.
+    pub nodes: &'static [u16],
+    /// The numbers of clients for each node.
+    pub clients_per_node: &'static [usize],
+    /// The numbers of keys that are in use at a time.
+    pub keys: &'static [u64],
+    /// The timeouts of clients, in milliseconds.
+    pub client_timeouts_ms: &'static [u64],
+    /// The rates, in operations per second.
+    pub rates: &'static [u32],
+    /// With a few writes of each key, a lost one is still missing at the end. Empty for the default of the workload.
+    pub writes_per_key: &'static [u64],
+    /// Whether a test ends with each node leading in turn. A hot load overwrites the damage that this would show.
+    pub leaders_in_turn: &'static [bool],
+    /// Whether the first writes under a new leader are read from every node.
+    pub aimed_reads: bool,
+}
+
+impl TestProfile {
+    /// The profile with this name.
+    pub fn find(name: &str) -> Option<&'static Self> {
+        PROFILES.iter().find(|profile| profile.name == name)
+    }
+
+    /// The sequence of faults that the profile needs, if it needs one.
+    pub fn preset(&self) -> Option<Preset> {
+        self.needs.iter().find_map(|name| Preset::named(name))
+    }
+}
+
+const DEFAULT_LOAD: Load = Load {
+    name: "usual load",
+    nodes: &[],
+    clients_per_node: &[2, 3, 4],
+    keys: &[4, 8, 16],
+    client_timeouts_ms: &[500, 1_000],
+    rates: &[150, 300],
+    writes_per_key: &[],
+    leaders_in_turn: &[true, false],
+    aimed_reads: true,
+};
+
+/// Many impatient clients on few keys, so that whatever a node gets wrong is read at once.
+const HOT_LOAD: Load = Load {
+    name: "hot load",
+    clients_per_node: &[4, 6],
+    keys: &[2, 3],
+    client_timeouts_ms: &[300, 500],
+    rates: &[300, 500],
+    leaders_in_turn: &[false],
+    ..DEFAULT_LOAD
+};
+
+/// Few writes of each key, so that the damage of a replica lasts until it leads.
+const LIGHT_LOAD: Load = Load {
+    name: "light load",
+    clients_per_node: &[4, 8],
+    keys: &[1, 2],
+    rates: &[80],
+    writes_per_key: &[3, 6],
+    leaders_in_turn: &[true],
+    ..DEFAULT_LOAD
+};
+
+/// Finds lost and repeated writes, and replicas that differ.
+const SIMULATED_LIGHT_LOAD: Load = Load {
+    nodes: &[3, 3, 3, 4, 5, 5],
+    clients_per_node: &[2, 4, 8],
+    keys: &[1, 2, 4],
+    // Impatient clients keep reading during a cut. Patient ones are still there when a deposed leader answers.
+    client_timeouts_ms: &[300, 1_000, 3_000],
+    rates: &[20, 40, 80],
+    writes_per_key: &[3, 6, 12],
+    ..LIGHT_LOAD
+};
+
+/// Finds stale reads: each node has a free client that reads the only key, just after another node has written it.
+const SIMULATED_HOT_LOAD: Load = Load {
+    nodes: &[3, 3, 4, 5],
+    clients_per_node: &[6, 10],
+    keys: &[1],
+    client_timeouts_ms: SIMULATED_LIGHT_LOAD.client_timeouts_ms,
+    rates: &[200, 400],
+    ..HOT_LOAD
+};
+
+/// Finds what a leader keeps of its earlier term. Its clients must stay with it, and their keys must outlast the sequence.
+const SIMULATED_PATIENT_LOAD: Load = Load {
+    name: "patient load",
+    nodes: &[5],
+    clients_per_node: &[4],
+    keys: &[4, 8],
+    client_timeouts_ms: &[3_000],
+    rates: &[20, 40],
+    writes_per_key: &[],
+    leaders_in_turn: &[false],
+    aimed_reads: false,
+};
+
+/// Each kind of fault. Every target has this profile.
+const MIXED: TestProfile = TestProfile {
+    name: "mixed",
+    needs: &[],
+    adds: &["all", "triggers", "bursts"],
+    fault_intervals_ms: &[700, 1_000, 1_500],
+    real: DEFAULT_LOAD,
+    simulated: None,
+};
+
+const HOT: TestProfile = TestProfile { adds: &[], real: HOT_LOAD, ..MIXED };
+
+/// A sequence that is known to break consensus algorithms. It needs five nodes for its exact form.
+const SCRIPTED: TestProfile = TestProfile { simulated: Some(Load { nodes: &[5], ..SIMULATED_LIGHT_LOAD }), ..HOT };
+
+/// All profiles. The seeds of real tests take turns with them, in this order.
+pub const PROFILES: &[TestProfile] = &[
+    TestProfile { name: "leader-cut", needs: &["partition:leader"], adds: &["delay"], fault_intervals_ms: &[3_000], ..HOT },
+    TestProfile { name: "restarts", needs: &["kill"], adds: &["restart-all", "crash", "triggers", "bursts"], ..MIXED },
+    TestProfile { name: "partitions", needs: &["partition"], adds: &["kill", "delay", "bursts"], fault_intervals_ms: &[1_500, 3_000], ..HOT },
+    TestProfile { name: "power-loss", needs: &["power-loss"], adds: &["disk", "partition", "triggers"], ..MIXED },
+    TestProfile { name: "failover", needs: &["kill:leader", "delay"], adds: &["loss", "duplicate", "reorder", "hold", "replay", "triggers"], ..HOT },
+    TestProfile { name: "leader-pause", needs: &["pause:leader"], adds: &["delay"], fault_intervals_ms: &[3_000], ..HOT },
+    TestProfile { name: "lag", needs: &["delay:one-way"], adds: &["kill:leader"], fault_intervals_ms: &[700, 1_500], ..HOT },
+    TestProfile { name: "rounds", needs: &["rounds"], real: Load { keys: &[1, 2], ..HOT_LOAD }, simulated: Some(SIMULATED_HOT_LOAD), ..HOT },
+    TestProfile { name: "light-rounds", needs: &["rounds"], real: LIGHT_LOAD, simulated: Some(SIMULATED_LIGHT_LOAD), ..HOT },
+    TestProfile { name: "figure-8", needs: &["figure-8"], ..SCRIPTED },
+    TestProfile { name: "vote-storm", needs: &["vote-storm"], ..SCRIPTED },
+    TestProfile { name: "comeback", needs: &["comeback"], simulated: Some(SIMULATED_PATIENT_LOAD), ..HOT },
+    TestProfile { name: "split-change", needs: &["split-change"], ..SCRIPTED },
+    TestProfile { name: "membership", needs: &["membership"], adds: &["partition", "kill"], fault_intervals_ms: &[1_500, 3_000], ..MIXED },
+    // Anomalies of transactions need no fault, but operations that overlap.
+    TestProfile { name: "contention", real: Load { name: "contention", rates: &[1_000], ..HOT_LOAD }, ..HOT },
+    MIXED,
+];
+
+/// Each simulated seed has one of these shares, and then one of its profiles. The profiles of a share have the same simulated
+/// load. With an empty share, the seed keeps its independent choices.
+pub const SIMULATED_SHARES: [&[&str]; 8] = [
+    &[],
+    &["comeback"],
+    &["light-rounds"],
+    &["light-rounds"],
+    &["light-rounds"],
+    &["light-rounds"],
+    &["rounds"],
+    &["figure-8", "vote-storm", "split-change"],
+];
+
+#[cfg(test)]
+mod tests {
+    use ordalia_nemesis::Profile;
+
+    use super::*;
+
+    #[test]
+    fn all_profiles_name_faults_that_exist() {
+        for name in PROFILES.iter().flat_map(|profile| profile.needs.iter().chain(profile.adds)) {
+            assert_eq!(Profile::parse(name).err(), None);
+        }
+    }
+
+    #[test]
+    fn each_simulated_profile_has_a_load_and_a_sequence_of_faults() {
+        for name in SIMULATED_SHARES.concat() {
+            let profile = TestProfile::find(name).unwrap();
+            assert!(profile.simulated.is_some() && profile.preset().is_some(), "{name}");
+        }
+    }
+}
