@@ -50,7 +50,7 @@ jobs:
         with:
           path: artifacts
       - run: install artifacts/program/ordalia .
-      - run: ./ordalia merge artifacts/shard-*
+      - run: ./ordalia results merge artifacts/shard-*
       - if: ${{ !cancelled() }}
         uses: actions/upload-artifact@v4
         with:

@@ -30,8 +30,10 @@ impl Expectation {
 
     /// True if a run whose checkers gave these verdicts has the expected violation.
     pub fn is_found_in(&self, not_valid: &[CheckerVerdict]) -> bool {
-        let is_expected = |found: &CheckerVerdict| self.checkers.is_empty() || self.checkers.contains(&found.checker);
-        self.violation && not_valid.iter().any(|found| found.verdict == Verdict::Invalid && is_expected(found))
+        let is_expected =
+            |found: &CheckerVerdict| self.checkers.is_empty() || self.checkers.contains(&found.checker);
+        self.violation
+            && not_valid.iter().any(|found| found.verdict == Verdict::Invalid && is_expected(found))
     }
 
     /// The number of runs that must find the violation, in a cell with this number of seeds.
@@ -79,7 +81,9 @@ mod tests {
     #[test]
     fn only_a_violation_of_an_expected_checker_counts() {
         let expectation = Expectation { checkers: vec!["order".to_owned()], ..Expectation::any_violation() };
-        let is_found = |checker, verdict| expectation.is_found_in(&[CheckerVerdict::new(checker, verdict, String::new())]);
+        let is_found = |checker, verdict| {
+            expectation.is_found_in(&[CheckerVerdict::new(checker, verdict, String::new())])
+        };
         assert!(is_found("order", Verdict::Invalid));
         assert!(!is_found("order", Verdict::Unknown));
         assert!(!is_found("other", Verdict::Invalid));

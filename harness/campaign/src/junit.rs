@@ -76,14 +76,19 @@ impl CellSummary {
             return case;
         }
         for finding in &self.findings {
-            let title = format!("{} is {} in {}", finding.checker, finding.verdict, many(finding.count, "run"));
+            let title =
+                format!("{} is {} in {}", finding.checker, finding.verdict, many(finding.count, "run"));
             let first = &finding.first;
             let details = format!("seed {}: {}\nto repeat: {}", first.seed, first.why, first.repeat);
             case.add_problem(finding.verdict, &title, &details);
         }
         let left = self.cell.plan.seeds.len().saturating_sub(self.runs());
         if left > 0 {
-            case.add_problem(Verdict::Unknown, "not all seeds were run", &format!("{} left", many(left, "run")));
+            case.add_problem(
+                Verdict::Unknown,
+                "not all seeds were run",
+                &format!("{} left", many(left, "run")),
+            );
         }
         case
     }

@@ -47,16 +47,16 @@ mod work;
 pub use catalog::PlanCatalog;
 pub use cell::{Cell, Job};
 pub use checkpoint::{Checkpoint, UNFINISHED};
-pub use expectation::Expectation;
 pub use detection::Detection;
 pub use directory::{CampaignDirectory, Stored};
 pub use division::{CampaignSettings, Division};
 pub use error::CampaignError;
 pub use executor::{JobExecutor, JobOutcome};
+pub use expectation::Expectation;
 #[cfg(feature = "files")]
 pub use file::{FileError, parse_plan, read_plan, read_schedulers};
 pub use journal::{JobId, Journal, Line, Past, open_journal};
-pub use plan::{Plan, PlanRecord, StopEarly};
+pub use plan::{FailFast, Plan, PlanRecord};
 pub use result::{CheckerVerdict, JobResult, not_valid, storable};
 pub use row::{NotReached, Row};
 pub use scheduled::{KubernetesSettings, Schedulers, SlurmSettings, Workers};

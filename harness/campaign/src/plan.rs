@@ -14,7 +14,7 @@ ordalia_node::named! {
     /// Whether a campaign ends early after a failure.
     #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
     #[serde(rename_all = "lowercase")]
-    pub enum StopEarly {
+    pub enum FailFast {
         /// The campaign runs all of its jobs.
         #[default]
         Never = "never",
@@ -39,7 +39,7 @@ pub struct Plan {
     /// No test begins after this time.
     pub budget: Option<Duration>,
     /// Whether the campaign ends early after a failure.
-    pub stop_early: StopEarly,
+    pub fail_fast: FailFast,
     /// Whether the campaign is valid only if its runs together reach every coverage point that the nodes declare.
     pub demand_points: bool,
     /// How the campaign runs on a scheduler.
@@ -62,7 +62,7 @@ impl Plan {
             jobs: None,
             real_jobs: 1,
             budget: None,
-            stop_early: StopEarly::Never,
+            fail_fast: FailFast::Never,
             demand_points: false,
             schedulers: Schedulers::default(),
             cells,

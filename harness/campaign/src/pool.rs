@@ -149,7 +149,8 @@ pub fn run_each<J: Send, T: Send, E: Send + From<PoolError>>(
     execute: impl Fn(&J) -> Result<T, E> + Sync,
     mut on_outcome: impl FnMut(J, T) -> Result<ControlFlow<()>, E>,
 ) -> Result<(), E> {
-    let mut source = IteratorSource { jobs: &mut jobs.into_iter(), on_outcome: &mut on_outcome, is_stopped: false };
+    let mut source =
+        IteratorSource { jobs: &mut jobs.into_iter(), on_outcome: &mut on_outcome, is_stopped: false };
     run(&mut source, threads, execute)
 }
 
@@ -196,7 +197,11 @@ mod tests {
     type Error = Box<dyn std::error::Error + Send + Sync>;
 
     /// Runs the jobs from 0 on until `last` has finished, and returns all that have finished.
-    fn run_until(last: u64, threads: usize, execute: impl Fn(u64) -> Result<(), Error> + Sync) -> (Vec<u64>, bool) {
+    fn run_until(
+        last: u64,
+        threads: usize,
+        execute: impl Fn(u64) -> Result<(), Error> + Sync,
+    ) -> (Vec<u64>, bool) {
         let mut finished = Vec::new();
         let on_outcome = |job, ()| {
             finished.push(job);

@@ -26,7 +26,7 @@ pub struct Summary {
     pub verdict: Verdict,
     /// When the campaign began, as RFC 3339 in UTC.
     pub started: String,
-    /// Whether the campaign has finished: all jobs are done, or `stop_early` or the time limit ended it.
+    /// Whether the campaign has finished: all jobs are done, or `fail_fast` or the time limit ended it.
     pub finished: bool,
     /// Whether the campaign was interrupted, and can be resumed.
     pub interrupted: bool,

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::journal::{Journal, Line, Past};
 use crate::pool::{self, JobSource};
-use crate::{CampaignError, Cell, Job, JobExecutor, JobOutcome, JobResult, Plan, StopEarly};
+use crate::{CampaignError, Cell, FailFast, Job, JobExecutor, JobOutcome, JobResult, Plan};
 use ordalia_store::plan::Mode;
 
 /// Receives the progress of a campaign.
@@ -45,7 +45,7 @@ pub struct Limits {
     /// The number of real tests that run in parallel, at least 1.
     pub real_jobs: usize,
     /// Whether the campaign ends early after a failure.
-    pub stop_early: StopEarly,
+    pub fail_fast: FailFast,
     /// No job begins after this time.
     pub deadline: Option<Instant>,
     /// No simulated test begins this long before the deadline, so that time is left for real tests.
@@ -66,7 +66,7 @@ impl Limits {
 pub enum Ended {
     /// All requested jobs are done, or need not run because their cell has found the violation that it expects.
     All,
-    /// The rule of `stop_early` applied, for this reason.
+    /// The rule of `fail_fast` applied, for this reason.
     Stopped(String),
     /// The time limit was reached.
     OutOfTime,
@@ -134,7 +134,8 @@ impl Work<'_> {
         let journal = Mutex::new(journal);
 
         let done_before = self.done_before(past);
-        let mut waiting: Vec<Job> = jobs.iter().copied().filter(|job| !done_before.contains_key(job)).collect();
+        let mut waiting: Vec<Job> =
+            jobs.iter().copied().filter(|job| !done_before.contains_key(job)).collect();
         waiting.sort_by_key(|job| self.cell(*job).plan.mode);
         let left: Vec<&Cell> = waiting.iter().map(|job| self.cell(*job)).collect();
         self.watcher.starts(jobs.len(), &left, limits);
@@ -169,7 +170,8 @@ impl Work<'_> {
     fn execute(&self, job: Job, journal: &Mutex<Journal>) -> JobOutcome {
         let cell = self.cell(job);
         let recording = |directory: &str| {
-            let line = Line::Recording { cell: cell.name.clone(), seed: job.seed, directory: directory.to_owned() };
+            let line =
+                Line::Recording { cell: cell.name.clone(), seed: job.seed, directory: directory.to_owned() };
             // If the journal is broken, the next line of the queue reports that.
             let _ = add_line(journal, &line);
         };
@@ -265,13 +267,13 @@ impl Queue<'_> {
         match cell.expected_violation() {
             // A rate needs all seeds. Without a rate, the first violation is enough.
             Some(expectation) if is_detected && expectation.rate.is_none() => {
- self.skip_later_seeds(job);
- }
+                self.skip_later_seeds(job);
+            }
             Some(_) => {}
-            None if is_detected && self.limits.stop_early == StopEarly::Cell => {
+            None if is_detected && self.limits.fail_fast == FailFast::Cell => {
                 self.has_stopped_cell |= self.skip_later_seeds(job) > 0;
             }
-            None if self.limits.stop_early.ends_campaign_at(result.verdict) => {
+            None if self.limits.fail_fast.ends_campaign_at(result.verdict) => {
                 let why = format!("{} seed {} is {}", cell.name, job.seed, result.verdict);
                 self.ended.get_or_insert(Ended::Stopped(why));
             }
@@ -295,20 +297,22 @@ impl Queue<'_> {
             _ if jobs.iter().all(|job| self.done.contains_key(job)) => Ended::All,
             Some(ended) => ended,
             None if self.is_out_of_time => Ended::OutOfTime,
-            None if self.has_stopped_cell => Ended::Stopped("each cell is done, or has an invalid run".to_owned()),
+            None if self.has_stopped_cell => {
+                Ended::Stopped("each cell is done, or has an invalid run".to_owned())
+            }
             None => Ended::All,
         };
         Worked { done: self.done, ended }
     }
 }
 
-impl StopEarly {
+impl FailFast {
     /// True if a run with this verdict ends the whole campaign.
     fn ends_campaign_at(self, verdict: Verdict) -> bool {
         match self {
-            StopEarly::Never | StopEarly::Cell => false,
-            StopEarly::Unknown => verdict >= Verdict::Unknown,
-            StopEarly::Invalid => verdict == Verdict::Invalid,
+            FailFast::Never | FailFast::Cell => false,
+            FailFast::Unknown => verdict >= Verdict::Unknown,
+            FailFast::Invalid => verdict == Verdict::Invalid,
         }
     }
 }

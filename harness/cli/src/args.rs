@@ -1,21 +1,21 @@
 //! The command line.
 
+mod batch;
 mod bench;
+mod browser;
 mod campaign;
 mod check;
+mod cluster;
 mod compare;
 mod examples;
 mod files;
 mod gate;
+mod groups;
 mod hosts;
 mod import;
-mod cluster;
-mod batch;
-mod groups;
-mod manual;
 mod list;
-mod browser;
 mod maelstrom;
+mod manual;
 mod merge;
 mod node;
 mod parse;
@@ -33,19 +33,19 @@ use std::path::Path;
 
 pub use batch::{BatchArgs, LimitArgs, On};
 pub use bench::{BenchArgs, BenchBugsArgs, BenchClaimsArgs, BenchCommand};
+pub use browser::{OpenArgs, ServeArgs};
 pub use campaign::CampaignArgs;
 pub use check::CheckArgs;
 use clap::{Parser, Subcommand};
+pub use cluster::{Action, At, ClusterArgs, ClusterCommand, UpArgs};
 pub use compare::CompareArgs;
 pub use files::{ConvertArgs, HistoryCommand, ReportArgs, VerifyArgs, Written};
 pub use gate::{GateArgs, GateOutputArgs};
 pub use hosts::HostArgs;
 pub use import::ImportArgs;
-pub use cluster::{Action, At, ClusterArgs, ClusterCommand, UpArgs};
 pub use list::{ClaimsArgs, ListArgs, Listing};
-pub use browser::{OpenArgs, ServeArgs};
-pub use merge::MergeArgs;
 pub use manual::ManualCommand;
+pub use merge::MergeArgs;
 pub use node::NodeArgs;
 pub use parse::{parse, parse_without_targets, parser};
 pub use results::{
@@ -133,7 +133,11 @@ impl Command {
             Command::Search(SearchArgs { output, batch, .. })
             | Command::Sim(SimArgs { output, batch, .. })
             | Command::Compare(CompareArgs { output, batch, .. })
-            | Command::Campaign(CampaignArgs { output, batch, .. }) if batch.is_local() => Some(&output.results),
+            | Command::Campaign(CampaignArgs { output, batch, .. })
+                if batch.is_local() =>
+            {
+                Some(&output.results)
+            }
             Command::Gate(GateArgs { results, batch, .. }) if batch.is_local() => Some(results),
             Command::Results(ResultsArgs { results, .. }) => Some(results),
             _ => None,

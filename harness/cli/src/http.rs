@@ -1,4 +1,4 @@
-//! The HTTP server of `serve` and `up --http`.
+//! The HTTP server of `results serve` and `up --http`.
 
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;

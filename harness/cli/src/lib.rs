@@ -1,7 +1,7 @@
 //! The command line of Ordalia, for any catalog of targets and workloads.
 //!
 //! To get all commands for your own node, make a [`Catalog`] of your nodes and workloads and pass it to [`main`]. Your
-//! program then has `run`, `sim`, `mutants`, `compare` and the others. In a run with real processes, each node is the
+//! program then has `run`, `sim`, `bench bugs`, `compare` and the others. In a run with real processes, each node is the
 //! same program, started as `PROGRAM node TARGET …`.
 //!
 //! Depend on this crate with `default-features = false`: the default feature `targets` only adds the targets of the

@@ -40,7 +40,7 @@ pub use compose::{StarterSection, add_section};
 pub use sink::{behind_redis, behind_redis_at};
 pub use system::{from_text, load};
 
-/// The file that `ordalia new target` writes.
+/// The file that `ordalia target new` writes.
 pub const TEMPLATE: &str = include_str!("../template.toml");
 
 /// The beginning of a text from a program, in one line.

@@ -85,7 +85,9 @@ impl<R> Expanded<R> {
         let found = match error.kind() {
             io::ErrorKind::UnexpectedEof => "the end of the file, which is truncated".to_owned(),
             // The errors of zstd have the kind `Other`.
-            io::ErrorKind::InvalidData | io::ErrorKind::InvalidInput | io::ErrorKind::Other => format!("damaged data ({error})"),
+            io::ErrorKind::InvalidData | io::ErrorKind::InvalidInput | io::ErrorKind::Other => {
+                format!("damaged data ({error})")
+            }
             _ => return error,
         };
         let lines = many(self.newlines, "line");

@@ -12,8 +12,13 @@ use crate::links::both_ways;
 use crate::{Fault, FaultKind, PartitionShape, Role, ScopeError, Selection, Targets};
 
 /// The kinds that choose their nodes by rules of their own.
-const NOT_AIMABLE: [FaultKind; 5] =
-    [FaultKind::RestartAll, FaultKind::Byzantine, FaultKind::Membership, FaultKind::Upgrade, FaultKind::Custom];
+const NOT_AIMABLE: [FaultKind; 5] = [
+    FaultKind::RestartAll,
+    FaultKind::Byzantine,
+    FaultKind::Membership,
+    FaultKind::Upgrade,
+    FaultKind::Custom,
+];
 
 /// The request for faults of one kind at one group.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,7 +37,9 @@ impl Aim {
         let (kind, rest) = text.split_once(':')?;
         let kind = *FaultKind::ALL.iter().find(|known| known.name() == kind)?;
         let (group, selection) = match rest.split_once(':') {
-            Some((group, name)) => (group, Some(Selection::ALL.into_iter().find(|known| known.name() == name)?)),
+            Some((group, name)) => {
+                (group, Some(Selection::ALL.into_iter().find(|known| known.name() == name)?))
+            }
             None => (rest, None),
         };
         let group = groups.iter().find(|known| known.name == group)?;
@@ -61,10 +68,12 @@ impl Aim {
             return refuse("this kind of fault cannot be aimed at a group");
         }
         match self.selection {
-            Some(Selection::Leader) if !has_own_leader => {
-                refuse("this group has no leader of its own; in a target file, its role needs the probe `leader`")
+            Some(Selection::Leader) if !has_own_leader => refuse(
+                "this group has no leader of its own; in a target file, its role needs the probe `leader`",
+            ),
+            Some(Selection::Leader) if !self.can_follow_leader() => {
+                refuse("of the faults of links, only a partition can follow a leader")
             }
-            Some(Selection::Leader) if !self.can_follow_leader() => refuse("of the faults of links, only a partition can follow a leader"),
             _ => Ok(()),
         }
     }
@@ -85,7 +94,8 @@ impl Aim {
             Selection::All => size < cluster_size || !self.kind.is_of_links(),
             Selection::Leader => group.has_own_leader() && self.can_follow_leader(),
         };
-        let requested = Selection::ALL.into_iter().filter(|selection| self.selection.is_none_or(|own| own == *selection));
+        let requested =
+            Selection::ALL.into_iter().filter(|selection| self.selection.is_none_or(|own| own == *selection));
         requested.filter(is_possible).collect()
     }
 }
@@ -109,7 +119,8 @@ pub(crate) fn retarget(fault: &mut Fault, group: &Group, selection: Selection, d
     // The links of a leader are known only when its fault begins.
     let mut links = Vec::new();
     if let Targets::Nodes(selected) = &targets {
-        let others: Vec<NodeId> = draw.nodes.iter().copied().filter(|node| !selected.contains(node)).collect();
+        let others: Vec<NodeId> =
+            draw.nodes.iter().copied().filter(|node| !selected.contains(node)).collect();
         links = both_ways(selected, &others);
     }
 
@@ -146,7 +157,8 @@ mod tests {
     }
 
     fn parse(faults: &str) -> Result<Profile, String> {
-        Profile::parse_for(faults, &Scope::everything().with_groups(groups())).map_err(|error| error.to_string())
+        Profile::parse_for(faults, &Scope::everything().with_groups(groups()))
+            .map_err(|error| error.to_string())
     }
 
     fn schedule(faults: &str) -> Schedule {
@@ -181,7 +193,10 @@ mod tests {
     #[test]
     fn faults_that_are_not_aimed_are_drawn_beside_aimed_ones() {
         let faults = schedule("kill,kill:cache").faults;
-        assert!(faults.iter().any(|timed| timed.group.is_none()) && faults.iter().any(|timed| timed.group.is_some()));
+        assert!(
+            faults.iter().any(|timed| timed.group.is_none())
+                && faults.iter().any(|timed| timed.group.is_some())
+        );
     }
 
     #[test]

@@ -54,9 +54,9 @@ mod variants;
 mod without_node;
 
 pub use absences::Absences;
+pub use aim::Aim;
 pub use check::{SizeMismatch, TooMuchDamage, ValidationError};
 pub use clause::Surroundings;
-pub use aim::Aim;
 pub use cluster_view::{ClusterView, Leader};
 pub use file::ScheduleError;
 pub use generate::{generate, generate_for};

@@ -115,7 +115,11 @@ impl Profile {
 
     /// Whether the profile is empty.
     pub fn is_none(&self) -> bool {
-        self.kinds.is_empty() && self.aims.is_empty() && self.presets.is_empty() && !self.at_triggers && !self.in_bursts
+        self.kinds.is_empty()
+            && self.aims.is_empty()
+            && self.presets.is_empty()
+            && !self.at_triggers
+            && !self.in_bursts
     }
 
     /// Parses a list such as `kill,partition:leader,loss`, or `none`.

@@ -77,7 +77,16 @@ impl TimedFault {
 
     /// A fault without a trigger. [`Schedule::new`] sets its number.
     pub fn new(at_ms: u64, for_ms: u64, fault: impl Into<Fault>) -> Self {
-        Self { id: 0, at_ms, for_ms, trigger: None, trigger_delay_ms: 0, until: None, group: None, fault: fault.into() }
+        Self {
+            id: 0,
+            at_ms,
+            for_ms,
+            trigger: None,
+            trigger_delay_ms: 0,
+            until: None,
+            group: None,
+            fault: fault.into(),
+        }
     }
 
     /// Makes the fault wait for a trigger, and for `delay_ms` after it.

@@ -148,7 +148,9 @@ impl Scope {
             common.claimed.retain(|kind| scope.claimed.contains(kind));
             common.crash_limit = common.crash_limit.into_iter().chain(scope.crash_limit).min();
         }
-        if let Some(first) = scopes.first().filter(|first| scopes.iter().all(|scope| scope.groups == first.groups)) {
+        if let Some(first) =
+            scopes.first().filter(|first| scopes.iter().all(|scope| scope.groups == first.groups))
+        {
             common.groups.clone_from(&first.groups);
         }
         let supports = scopes.iter().map(|scope| scope.support.clone());
@@ -253,7 +255,10 @@ impl Scope {
         if let Some(name) = timed.group.as_ref().filter(|_| timed.fault.role() == Some(Role::Leader))
             && !self.groups.iter().any(|group| group.name == *name && group.has_own_leader())
         {
-            return Err(ScopeError::Aim { aim: name.clone(), why: "the target has no such group with a leader of its own" });
+            return Err(ScopeError::Aim {
+                aim: name.clone(),
+                why: "the target has no such group with a leader of its own",
+            });
         }
         self.check(timed.fault.kind())?;
         self.support.variants.check(&timed.fault)?;

@@ -1,6 +1,6 @@
 //! What a target claims: its guarantees, and the counts that theory predicts.
 
-/// A guarantee of a target. `ordalia list claims --run` tests it twice: within the assumptions of the target it must
+/// A guarantee of a target. `ordalia bench claims` tests it twice: within the assumptions of the target it must
 /// hold, and beyond them it must be seen to fail. A test that passes in both cases has no power.
 ///
 /// ```

@@ -29,7 +29,14 @@ pub struct Group {
 impl Group {
     /// Creates a group that takes no clients and has no leader.
     pub fn new(name: &str, nodes: Vec<NodeId>) -> Self {
-        Self { name: name.to_owned(), nodes, takes_clients: false, followers_refuse: false, elects: false, replica_set: None }
+        Self {
+            name: name.to_owned(),
+            nodes,
+            takes_clients: false,
+            followers_refuse: false,
+            elects: false,
+            replica_set: None,
+        }
     }
 
     /// Creates a single group of all nodes, which take clients and elect a leader.
@@ -152,7 +159,11 @@ mod tests {
     /// A primary and a replica that share a leader, and a metadata service with its own.
     fn groups() -> Vec<Group> {
         let group = |name, node| Group { elects: true, ..Group::new(name, vec![NodeId::new(node)]) };
-        let data = |name, node| Group { takes_clients: true, replica_set: Some("data".to_owned()), ..group(name, node) };
+        let data = |name, node| Group {
+            takes_clients: true,
+            replica_set: Some("data".to_owned()),
+            ..group(name, node)
+        };
         vec![data("primary", 1), data("replica", 2), group("metadata", 3)]
     }
 

@@ -91,7 +91,7 @@ pub trait Node: Sized + Debug + 'static {
         self.status()
     }
 
-    /// Returns the state machine and the length of the log, for `GET /status` of `ordalia up --http`. Tests never ask for
+    /// Returns the state machine and the length of the log, for `GET /status` of `ordalia cluster up --http`. Tests never ask for
     /// it. `None` if the node does not show them.
     fn inspect(&self) -> Option<Inspection> {
         None

@@ -42,9 +42,9 @@ pub mod claims;
 pub mod comparison;
 mod failure;
 pub mod planted_bugs;
-pub mod resume;
 pub mod requests;
 pub mod results;
+pub mod resume;
 pub mod run;
 #[cfg(feature = "real")]
 pub mod search;

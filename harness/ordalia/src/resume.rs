@@ -46,7 +46,9 @@ pub(crate) fn fingerprint(plans: &[TestPlan]) -> Result<String, RecordError> {
 }
 
 /// The checksums of the target files, executables and schedules of the plans.
-pub(crate) fn input_checksums<'a>(plans: impl IntoIterator<Item = &'a TestPlan>) -> Result<Vec<String>, RecordError> {
+pub(crate) fn input_checksums<'a>(
+    plans: impl IntoIterator<Item = &'a TestPlan>,
+) -> Result<Vec<String>, RecordError> {
     let mut paths: BTreeSet<&Path> = BTreeSet::new();
     for plan in plans {
         if TestPlan::is_file(&plan.target) {

@@ -12,8 +12,8 @@ use ordalia_campaign::pool::{self, JobSource};
 use ordalia_campaign::shard::Gap;
 use ordalia_campaign::{CheckerVerdict, Checkpoint, not_valid};
 use ordalia_checker::Verdict;
-use ordalia_node::Assertions;
 use ordalia_history::verdict::text::many;
+use ordalia_node::Assertions;
 use serde::{Deserialize, Serialize};
 
 use crate::Failure;
@@ -59,7 +59,8 @@ pub struct SweepWatcher<'a> {
 
 impl SweepWatcher<'_> {
     /// A watcher that shows nothing, and never stops the sweep.
-    pub const SILENT: SweepWatcher<'static> = SweepWatcher { is_interrupted: &|| false, on_progress: &|_| {}, note: &|_| {} };
+    pub const SILENT: SweepWatcher<'static> =
+        SweepWatcher { is_interrupted: &|| false, on_progress: &|_| {}, note: &|_| {} };
 }
 
 /// The result of a sweep.
@@ -231,7 +232,10 @@ impl SeedSource<'_> {
             self.time_before = Duration::from_millis(chunk.elapsed_ms);
         }
         if self.swept.ran > 0 {
-            (self.watcher.note)(&format!("resuming after {}; --fresh begins anew", many(self.swept.ran, "seed")));
+            (self.watcher.note)(&format!(
+                "resuming after {}; --fresh begins anew",
+                many(self.swept.ran, "seed")
+            ));
         }
         Ok(())
     }
@@ -294,7 +298,10 @@ impl JobSource for SeedSource<'_> {
         // A killed process leaves holes below its last seed. They are filled even if the sweep is over, so that its seeds are
         // one range.
         let is_hole = !self.done_before.is_empty();
-        if self.next_seed >= self.sweep.seeds.end || (self.watcher.is_interrupted)() || (self.is_over() && !is_hole) {
+        if self.next_seed >= self.sweep.seeds.end
+            || (self.watcher.is_interrupted)()
+            || (self.is_over() && !is_hole)
+        {
             return Ok(None);
         }
         self.next_seed += 1;
@@ -332,7 +339,11 @@ impl Swept {
             }
         }
         if self.verdict() > case.verdict {
-            case.add_problem(self.verdict(), "the sweep is incomplete", "some seeds or coverage points are missing");
+            case.add_problem(
+                self.verdict(),
+                "the sweep is incomplete",
+                "some seeds or coverage points are missing",
+            );
         }
         case
     }

@@ -21,7 +21,7 @@ use setting::{Choice, Key, Reader, integer};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use crate::{Plan, PlanCatalog, Schedulers, StopEarly};
+use crate::{FailFast, Plan, PlanCatalog, Schedulers};
 use ordalia_store::plan::{span, unknown};
 use ordalia_store::record::read_text;
 
@@ -32,7 +32,7 @@ const KEYS: [&str; 13] = [
     "jobs",
     "real-jobs",
     "budget",
-    "stop-early",
+    "fail-fast",
     "demand-points",
     "defaults",
     "matrix",
@@ -135,7 +135,7 @@ impl<'i> File<'_, 'i> {
         let jobs = self.parallel("jobs")?;
         let real_jobs = self.parallel("real-jobs")?.unwrap_or(1);
         let budget = self.budget()?;
-        let stop_early = self.stop_early()?;
+        let fail_fast = self.fail_fast()?;
         let schedulers = self.schedulers()?;
         let cells = self.cells()?;
         product::check_all(&self.reader, &cells)?;
@@ -145,7 +145,7 @@ impl<'i> File<'_, 'i> {
         }
         let cells = cells.into_iter().map(|one| one.cell).collect();
         let demand_points = self.demand_points()?;
-        Ok(Plan { name, jobs, real_jobs, budget, stop_early, demand_points, schedulers, cells })
+        Ok(Plan { name, jobs, real_jobs, budget, fail_fast, demand_points, schedulers, cells })
     }
 
     fn schedulers(&self) -> Result<Schedulers, FileError> {
@@ -195,13 +195,13 @@ impl<'i> File<'_, 'i> {
         span::parse(&text).map(Some).map_err(wrong)
     }
 
-    fn stop_early(&self) -> Result<StopEarly, FileError> {
-        let Some(value) = self.table.get("stop-early") else { return Ok(StopEarly::Never) };
+    fn fail_fast(&self) -> Result<FailFast, FileError> {
+        let Some(value) = self.table.get("fail-fast") else { return Ok(FailFast::Never) };
         if let Some(is_on) = value.get_ref().as_bool() {
-            return Ok(if is_on { StopEarly::Invalid } else { StopEarly::Never });
+            return Ok(if is_on { FailFast::Invalid } else { FailFast::Never });
         }
         let expected = "true, \"never\", \"cell\", \"unknown\" or \"invalid\"";
-        let text = self.reader.text(value, "stop-early", expected)?;
+        let text = self.reader.text(value, "fail-fast", expected)?;
         text.parse().map_err(|why: String| self.reader.source.wrong(self.reader.line(value), why))
     }
 
@@ -280,10 +280,10 @@ impl<'i> File<'_, 'i> {
 }
 
 /// The format of files and of the command line.
-impl std::str::FromStr for StopEarly {
+impl std::str::FromStr for FailFast {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        Self::named(text).ok_or_else(|| unknown("value of stop-early", text, Self::ALL.map(Self::name)))
+        Self::named(text).ok_or_else(|| unknown("value of fail-fast", text, Self::ALL.map(Self::name)))
     }
 }

@@ -159,9 +159,11 @@ impl ParsedCell {
             CellValue::Setting(position, other) => {
                 SETTINGS[*position].get(plan) == SETTINGS[*position].get(other)
             }
-            CellValue::Target(_) | CellValue::Expect(_) | CellValue::ExpectChecker(_) | CellValue::ExpectRate(_) | CellValue::Seeds(_) => {
-                self.from.get(&key).is_some_and(|choice| choice.value == *value)
-            }
+            CellValue::Target(_)
+            | CellValue::Expect(_)
+            | CellValue::ExpectChecker(_)
+            | CellValue::ExpectRate(_)
+            | CellValue::Seeds(_) => self.from.get(&key).is_some_and(|choice| choice.value == *value),
         }
     }
 }

@@ -149,7 +149,9 @@ impl Reader<'_> {
             Key::Options => CellValue::Options(self.options(value)?),
             Key::Setting(position) => CellValue::Setting(position, Box::new(self.setting(position, value)?)),
             Key::Expect => CellValue::Expect(self.expects_violation(value)?),
-            Key::ExpectChecker => CellValue::ExpectChecker(self.text(value, key.name(), "the name of a checker")?),
+            Key::ExpectChecker => {
+                CellValue::ExpectChecker(self.text(value, key.name(), "the name of a checker")?)
+            }
             Key::ExpectRate => CellValue::ExpectRate(self.expected_rate(value)?),
             Key::Seeds => CellValue::Seeds(self.seeds(value)?),
         };

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::parse_plan;
-use crate::{Cell, Plan, PlanCatalog, StopEarly};
+use crate::{Cell, FailFast, Plan, PlanCatalog};
 use ordalia_store::plan::{Mode, PlanError, TestPlan, unknown};
 
 /// A catalog with two targets.
@@ -104,9 +104,9 @@ fn options_are_added_to_the_target() {
 #[test]
 fn real_tests_can_be_drawn_within_a_budget() {
     let plan = plan(
-        "budget = \"5m\"\nstop-early = \"cell\"\n[matrix]\nmode = \"real\"\ntarget = \"kv\"\ndraw = [true, false]\nseeds = 1",
+        "budget = \"5m\"\nfail-fast = \"cell\"\n[matrix]\nmode = \"real\"\ntarget = \"kv\"\ndraw = [true, false]\nseeds = 1",
     );
-    assert_eq!((plan.budget, plan.stop_early), (Some(Duration::from_secs(300)), StopEarly::Cell));
+    assert_eq!((plan.budget, plan.fail_fast), (Some(Duration::from_secs(300)), FailFast::Cell));
     assert_eq!(cell_names(&plan), ["real kv · register · drawn", "real kv · register"]);
     assert_eq!(plan.cells.iter().map(|cell| cell.plan.draw).collect::<Vec<_>>(), [true, false]);
 }
@@ -168,7 +168,7 @@ fn unknown_names_are_refused_with_the_line_and_a_similar_name() {
     refused(&with("options = {raeds = \"x\"}"), 4, &["unknown option of kv \"raeds\""]);
     refused(&with("[[include]]\nseed = 3"), 5, &["[include]", "did you mean \"seeds\"?"]);
     refused(
-        "stop-early = \"invald\"\n[matrix]\ntarget = \"kv\"\nseeds = 1",
+        "fail-fast = \"invald\"\n[matrix]\ntarget = \"kv\"\nseeds = 1",
         1,
         &["did you mean \"invalid\"?"],
     );

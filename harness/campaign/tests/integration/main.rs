@@ -9,8 +9,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use ordalia_campaign::{
-    CampaignDirectory, Cell, CheckerVerdict, Detection, Ended, Expectation, Job, JobExecutor, JobOutcome, JobResult,
-    Limits, Plan, PlanRecord, StopEarly, Stored, Summary, Watcher, Work, Worked, open_journal,
+    CampaignDirectory, Cell, CheckerVerdict, Detection, Ended, Expectation, FailFast, Job, JobExecutor,
+    JobOutcome, JobResult, Limits, Plan, PlanRecord, Stored, Summary, Watcher, Work, Worked, open_journal,
 };
 use ordalia_history::verdict::Verdict;
 use ordalia_store::plan::{Mode, TestPlan};
@@ -86,8 +86,8 @@ impl Watcher for Fake {
     fn interrupted(&self, _: &Cell, _: Job) {}
 }
 
-fn limits(jobs: usize, stop_early: StopEarly) -> Limits {
-    Limits { jobs, real_jobs: 1, stop_early, deadline: None, reserve: Duration::ZERO }
+fn limits(jobs: usize, fail_fast: FailFast) -> Limits {
+    Limits { jobs, real_jobs: 1, fail_fast, deadline: None, reserve: Duration::ZERO }
 }
 
 fn run_campaign(fake: &Fake, plan: &Plan, journal: &Path, limits: Limits) -> Worked {
@@ -116,7 +116,7 @@ fn each_job_runs_once_and_simulated_jobs_come_first() {
     let fake = Fake::default();
     let plan = plan();
     let journal = directory.path().join("j");
-    let worked = run_campaign(&fake, &plan, &journal, limits(1, StopEarly::Never));
+    let worked = run_campaign(&fake, &plan, &journal, limits(1, FailFast::Never));
     assert_eq!((worked.ended, worked.done.len()), (Ended::All, 24));
     let executed = fake.executed.lock().unwrap();
     let expected = [(1, 0), (2, 0), (1, 1), (2, 1)].map(|(cell, seed)| Job { cell, seed });
@@ -129,7 +129,7 @@ fn a_campaign_is_resumed_without_repeating_or_losing_a_job() {
     let directory = tempfile::tempdir().unwrap();
     let plan = plan();
     let whole = directory.path().join("whole");
-    run_campaign(&Fake::default(), &plan, &whole, limits(3, StopEarly::Never));
+    run_campaign(&Fake::default(), &plan, &whole, limits(3, FailFast::Never));
     let text = std::fs::read(&whole).unwrap();
     // The process dies at many positions in the journal.
     for cut in (0..text.len()).step_by(397).chain([1, text.len() - 1, text.len()]) {
@@ -137,7 +137,7 @@ fn a_campaign_is_resumed_without_repeating_or_losing_a_job() {
         std::fs::write(&journal, &text[..cut]).unwrap();
         let (_, before) = open_journal(&ConfinedPath::new(&journal)).unwrap();
         let fake = Fake::default();
-        let worked = run_campaign(&fake, &plan, &journal, limits(2, StopEarly::Never));
+        let worked = run_campaign(&fake, &plan, &journal, limits(2, FailFast::Never));
         assert_eq!((worked.ended, worked.done.len()), (Ended::All, 24), "cut at {cut}");
         assert_eq!(fake.executed.lock().unwrap().len(), 24 - before.done.len(), "cut at {cut}");
         let begun = before.begun.values().flatten().cloned().collect::<Vec<_>>();
@@ -153,13 +153,13 @@ fn an_interrupted_job_is_run_again() {
     let plan = plan();
     let journal = directory.path().join("j");
     let fake = Fake { interrupt_at: Some(Job { cell: 2, seed: 4 }), ..Fake::default() };
-    let worked = run_campaign(&fake, &plan, &journal, limits(1, StopEarly::Never));
+    let worked = run_campaign(&fake, &plan, &journal, limits(1, FailFast::Never));
     assert_eq!((&worked.ended, worked.done.len()), (&Ended::Interrupted, 9));
     let summary = Summary::new(&plan, &record(&plan, "x"), &worked);
     assert!(summary.interrupted && !summary.finished);
     assert_eq!(summary.verdict, Verdict::Unknown);
     let fake = Fake::default();
-    let worked = run_campaign(&fake, &plan, &journal, limits(1, StopEarly::Never));
+    let worked = run_campaign(&fake, &plan, &journal, limits(1, FailFast::Never));
     assert_eq!((worked.ended, worked.done.len()), (Ended::All, 24));
     assert_eq!(fake.executed.lock().unwrap()[0], Job { cell: 2, seed: 4 });
     assert!(fake.abandoned.lock().unwrap().is_empty(), "the interrupted job was marked already");
@@ -171,7 +171,7 @@ fn a_panic_is_a_finding_and_the_campaign_continues() {
     let plan = plan();
     let journal = directory.path().join("j");
     let fake = Fake { panics_at: Some(7), ..Fake::default() };
-    let worked = run_campaign(&fake, &plan, &journal, limits(2, StopEarly::Never));
+    let worked = run_campaign(&fake, &plan, &journal, limits(2, FailFast::Never));
     let summary = Summary::new(&plan, &record(&plan, "x"), &worked);
     assert_eq!((summary.verdict, summary.totals.unknown, summary.totals.valid), (Verdict::Unknown, 2, 22));
     let finding = &summary.cells[1].findings[0];
@@ -185,7 +185,7 @@ fn a_campaign_stops_early_and_has_the_worst_verdict() {
     let plan = plan();
     let journal = directory.path().join("j");
     let fake = Fake { invalid: Some((1, 3)), ..Fake::default() };
-    let worked = run_campaign(&fake, &plan, &journal, limits(1, StopEarly::Invalid));
+    let worked = run_campaign(&fake, &plan, &journal, limits(1, FailFast::Invalid));
     assert_eq!(worked.done.len(), 7);
     let summary = Summary::new(&plan, &record(&plan, "x"), &worked);
     assert_eq!((summary.verdict, summary.finished), (Verdict::Invalid, true));
@@ -206,7 +206,7 @@ fn a_cell_ends_at_its_first_invalid_run_and_the_others_go_on() {
     let fake = Fake { invalid: Some((1, 3)), ..Fake::default() };
     // The second time it is resumed, and nothing is left.
     for _ in 0..2 {
-        let worked = run_campaign(&fake, &plan, &journal, limits(1, StopEarly::Cell));
+        let worked = run_campaign(&fake, &plan, &journal, limits(1, FailFast::Cell));
         assert_eq!((worked.done.len(), fake.executed.lock().unwrap().len()), (18, 18));
         assert!(matches!(worked.ended, Ended::Stopped(_)), "{:?}", worked.ended);
         let summary = Summary::new(&plan, &record(&plan, "x"), &worked);
@@ -245,7 +245,7 @@ fn summary_with(expectation: Expectation) -> Summary {
     let mut plan = plan();
     plan.cells[1].expect = Some(expectation);
     let fake = Fake { invalid: Some((1, 3)), ..Fake::default() };
-    let worked = run_campaign(&fake, &plan, &directory.path().join("j"), limits(1, StopEarly::Invalid));
+    let worked = run_campaign(&fake, &plan, &directory.path().join("j"), limits(1, FailFast::Invalid));
     Summary::new(&plan, &record(&plan, "x"), &worked)
 }
 
@@ -263,6 +263,7 @@ fn a_violation_that_is_too_rare_fails_after_all_seeds() {
 
 #[test]
 fn the_violation_of_another_checker_is_not_the_expected_one() {
-    let summary = summary_with(Expectation { checkers: vec!["order".to_owned()], ..Expectation::any_violation() });
+    let summary =
+        summary_with(Expectation { checkers: vec!["order".to_owned()], ..Expectation::any_violation() });
     assert_eq!((summary.verdict, &summary.cells[1].detection), (Verdict::Invalid, &None));
 }

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use ordalia_campaign::StopEarly;
+use ordalia_campaign::FailFast;
 use ordalia_store::plan::span;
 
 use super::{BatchArgs, CheckLimitArgs, OutputArgs};
@@ -25,9 +25,9 @@ pub struct CampaignArgs {
         num_args = 0..=1,
         require_equals = true,
         default_missing_value = "invalid",
-        value_parser = |text: &str| text.parse::<StopEarly>()
+        value_parser = |text: &str| text.parse::<FailFast>()
     )]
-    pub fail_fast: Option<StopEarly>,
+    pub fail_fast: Option<FailFast>,
     /// Shrink failing simulated tests before they are stored
     #[arg(long)]
     pub shrink: bool,

@@ -48,7 +48,7 @@ pub struct CheckArgs {
     /// Write an HTML page that shows the violation; for a test of Jepsen or Maelstrom, the whole report
     #[arg(long, value_name = "FILE", help_heading = "Output")]
     pub html: Option<PathBuf>,
-    /// Write a certificate of the verdict; `verify` verifies it
+    /// Write a certificate of the verdict; `history verify` verifies it
     #[arg(long, value_name = "FILE", conflicts_with = "keys", help_heading = "Output")]
     pub certificate: Option<PathBuf>,
     /// Write a minimal history that still fails (.jsonl or .edn)

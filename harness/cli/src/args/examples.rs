@@ -18,7 +18,7 @@ const RUN: &[Example] = &[
         "Use three nodes, one kind of fault and a fixed seed",
         "run TARGET -n 3 --faults partition:one-way --seed 7",
     ),
-    ("Test your own system; `new target` writes such a file", "run my-kv.toml"),
+    ("Test your own system; `target new` writes such a file", "run my-kv.toml"),
     (
         "Put each node on a host of its own, and only say what would be done",
         "run TARGET --hosts db1,db2,db3 --dry-run",
@@ -33,7 +33,7 @@ const RUN: &[Example] = &[
 const SIM: &[Example] = &[
     ("Run 1000 tests; shrink and store the first failure", "sim TARGET --seeds 0..1000"),
     ("Run one test and store its trace and report", "sim TARGET --seed 7"),
-    ("Run as many tests as fit into an hour", "sim TARGET --for 1h"),
+    ("Run as many tests as fit into an hour", "sim TARGET --budget 1h"),
     ("Repeat a stored run exactly", "sim --repeat results/latest"),
 ];
 
@@ -84,9 +84,12 @@ const OTHERS: &[Example] = &[
     ("Merge the shards that wrote to two directories", "results merge first second"),
     ("Merge the shards of a gate from a bucket", "results merge s3://bucket/prefix --junit gate.xml"),
     ("Search your own system for ten minutes", "search my-kv.toml"),
-    ("Search for an hour, only with kills and partitions", "search TARGET --for 1h --faults kill,partition"),
+    (
+        "Search for an hour, only with kills and partitions",
+        "search TARGET --budget 1h --faults kill,partition",
+    ),
     ("Shrink the newest run; after an interrupt, go on", "shrink"),
-    ("Give a rare finding more time", "shrink RUN --for 1h"),
+    ("Give a rare finding more time", "shrink RUN --budget 1h"),
     ("Start five nodes that curl can talk to", "cluster up TARGET -n 5 --http"),
     ("See who leads", "cluster status"),
     ("Write at the leader", "cluster put x 1"),
@@ -119,7 +122,10 @@ const OTHERS: &[Example] = &[
     ("Look up an anomaly", "explain G-single"),
     ("Write a history for Knossos or Elle", "history convert history.jsonl history.edn"),
     ("Verify what `check --certificate` wrote", "history verify history.jsonl proof.json"),
-    ("Install the completions for bash", "manual completions bash > ~/.local/share/bash-completion/completions/PROGRAM"),
+    (
+        "Install the completions for bash",
+        "manual completions bash > ~/.local/share/bash-completion/completions/PROGRAM",
+    ),
     ("Install the pages", "manual man ~/.local/share/man/man1"),
     ("Write the reference", "manual markdown > reference.md"),
 ];

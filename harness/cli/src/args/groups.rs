@@ -22,7 +22,8 @@ pub(super) fn with_groups(program: Command) -> Command {
     for (heading, names) in GROUPS {
         template += &format!("\n{header}{heading}:{header:#}\n");
         for name in names {
-            let about = program.find_subcommand(name).and_then(Command::get_about).cloned().unwrap_or_default();
+            let about =
+                program.find_subcommand(name).and_then(Command::get_about).cloned().unwrap_or_default();
             template += &format!("  {literal}{name:<8}{literal:#}  {about}\n");
         }
     }

@@ -96,7 +96,11 @@ pub fn parser(catalog: &Catalog, target: Option<&Declaration>) -> Result<clap::C
 }
 
 /// Changes the subcommand with these words.
-fn change_command(command: clap::Command, path: &[&str], change: &dyn Fn(clap::Command) -> clap::Command) -> clap::Command {
+fn change_command(
+    command: clap::Command,
+    path: &[&str],
+    change: &dyn Fn(clap::Command) -> clap::Command,
+) -> clap::Command {
     match path.split_first() {
         Some((name, rest)) => command.mut_subcommand(name, |inner| change_command(inner, rest, change)),
         None => change(command),

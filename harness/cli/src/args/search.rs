@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 use ordalia_store::plan::{Mode, Seeds, Setting, TestPlan};
 
-use super::{HostArgs, BatchArgs, OutputArgs, TargetArgs, TestArgs};
+use super::{BatchArgs, HostArgs, OutputArgs, TargetArgs, TestArgs};
 
 /// The arguments of `search`.
 #[derive(Debug, Args)]

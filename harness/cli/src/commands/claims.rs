@@ -32,12 +32,14 @@ pub fn bench(catalog: &Catalog, args: &BenchClaimsArgs) -> Outcome {
     for name in &args.targets {
         catalog.find_target(name)?;
     }
-    let is_wanted = |row: &Row| args.targets.is_empty() || args.targets.iter().any(|name| name == row.target.info.name);
+    let is_wanted =
+        |row: &Row| args.targets.is_empty() || args.targets.iter().any(|name| name == row.target.info.name);
     let outputs = Outputs::new(&args.batch, &args.output);
     let mut rows = claims::read(catalog, crate::storage::local(&outputs.results))?;
     let wanted: Vec<&Row> = rows.iter().filter(|row| is_wanted(row)).collect();
     let plan = claims::campaign(catalog, &wanted, &args.seeds)?;
-    let campaign = Campaign { stores_simulated: false, ..campaign::new(catalog, &plan, &args.batch.limits, &outputs) };
+    let campaign =
+        Campaign { stores_simulated: false, ..campaign::new(catalog, &plan, &args.batch.limits, &outputs) };
     if !args.batch.is_local() {
         return campaign::distribute(campaign, &args.batch, &outputs, Vec::new());
     }

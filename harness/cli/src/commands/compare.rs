@@ -13,9 +13,9 @@ use ordalia_store::metrics::curves::Curves;
 use ordalia_store::metrics::statistics::Difference;
 
 use crate::args::CompareArgs;
-use crate::commands::table::table;
 use crate::commands::batch::{self, Outputs, Size, Submitter, print_note};
 use crate::commands::interrupt;
+use crate::commands::table::table;
 use crate::exit::Outcome;
 use crate::streams::{note, print_json, stdout};
 use crate::view::{View, waiting};
@@ -71,10 +71,19 @@ pub fn compare(catalog: &Catalog, args: &CompareArgs) -> Outcome {
 }
 
 /// Merges the shards of a comparison, and prints the result.
-pub fn merge(catalog: &Catalog, shards: &Shards, settings: &ComparisonSettings, outputs: &Outputs) -> Outcome {
-    let merged = waiting("merging", || ordalia::comparison::merge(catalog, shards, settings, &outputs.results, &print_note))?;
+pub fn merge(
+    catalog: &Catalog,
+    shards: &Shards,
+    settings: &ComparisonSettings,
+    outputs: &Outputs,
+) -> Outcome {
+    let merged = waiting("merging", || {
+        ordalia::comparison::merge(catalog, shards, settings, &outputs.results, &print_note)
+    })?;
     let (verdict, gaps) = match merged {
-        MergedComparison::Compared(comparison, directory) => return conclude(&comparison, &directory, outputs),
+        MergedComparison::Compared(comparison, directory) => {
+            return conclude(&comparison, &directory, outputs);
+        }
         MergedComparison::Nothing { verdict, gaps } => (verdict, gaps),
     };
     for gap in &gaps {

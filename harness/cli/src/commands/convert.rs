@@ -1,4 +1,4 @@
-//! `ordalia convert`: converts a recorded history to another format.
+//! `ordalia history convert`: converts a recorded history to another format.
 
 use std::io;
 use std::path::Path;

@@ -18,7 +18,7 @@ pub fn flag(what: &'static str) -> anyhow::Result<watch::Receiver<bool>> {
 
 /// Prints `what` and calls `stop` at the first Ctrl-C, and ends the process at the second. It waits in its own thread,
 /// so it also works while the others compute.
-fn on_interrupt(what: &'static str, stop: impl FnOnce() + Send + 'static) -> anyhow::Result<()> {
+pub fn on_interrupt(what: &'static str, stop: impl FnOnce() + Send + 'static) -> anyhow::Result<()> {
     let runtime = runtime()?;
     // From here on, not only when the thread runs.
     let mut interrupts = runtime.block_on(async { signal(SignalKind::interrupt()) })?;

@@ -71,8 +71,10 @@ fn workloads(catalog: &Catalog) -> Vec<(String, String)> {
 fn grouped_workloads(catalog: &Catalog) -> Vec<(String, String)> {
     let mut all = Vec::new();
     for (position, (heading, _)) in WORKLOAD_GROUPS.iter().enumerate() {
-        let members = catalog.workloads().iter().filter(|workload| workload_group(&workload.requires) == position);
-        let members: Vec<_> = members.map(|workload| (format!("  {}", workload.name), workload.about.clone())).collect();
+        let members =
+            catalog.workloads().iter().filter(|workload| workload_group(&workload.requires) == position);
+        let members: Vec<_> =
+            members.map(|workload| (format!("  {}", workload.name), workload.about.clone())).collect();
         if !members.is_empty() {
             all.push((format!("{heading}:"), String::new()));
             all.extend(members);
@@ -91,7 +93,8 @@ const WORKLOAD_GROUPS: [(&str, &[&str]); 4] = [
 
 /// The position of the first group that has all of these requests.
 fn workload_group(requires: &[String]) -> usize {
-    let has_all = |(_, requests): &(&str, &[&str])| requires.iter().all(|request| requests.contains(&request.as_str()));
+    let has_all =
+        |(_, requests): &(&str, &[&str])| requires.iter().all(|request| requests.contains(&request.as_str()));
     WORKLOAD_GROUPS.iter().position(has_all).unwrap_or(WORKLOAD_GROUPS.len() - 1)
 }
 
@@ -200,7 +203,10 @@ fn faults() -> Vec<(String, String)> {
     let sets = [
         ("all", "every kind that the target claims to tolerate"),
         ("none", "no fault"),
-        ("KIND:GROUP", "aims a kind at a group of nodes, such as a role of a target file; :one, :minority, :majority, :all or :leader may follow"),
+        (
+            "KIND:GROUP",
+            "aims a kind at a group of nodes, such as a role of a target file; :one, :minority, :majority, :all or :leader may follow",
+        ),
         ("triggers", TRIGGERS),
         ("bursts", BURSTS),
     ];

@@ -30,7 +30,9 @@ pub fn completions(catalog: &Catalog, shell: Shell) -> Outcome {
         };
         arg.value_parser(names)
     };
-    let mut parser = parser(catalog, None)?.mut_subcommands(|command| command.mut_args(with_names).mut_subcommands(|inner| inner.mut_args(with_names)));
+    let mut parser = parser(catalog, None)?.mut_subcommands(|command| {
+        command.mut_args(with_names).mut_subcommands(|inner| inner.mut_args(with_names))
+    });
     clap_complete::generate(shell, &mut parser, catalog.program(), &mut stdout());
     Ok(None)
 }

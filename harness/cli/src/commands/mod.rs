@@ -2,10 +2,10 @@
 
 mod batch;
 mod bench;
-mod cluster;
 mod campaign;
 mod check;
 mod claims;
+mod cluster;
 mod compare;
 mod consent;
 mod convert;

@@ -1,4 +1,4 @@
-//! `ordalia new target`: writes the description of a system, for the user to edit.
+//! `ordalia target new`: writes the description of a system, for the user to edit.
 
 use std::fs::File;
 use std::io::{ErrorKind, Write};

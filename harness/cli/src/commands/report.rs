@@ -1,4 +1,4 @@
-//! `ordalia report`: checks a stored run again and rewrites its report.
+//! `ordalia results report`: checks a stored run again and rewrites its report.
 
 use std::io::Write;
 

@@ -29,7 +29,8 @@ pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
     if let Some(seeds) = &args.seeds {
         plan.seeds = seeds.clone().into();
     }
-    let mut first = RealTest::new(catalog, &plan.with_seed(plan.seeds.get(0).unwrap_or_default()), &args.output.results)?;
+    let mut first =
+        RealTest::new(catalog, &plan.with_seed(plan.seeds.get(0).unwrap_or_default()), &args.output.results)?;
     if args.dry_run {
         return print_dry_run(&first);
     }

@@ -13,11 +13,11 @@ use ordalia_store::record::RunDirectory;
 
 use crate::args::{LimitArgs, SearchArgs};
 use crate::commands::batch::{self, Outputs, Size, Submitter, print_note};
-use crate::view::waiting;
 use crate::commands::run::note_shrink;
 use crate::commands::{consent, interrupt};
 use crate::exit::Outcome;
 use crate::streams::{note, print_json, stdout, wrapped};
+use crate::view::waiting;
 
 /// How many unknown tests are listed at the end.
 const LISTED: usize = 3;
@@ -28,7 +28,8 @@ pub fn search(catalog: &Catalog, args: &SearchArgs) -> Outcome {
     let limits = &args.batch.limits;
     let outputs = Outputs::new(&args.batch, &args.output);
     let budget = limits.budget.unwrap_or(LimitArgs::DEFAULT_REAL_BUDGET);
-    let mut search = Search::new(catalog, &plan, crate::storage::local(&outputs.results), limits.jobs(), budget)?;
+    let mut search =
+        Search::new(catalog, &plan, crate::storage::local(&outputs.results), limits.jobs(), budget)?;
 
     // A search has no last test, so any number of shards has work.
     let size = Size { count: u64::MAX, unit: "test" };
@@ -42,20 +43,28 @@ pub fn search(catalog: &Catalog, args: &SearchArgs) -> Outcome {
     consent::ask_about_hazards(&mut search.first, args.yes)?;
     // Only now may there be a second thread: the target may have had to enter a user namespace.
     let interrupted = interrupt::flag("stopping the tests")?;
-    note!("searching {} for {}, {} at a time", plan.target_words(), span::text(budget), many(search.jobs(), "test"));
+    note!(
+        "searching {} for {}, {} at a time",
+        plan.target_words(),
+        span::text(budget),
+        many(search.jobs(), "test")
+    );
     if let Some(note) = search.first.note() {
         note!("{note}");
     }
     let watcher = SearchWatcher { interrupted: &interrupted, on_test: &show, note: &print_note };
     match assignment {
-        Some(assignment) => batch::conclude_shard(&assignment, &search.run_shard(&assignment, watcher)?, "test"),
+        Some(assignment) => {
+            batch::conclude_shard(&assignment, &search.run_shard(&assignment, watcher)?, "test")
+        }
         None => conclude(catalog, &plan, &search.run(limits.fresh, watcher)?, &outputs),
     }
 }
 
 /// Merges the shards of a search, and prints what they have found.
 pub fn merge(catalog: &Catalog, shards: &Shards, settings: &SearchSettings, outputs: &Outputs) -> Outcome {
-    let searched = waiting("merging", || ordalia::search::merge(shards, settings, &outputs.results, &print_note))?;
+    let searched =
+        waiting("merging", || ordalia::search::merge(shards, settings, &outputs.results, &print_note))?;
     conclude(catalog, &settings.plan, &searched, outputs)
 }
 
@@ -92,7 +101,14 @@ fn after(tested: &Tested) -> String {
 fn show(tests: &[Tested]) {
     let Some(last) = tests.last() else { return };
     let why = last.why.as_ref().map(|why| format!(" · {}", shorten(why, 160))).unwrap_or_default();
-    note!("{} · test {} · seed {} · {} · {}{why}", after(last), tests.len(), last.seed, last.profile, last.verdict);
+    note!(
+        "{} · test {} · seed {} · {} · {}{why}",
+        after(last),
+        tests.len(),
+        last.seed,
+        last.profile,
+        last.verdict
+    );
 }
 
 /// `kill 3, pause 2`
@@ -108,10 +124,16 @@ fn text(searched: &Searched) -> String {
     let mut lines = Vec::new();
     if let Some(found) = &searched.finding {
         let Tested { seed, profile, .. } = found;
-        lines.push(format!("search      found a violation after {} and {tests}, with seed {seed} ({profile})", after(found)));
+        lines.push(format!(
+            "search      found a violation after {} and {tests}, with seed {seed} ({profile})",
+            after(found)
+        ));
     } else {
         let verdict = searched.verdict.to_string().to_uppercase();
-        lines.push(format!("search      {verdict}: no violation in {tests}; {} unknown", searched.unknown.len()));
+        lines.push(format!(
+            "search      {verdict}: no violation in {tests}; {} unknown",
+            searched.unknown.len()
+        ));
         lines.push(format!("profiles    {}", counted(&searched.profiles)));
         lines.push(format!("faults      with an effect: {}", counted(&searched.effective)));
         for what in &searched.not_tested {

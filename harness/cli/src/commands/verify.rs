@@ -1,4 +1,4 @@
-//! `ordalia verify`: verifies the certificate of a verdict against the history.
+//! `ordalia history verify`: verifies the certificate of a verdict against the history.
 //!
 //! What is to be proved comes from the caller, as for `check`: the model and the initial value. A certificate that
 //! proves something else is refused. Otherwise it could choose an initial value that makes an illegal history legal.

@@ -1,4 +1,4 @@
-//! An interactive cluster. `up` runs a test without load and planned faults; `ctl` and HTTP add operations and faults.
+//! An interactive cluster. `up` runs a test without load and planned faults; `cluster` and HTTP add operations and faults.
 
 mod endpoints;
 mod operator;

@@ -180,7 +180,7 @@ impl Operator {
                     .ok_or_else(|| unknown("node", name, known));
             }
         };
-        found.ok_or_else(|| format!("no node is {name} now; see `ctl status`"))
+        found.ok_or_else(|| format!("no node is {name} now; see `cluster status`"))
     }
 
     /// The leader and the others among the nodes that are up and not cut off. Waits for an election if they are a majority.

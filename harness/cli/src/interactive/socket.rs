@@ -1,4 +1,4 @@
-//! How `ctl` reaches `up`: one action and one reply as JSON, over a Unix socket in the directory of results.
+//! How `cluster` reaches `up`: one action and one reply as JSON, over a Unix socket in the directory of results.
 
 use std::fs::{self, File, Permissions};
 use std::os::fd::AsRawFd;
@@ -32,7 +32,7 @@ impl Socket {
         let directory = fs::create_dir_all(results).and_then(|()| File::open(results)).with_context(name)?;
         if directory.try_lock().is_err() {
             return Err(Failure::usage(format!(
-                "a cluster is up in {} already; stop it with `ctl down`, or use another --results",
+                "a cluster is up in {} already; stop it with `cluster down`, or use another --results",
                 name()
             )));
         }
@@ -61,7 +61,7 @@ async fn answer(mut stream: tokio::net::UnixStream, operator: Arc<Operator>) -> 
     let action = serde_json::from_slice(&request)?;
     stream.write_all(&serde_json::to_vec(&operator.act(&action).await)?).await?;
     if matches!(action, Action::Down) {
-        // The connection ends with the process, so `ctl down` returns when the report is written.
+        // The connection ends with the process, so `cluster down` returns when the report is written.
         std::future::pending::<()>().await;
     }
     Ok(())

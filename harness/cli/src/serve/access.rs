@@ -14,10 +14,10 @@ const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; script-src 
 
 pub(super) async fn guard(State(site): State<Arc<Site>>, request: Request, next: Next) -> Response {
     let refusal = match &site.token {
-        Some(token) => {
-            (!shows(&request, token)).then_some("Use the address with the token that `serve` has printed.")
-        }
-        None => (!names_loopback(request.headers())).then_some("Use the address that `serve` has printed."),
+        Some(token) => (!shows(&request, token))
+            .then_some("Use the address with the token that `results serve` has printed."),
+        None => (!names_loopback(request.headers()))
+            .then_some("Use the address that `results serve` has printed."),
     };
     if let Some(why) = refusal {
         return Problem(StatusCode::FORBIDDEN, why.to_owned()).into_response();

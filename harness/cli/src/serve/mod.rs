@@ -1,4 +1,4 @@
-//! `ordalia serve`: pages over the directory of results. They only read, and only files inside it.
+//! `ordalia results serve`: pages over the directory of results. They only read, and only files inside it.
 
 mod access;
 mod files;

@@ -72,7 +72,7 @@ pub(super) fn head(site: &Site, run: &StoredRun) -> Markup {
                 @if let Some(reason) = judgement.main_finding() { p.reason { b { (name) } ": " (shorten(&reason.to_string(), 500)) } }
             },
             (.., "running") => p.quiet { "This page follows the run." },
-            (.., "unfinished") => p.missing { "The run ended without a verdict. The command " code { "report" } " checks what was recorded." },
+            (.., "unfinished") => p.missing { "The run ended without a verdict. The command " code { "results report" } " checks what was recorded." },
             (_, Err(error), _) => p.missing { (error) },
         }
         @match info {

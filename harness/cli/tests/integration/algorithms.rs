@@ -43,7 +43,7 @@ fn run(command: &str, expected: i32) -> String {
 fn each_target_is_valid_and_a_planted_bug_is_found() {
     for (target, bug) in TARGETS {
         run(&format!("sim {target} --seeds 0..4 -t 8s"), 0);
-        run(&format!("mutants {target} --bug {bug} --rounds 1 --sample 0 -t 8s"), 0);
+        run(&format!("bench bugs {target} --bug {bug} --rounds 1 --sample 0 -t 8s"), 0);
     }
 }
 
@@ -94,7 +94,7 @@ fn claims_are_tested_stored_and_listed() {
     let directory = results();
     let list = |more: &str, expected| run_in(directory.path(), &format!("list claims ring {more}"), expected);
     assert!(list("", 0).contains("not tested"));
-    list("--run --seeds 2", 0);
+    list("--run --seeds 0..2", 0);
     assert!(list("", 0).contains("holds in 2 seeds  fails with partitions"));
     fs::write(directory.path().join("results/claims.json"), "[{").unwrap();
     assert!(list("", 255).contains("claims.json"));

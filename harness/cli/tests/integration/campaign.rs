@@ -125,7 +125,7 @@ fn a_killed_campaign_is_resumed() {
     }
     assert_eq!(json(&newest.join("summary.json"))["totals"]["valid"], 24);
     // A finished campaign is not resumed.
-    let output = campaign(directory.path(), &file, &["--stop-early", "invalid"]);
+    let output = campaign(directory.path(), &file, &["--fail-fast"]);
     assert!(!stderr_of(&output).contains("resuming"), "{}", stderr_of(&output));
 }
 
@@ -179,8 +179,8 @@ fn a_journal_cannot_name_a_directory_outside_of_the_results() {
     let journal = fs::read_to_string(newest.join("journal.jsonl")).unwrap() + line;
     fs::write(newest.join("journal.jsonl"), journal).unwrap();
     fs::create_dir(&victim).unwrap();
-    let info = r#"{"version":"0","binary":"0","command":"","started":"","target":{"name":"t"},"workload":"w","seed":1,
-        "nodes":3,"concurrency":1,"time_limit_ms":1,"client_timeout_ms":1,"faults":[],"fault_interval_ms":1,"proxied":true}"#;
+    let info = r#"{"format":1,"version":"0","binary":"0","command":"","started":"","target":{"name":"t"},"workload":"w","seed":1,
+        "nodes":3,"plan":{"mode":"real","target":"t"},"faults":[],"proxied":true}"#;
     fs::write(victim.join("run.json"), info).unwrap();
     let output = campaign(&results, &file, &[]);
     assert_eq!(status(&output), 255, "{}", stderr_of(&output));
@@ -235,7 +235,7 @@ fn errors_in_the_file_are_reported_with_line_and_suggestion() {
     assert!(!directory.path().join("campaigns").exists(), "a campaign was started");
     let missing = ordalia_with(&["campaign", "/no/such.toml"]);
     assert_eq!(status(&missing), 254);
-    let wrong = ordalia_with(&["campaign", "x.toml", "--stop-early", "invald"]);
+    let wrong = ordalia_with(&["campaign", "x.toml", "--fail-fast=invald"]);
     assert!(status(&wrong) == 254 && stderr_of(&wrong).contains("did you mean"), "{}", stderr_of(&wrong));
 }
 

@@ -64,9 +64,9 @@ fn the_error_for_an_unknown_fault_lists_the_known_ones() {
 fn store(parent: &Path, name: &str, settings: &Value, faults: &Value) -> PathBuf {
     let directory = parent.join(name);
     fs::create_dir_all(&directory).unwrap();
-    let mut info = json!({"version": "0", "binary": "0", "command": format!("ordalia run {name}"),
+    let mut info = json!({"format": 1, "version": "0", "binary": "0", "command": format!("ordalia run {name}"),
         "started": "2026-01-02T03:04:05Z", "target": {"name": name}, "workload": "register", "seed": 1, "nodes": 3,
-        "concurrency": 1, "time_limit_ms": 10, "client_timeout_ms": 1, "faults": [], "fault_interval_ms": 1,
+        "plan": {"mode": "real", "target": name, "concurrency": 1, "time-limit": "10ms"}, "faults": [],
         "proxied": false, "heal": {"took_ms": 0}});
     for (key, value) in settings.as_object().unwrap() {
         info[key] = value.clone();
@@ -109,7 +109,7 @@ fn the_error_says_why_stored_runs_cannot_be_compared() {
     of(&[&other], &["0 runs of seed 1", "one run of each seed on every side"]);
     let other = make("f", &json!({}), &kill(5));
     fs::remove_file(Path::new(&other).join("verdict.json")).unwrap();
-    of(&[&other], &["has no verdict yet", "ordalia report"]);
+    of(&[&other], &["has no verdict yet", "ordalia results report"]);
     of(&["/no/such/run"], &["/no/such/run holds no run"]);
 }
 

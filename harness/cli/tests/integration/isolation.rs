@@ -17,7 +17,7 @@ fn concurrent(txns: &[(&str, &str)]) -> Case {
 #[track_caller]
 fn proved(case: &Case, level: &str, flags: &str, text: &str) {
     case.expect(&format!("check h --level {level} {flags} --certificate c --minimal m --html p"), 1, text);
-    case.expect(&format!("verify h c --level {level} {flags}"), 1, "verified");
+    case.expect(&format!("history verify h c --level {level} {flags}"), 1, "verified");
     case.expect(&format!("check m --level {level}"), 1, "invalid");
 }
 
@@ -27,7 +27,7 @@ fn a_phantom_violates_serializability_but_not_repeatable_read() {
     proved(&case, "serializable", "", "G2: T3 read all rows without key b");
     case.expect("check h", 1, "holds      repeatable-read, strong-snapshot-isolation");
     case.expect("check h --level repeatable-read --certificate c", 0, "valid");
-    case.expect("verify h c --level repeatable-read", 0, "verified");
+    case.expect("history verify h c --level repeatable-read", 0, "verified");
 }
 
 #[test]
@@ -36,7 +36,7 @@ fn each_version_that_explains_an_absent_row_is_tried() {
     let late = Case::serial(&format!("{rows}; 1 ok [rp true {{}}]"));
     proved(&late, "strict-serializable", "", "saw key 5 as T4 deleted it");
     late.expect("check h --level strong-session-serializable --certificate c", 0, "valid");
-    late.expect("verify h c --level strong-session-serializable", 0, "verified");
+    late.expect("history verify h c --level strong-session-serializable", 0, "verified");
     Case::serial(&format!("{rows}; 1 ok [rp true {{5 2}}]")).expect("check h", 0, "valid");
 }
 

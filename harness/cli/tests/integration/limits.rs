@@ -48,7 +48,7 @@ fn a_verdict_keeps_its_status_if_it_cannot_be_printed() {
     assert_eq!(statuses(&[&SIM[..], &["--seeds", "1..2"]].concat()), [0, 0]);
     assert_eq!(statuses(&[&SIM[..], &["--seed", "1", "--results", root]].concat()), [0, 0]);
     let found = statuses(&["run", "-n", "3", "-t", "2s", "--seed", "7", "--results", root]);
-    let judged = status(&ordalia_with(&["report", latest(directory.path()).to_str().unwrap()]));
+    let judged = status(&ordalia_with(&["results", "report", latest(directory.path()).to_str().unwrap()]));
     assert!((0..=2).contains(&found[0]) && found[1] == judged, "{found:?}, {judged}");
 }
 
@@ -57,7 +57,7 @@ fn without_a_verdict_lost_output_is_a_failure_but_a_closed_pipe_is_not() {
     let directory = results();
     let file = directory.path().join("history.jsonl");
     fs::write(&file, STALE).unwrap();
-    for args in [&["list", "models"][..], &["--help"], &["convert", file.to_str().unwrap(), "-"]] {
+    for args in [&["list", "models"][..], &["--help"], &["history", "convert", file.to_str().unwrap(), "-"]] {
         assert_eq!(statuses(args), [255, 0], "{args:?}");
     }
     assert_eq!(statuses(&["frobnicate"]), [254, 254]);
@@ -71,7 +71,9 @@ fn control_characters_in_histories_do_not_reach_the_terminal() {
     let file = directory.path().join("history.jsonl");
     fs::write(&file, STALE.replace("read", r"\u001b[2J\u009b2J")).unwrap();
     let file = file.to_str().unwrap();
-    for args in [&["check", file][..], &["check", file, "--model", "register"], &["convert", file, "-"]] {
+    for args in
+        [&["check", file][..], &["check", file, "--model", "register"], &["history", "convert", file, "-"]]
+    {
         let output = ordalia_with(args);
         let printed = stderr_of(&output) + &String::from_utf8_lossy(&output.stdout);
         assert!(printed.to_uppercase().contains("2J"), "{args:?}: {printed}");
@@ -102,11 +104,15 @@ fn threads_that_cannot_be_started_are_an_error_or_not_needed() {
     let copy = directory.path().join("copy.edn");
     let sim = [&SIM[..], &["--seed", "1", "--results", root]].concat();
     for (args, expected, reason) in [
-        (vec!["convert", file, copy.to_str().unwrap()], 0, ""),
+        (vec!["history", "convert", file, copy.to_str().unwrap()], 0, ""),
         (sim, 0, ""),
         (vec!["check", file], 2, ""),
         (vec!["run", "--results", root], 255, "cannot start the thread"),
-        (vec!["mutants", "raft-kv", "--jobs", "3"], 255, "cannot start the threads for 3 parallel tests"),
+        (
+            vec!["bench", "bugs", "raft-kv", "--jobs", "3", "--results", root],
+            255,
+            "cannot start the threads for 3 parallel tests",
+        ),
     ] {
         let output = without_threads(&args);
         let stderr = stderr_of(&output);

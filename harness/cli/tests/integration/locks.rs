@@ -38,7 +38,7 @@ fn a_run_under_way_is_neither_judged_nor_removed_and_keeps_its_history() {
     let (mut controller, run) = begin(results.path());
     let directory = results.path().to_str().unwrap();
     let name = run.to_str().unwrap();
-    for args in [&["report", name][..], &["results", "--results", directory, "rm", name]] {
+    for args in [&["results", "report", name][..], &["results", "--results", directory, "rm", name]] {
         let refused = ordalia_with(args);
         assert_eq!(status(&refused), 254, "{args:?}: {}", stderr_of(&refused));
         assert!(stderr_of(&refused).contains("is still under way"), "{args:?}: {}", stderr_of(&refused));
@@ -69,7 +69,11 @@ fn many_reports_of_a_killed_run_agree() {
     assert!(Command::new("cp").arg("-r").arg(&run).arg(&copy).status().unwrap().success());
     let report = |directory: &Path| {
         let mut command = ordalia();
-        command.args(["report", "--json"]).arg(directory).stdout(Stdio::piped()).stderr(Stdio::null());
+        command
+            .args(["results", "report", "--json"])
+            .arg(directory)
+            .stdout(Stdio::piped())
+            .stderr(Stdio::null());
         command.spawn().unwrap()
     };
     let alone = report(&copy).wait_with_output().unwrap();

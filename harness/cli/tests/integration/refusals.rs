@@ -24,7 +24,7 @@ fn refused(args: &[&str], expected: i32, words: &[&str]) {
 fn external_systems_cannot_be_simulated() {
     let simulated = ["only runs as real processes: ordalia run zookeeper"];
     refused(&["sim", "zookeeper"], 254, &simulated);
-    refused(&["mutants", "zookeeper"], 254, &simulated);
+    refused(&["bench", "bugs", "zookeeper"], 254, &simulated);
     refused(&["node", "zookeeper", "--id", "n1", "--listen", "127.0.0.1:0", "--data", "d"], 254, &simulated);
     let ensemble = ["--ensemble zookeeper", "cannot use zookeeper", "ordalia run zookeeper"];
     refused(&["run", "coordination", "--ensemble", "zookeeper"], 254, &ensemble);
@@ -78,7 +78,7 @@ fn errors_for_unknown_names_list_the_known_ones() {
 
 #[test]
 fn where_there_is_nothing_the_error_says_so() {
-    refused(&["mutants", "echo"], 254, &["echo has no planted bugs"]);
+    refused(&["bench", "bugs", "echo"], 254, &["echo has no planted bugs"]);
     for command in [&["list"][..], &["gc"], &["rm", "latest"], &["show"]] {
         refused(
             &[&["results", "--results", "/no/such/directory"], command].concat(),
@@ -216,7 +216,7 @@ fn errors_in_histories_name_the_file_and_the_line() {
     refused(&["check", file], 255, &["history.jsonl:1", "expected an invocation"]);
     refused(&["check", "/no/such/file"], 254, &["/no/such/file"]);
     refused(&["check", file, "--initial", "{"], 254, &["expected JSON"]);
-    refused(&["report", directory.path().to_str().unwrap()], 254, &["holds no run", "run.json"]);
+    refused(&["results", "report", directory.path().to_str().unwrap()], 254, &["holds no run", "run.json"]);
 }
 
 #[test]
@@ -250,12 +250,12 @@ fn a_run_in_the_format_of_another_version_is_an_error() {
         fs::write(directory.path().join("run.json"), settings).unwrap();
     };
     store("99.0.0");
-    for command in [&["run", "--repeat", run][..], &["report", run], &["compare", "--runs", run]] {
+    for command in [&["run", "--repeat", run][..], &["results", "report", run], &["compare", "--runs", run]] {
         refused(command, 254, &["run.json: expected the settings of a run", "found those of version 99.0.0"]);
     }
     // With the version of this program, the file is damaged.
     store(env!("CARGO_PKG_VERSION"));
-    refused(&["report", run], 255, &["run.json", "expected the settings of a run"]);
+    refused(&["results", "report", run], 255, &["run.json", "expected the settings of a run"]);
 }
 
 #[test]

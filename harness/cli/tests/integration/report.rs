@@ -1,4 +1,4 @@
-//! `ordalia report` on stored runs that the tests write themselves.
+//! `ordalia results report` on stored runs that the tests write themselves.
 
 use std::fs;
 use std::path::Path;
@@ -24,9 +24,9 @@ fn store(directory: &Path, operations: &[Option<u64>]) {
             lines += &format!("{event}\n");
         }
     }
-    let info = json!({"version": "0", "binary": "0", "command": "ordalia run", "started": "2026-01-02T03:04:05Z",
-        "target": {"name": "raft-kv"}, "workload": "register", "seed": 1, "nodes": 3, "concurrency": 1,
-        "time_limit_ms": 1, "client_timeout_ms": 1, "faults": [], "fault_interval_ms": 1, "proxied": false,
+    let info = json!({"format": 1, "version": "0", "binary": "0", "command": "ordalia run", "started": "2026-01-02T03:04:05Z",
+        "target": {"name": "raft-kv"}, "workload": "register", "seed": 1, "nodes": 3,
+        "plan": {"mode": "real", "target": "raft-kv", "concurrency": 1, "time-limit": "1ms"}, "faults": [], "proxied": false,
         "heal": {"took_ms": 0}});
     fs::write(directory.join("history.jsonl"), lines).unwrap();
     fs::write(directory.join("run.json"), info.to_string()).unwrap();
@@ -45,7 +45,7 @@ fn stale() -> Vec<Option<u64>> {
 fn a_minimal_failing_history_is_written() {
     let directory = results();
     store(directory.path(), &stale());
-    let output = ordalia_with(&["report", directory.path().to_str().unwrap()]);
+    let output = ordalia_with(&["results", "report", directory.path().to_str().unwrap()]);
     let stdout = String::from_utf8_lossy(&output.stdout).into_owned();
     assert_eq!(status(&output), 1, "{stdout}{}", stderr_of(&output));
     let minimal = directory.path().join("minimal.jsonl");
@@ -67,7 +67,7 @@ fn a_minimal_failing_history_is_written() {
 fn files_of_an_earlier_verdict_are_removed() {
     let directory = results();
     store(directory.path(), &stale());
-    let report = || ordalia_with(&["report", directory.path().to_str().unwrap()]);
+    let report = || ordalia_with(&["results", "report", directory.path().to_str().unwrap()]);
     assert_eq!(status(&report()), 1);
     store(directory.path(), &[None, Some(1)]);
     let output = report();

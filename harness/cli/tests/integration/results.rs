@@ -24,9 +24,9 @@ fn store(results: &Path, test: &str, directory: &str, verdict: Option<&str>) -> 
     let (target, workload) = test.split_once('.').unwrap();
     let seed = directory.split_once('-').unwrap().1;
     let info = format!(
-        r#"{{"version":"0.1.0","binary":"x","command":"ordalia run {target} --seed {seed}","started":"2026-01-02T03:04:05Z",
-        "target":{{"name":"{target}"}},"workload":"{workload}","seed":{seed},"nodes":3,"concurrency":3,"time_limit_ms":1000,
-        "client_timeout_ms":1000,"faults":[],"fault_interval_ms":1000,"proxied":true}}"#
+        r#"{{"format":1,"version":"0.1.0","binary":"x","command":"ordalia run {target} --seed {seed}","started":"2026-01-02T03:04:05Z",
+        "target":{{"name":"{target}"}},"workload":"{workload}","seed":{seed},"nodes":3,
+        "plan":{{"mode":"real","target":"{target}","concurrency":3,"time-limit":"1s"}},"faults":[],"proxied":true}}"#
     );
     fs::write(root.join("run.json"), info).unwrap();
     fs::write(root.join("history.jsonl"), "").unwrap();
@@ -133,7 +133,7 @@ fn a_run_is_shown_and_two_are_compared() {
     for word in ["rate", "seed", "linearizable", "ok_per_s"] {
         assert!(differ.contains(word), "{word}: {differ}");
     }
-    assert!(!differ.contains("time_limit_ms"), "this setting is equal: {differ}");
+    assert!(!differ.contains("time-limit"), "this setting is equal: {differ}");
     assert_eq!(status(&run_in(root, &["show", "a.w/nothing"])), 254);
 }
 

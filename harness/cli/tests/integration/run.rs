@@ -53,7 +53,7 @@ fn a_run_stores_all_its_files_and_its_verdict() {
     assert!(processes_of(results.path()).is_empty(), "nodes outlived their run");
 
     assert_same_verdict_again(&run);
-    let again = ordalia_with(&["report", run.to_str().unwrap(), "--json"]);
+    let again = ordalia_with(&["results", "report", run.to_str().unwrap(), "--json"]);
     assert_eq!(serde_json::from_slice::<Value>(&again.stdout).unwrap(), verdict);
     let checked = ordalia_with(&["check", run.join("history.jsonl").to_str().unwrap()]);
     assert_eq!(status(&checked), 0, "{}", String::from_utf8_lossy(&checked.stdout));
@@ -128,7 +128,7 @@ fn nodes_end_with_a_killed_controller_and_its_files_are_kept() {
     controller.wait().unwrap();
     eventually("the end of the nodes", || processes_of(results.path()).is_empty().then_some(()));
     assert!(recorded() >= 20_000);
-    let report = ordalia_with(&["report", latest(results.path()).to_str().unwrap()]);
+    let report = ordalia_with(&["results", "report", latest(results.path()).to_str().unwrap()]);
     assert_eq!(status(&report), 2, "an incomplete run must be unknown: {}", stderr_of(&report));
     assert_same_verdict_again(&latest(results.path()));
 }
@@ -160,8 +160,7 @@ fn an_interrupted_run_stops_cleanly_and_is_unknown() {
 #[second_tier]
 #[test]
 fn a_seed_draws_the_options_of_the_simulator_and_the_same_test_again() {
-    const SETTINGS: [&str; 8] =
-        ["target", "workload", "nodes", "concurrency", "rate", "keys", "value_bytes", "client_timeout_ms"];
+    const SETTINGS: [&str; 4] = ["target", "workload", "nodes", "plan"];
     let results = results();
     let directory = results.path().to_str().unwrap();
     let run = |words: &[&str]| {
@@ -193,9 +192,7 @@ fn a_stored_run_is_repeated_with_the_same_settings_and_faults() {
     assert_ne!(status(&again), 254, "{}", stderr_of(&again));
     let repeated = fs::canonicalize(latest(results.path())).unwrap();
     assert_ne!(run, repeated);
-    for setting in
-        ["target", "workload", "seed", "nodes", "concurrency", "rate", "time_limit_ms", "liveness_ms"]
-    {
+    for setting in ["target", "workload", "seed", "nodes", "plan"] {
         assert_eq!(
             json(&run.join("run.json"))[setting],
             json(&repeated.join("run.json"))[setting],

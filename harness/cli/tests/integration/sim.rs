@@ -1,4 +1,4 @@
-//! `ordalia sim`, `mutants` and `bench --sim`.
+//! `ordalia sim`, `bench bugs` and `bench --sim`.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -132,7 +132,7 @@ fn a_planted_bug_is_found_shrunk_and_repeated() {
 fn a_sweep_can_end_after_some_time() {
     let output = sim(
         results().path(),
-        &["--for", "1ms", "-t", "2s", "--faults", "none", "-c", "20", "-r", "300", "--json"],
+        &["--budget", "1ms", "-t", "2s", "--faults", "none", "-c", "20", "-r", "300", "--json"],
     );
     let summary: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!((status(&output), &summary["interrupted"]), (0, &false.into()), "{summary:#}");
@@ -195,39 +195,23 @@ fn wrong_arguments_are_wrong_usage() {
 }
 
 #[test]
-fn mutants_counts_the_seeds_until_a_bug_is_found() {
-    let found = ordalia_with(&[
-        "mutants",
-        "raft-kv",
-        "--bug",
-        "quorum-of-alive",
-        "-t",
-        "8s",
-        "--rounds",
-        "1",
-        "--sample",
-        "10",
-        "--json",
-    ]);
+fn the_seeds_until_a_planted_bug_is_found_are_counted() {
+    let directory = results();
+    let command = "bench bugs raft-kv --bug quorum-of-alive -t 8s --rounds 1 --sample 10 --json";
+    let found = ordalia().current_dir(&directory).args(command.split(' ')).output().unwrap();
     let table: serde_json::Value = serde_json::from_slice(&found.stdout).unwrap();
     assert_eq!(status(&found), 0, "{table:#}");
     assert_eq!(table[0]["bug"], "quorum-of-alive");
     assert!(table[0]["rounds"][0]["seeds"].as_u64().is_some_and(|seeds| seeds >= 1), "{table:#}");
-    assert!(table[0]["telling"].is_array(), "{table:#}");
-    // A load of a few milliseconds cannot show this bug, so it is missed, and the command fails.
-    let missed = ordalia_with(&[
-        "mutants",
-        "raft-kv",
-        "--bug",
-        "lost-session",
-        "-t",
-        "5ms",
-        "--rounds",
-        "1",
-        "--seeds",
-        "2",
-    ]);
-    assert_eq!(status(&missed), 1, "{}", String::from_utf8_lossy(&missed.stdout));
+    assert!(table[0]["correlations"].is_array(), "{table:#}");
+}
+
+#[test]
+fn a_planted_bug_that_is_missed_fails_the_command() {
+    // A load of a few milliseconds cannot show this bug.
+    let command = "bench bugs raft-kv --bug lost-session -t 5ms --rounds 1 --seeds 0..2";
+    let (status, said) = crate::support::command_in(results().path(), command);
+    assert!(matches!(status, 1 | 2) && said.contains("lost-session"), "{status}: {said}");
 }
 
 #[test]

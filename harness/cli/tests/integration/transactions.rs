@@ -73,7 +73,7 @@ fn each_anomaly_of_the_glossary_is_found_under_its_name_and_proved() {
             1,
             &format!("\n{name}: "),
         );
-        case.expect(&format!("verify h c --level {level}"), 1, "verified");
+        case.expect(&format!("history verify h c --level {level}"), 1, "verified");
         case.expect(&format!("check m --level {level} --json"), 1, "\"violated\"");
         case.expect(&format!("explain {name}"), 0, ":type :ok");
     }
@@ -176,7 +176,7 @@ fn wrong_transactions_and_flags_are_explained() {
     case.expect("check h --level best", 254, "snapshot-isolation");
     case.expect("check h --level serializable --model set", 254, "list-append");
     case.expect("check h --level serializable --certificate c", 0, "valid");
-    case.expect("verify h c", 255, "strict-serializable");
+    case.expect("history verify h c", 255, "strict-serializable");
     case.expect("explain G-singel", 254, "G-single");
 }
 

@@ -1,4 +1,4 @@
-//! `ordalia check --certificate --minimal`, and `ordalia verify`.
+//! `ordalia check --certificate --minimal`, and `ordalia history verify`.
 
 use std::fs;
 use std::path::PathBuf;
@@ -59,7 +59,7 @@ fn verified(files: &Files) -> (i32, String) {
 
 fn verified_with(files: &Files, more: &[&str]) -> (i32, String) {
     let paths = [&files.history, &files.certificate].map(|path| path.to_str().unwrap());
-    let output = ordalia_with(&[&["verify", paths[0], paths[1]], more].concat());
+    let output = ordalia_with(&[&["history", "verify", paths[0], paths[1]], more].concat());
     (status(&output), String::from_utf8_lossy(&output.stdout).into_owned() + &stderr_of(&output))
 }
 
@@ -144,7 +144,7 @@ fn wrong_certificates_are_errors() {
     fs::remove_file(&files.certificate).unwrap();
     let (status, text) = verified(&files);
     assert!(status == 254 && text.contains("certificate.json"), "{text}");
-    assert_eq!(support::status(&ordalia_with(&["verify"])), 254);
+    assert_eq!(support::status(&ordalia_with(&["history", "verify"])), 254);
 }
 
 #[test]
@@ -152,12 +152,14 @@ fn the_flags_of_the_check_are_asked_for() {
     let case =
         Case::new("start,end,commit_ts,ops\n1,5,10,[[:w 1 1]]\n1,5,20,[[:w 1 2]]\n6,7,30,[[:r 1 1]]\n");
     case.expect("check h --map commit=commit_ts --certificate c", 1, "invalid");
-    case.expect("verify h c", 255, "flags for reading the file");
-    case.expect("verify h c --map commit=commit_ts", 1, "verified");
+    case.expect("history verify h c", 255, "flags for reading the file");
+    case.expect("history verify h c --map commit=commit_ts", 1, "verified");
     let case = Case::of_operations(r#"0 write 1 1; 0 read null "1""#);
     case.expect("check h --coerce --certificate c", 0, "valid");
-    case.expect("verify h c", 255, "flags for reading the file");
+    case.expect("history verify h c", 255, "flags for reading the file");
     let case = Case::of_operations("0 enqueue 1 1; 0 dequeue null 1");
     case.expect("check h --model fifo-queue --certificate c", 0, "valid");
-    assert!(!case.expect("verify h c", 254, "the certificate is for fifo-queue").contains("--checker"));
+    assert!(
+        !case.expect("history verify h c", 254, "the certificate is for fifo-queue").contains("--checker")
+    );
 }

@@ -14,7 +14,7 @@ pub(crate) fn source(path: &Path) -> Result<Source, String> {
     let name = path.display().to_string();
     let Some(Value::Object(mut section)) = document.value.get(SECTION).cloned() else {
         return Err(format!(
-            "{name}: expected a section {SECTION}; `ordalia new target --from {name}` writes one"
+            "{name}: expected a section {SECTION}; `ordalia target new --from {name}` writes one"
         ));
     };
     let mut source = Source { name, text: String::new(), lines: Vec::new() };

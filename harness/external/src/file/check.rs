@@ -145,7 +145,9 @@ impl Check<'_> {
         let mut known: Vec<&str> = match entry.keys[..] {
             ["about" | "directory" | "install" | "options", ..] => return Ok(()),
             // Braces in a regular expression count repetitions.
-            ["leader", "term" | "commit_index"] | ["roles", "leader", "term" | "commit_index"] | ["state", "index" | "hash"]
+            ["leader", "term" | "commit_index"]
+            | ["roles", "leader", "term" | "commit_index"]
+            | ["state", "index" | "hash"]
                 if !entry.text.starts_with('/') =>
             {
                 return Ok(());
@@ -229,10 +231,22 @@ impl Check<'_> {
             self.probe(role.healthy.as_ref(), &[table, "healthy"])?;
             self.probe(role.leader.as_ref(), &[table, "leader"])?;
             let is_unique = roles.iter().filter(|other| other.name == role.name).count() == 1;
-            self.demand(is_unique || role.name.is_empty(), &[table], format!("two roles have the name {:?}", role.name))?;
-            self.demand(role.leader.is_none() || !role.name.is_empty(), &[table, "leader"], "a role with a leader of its own needs a name; for all nodes, use [leader]")?;
+            self.demand(
+                is_unique || role.name.is_empty(),
+                &[table],
+                format!("two roles have the name {:?}", role.name),
+            )?;
+            self.demand(
+                role.leader.is_none() || !role.name.is_empty(),
+                &[table, "leader"],
+                "a role with a leader of its own needs a name; for all nodes, use [leader]",
+            )?;
         }
-        self.demand(self.file.node.leader.is_none(), &["node", "leader"], "expected this probe in [leader], or in a role")?;
+        self.demand(
+            self.file.node.leader.is_none(),
+            &["node", "leader"],
+            "expected this probe in [leader], or in a role",
+        )?;
         self.probe(leader.as_ref(), &["leader"])
     }
 

@@ -251,7 +251,8 @@ impl Description {
 
     /// What the probes say of the nodes, beside their roles.
     pub fn reported(&self) -> Vec<Reported> {
-        let of_leader = |has: fn(&Probe) -> bool| self.roles.iter().filter_map(|role| self.leader_probe(role)).any(has);
+        let of_leader =
+            |has: fn(&Probe) -> bool| self.roles.iter().filter_map(|role| self.leader_probe(role)).any(has);
         let all = [
             (Reported::Term, of_leader(|probe| probe.term.is_some())),
             (Reported::CommitIndex, of_leader(|probe| probe.commit_index.is_some())),

@@ -107,7 +107,7 @@ fn mistake(error: &toml::de::Error) -> Mistake {
         (Some("unknown field"), Some(name)) => unknown("key", name, names),
         (Some("unknown variant"), Some(name)) => unknown("value", name, names),
         (Some("missing field"), Some(name)) => {
-            format!("{name:?} is missing; `ordalia new target NAME` writes an example")
+            format!("{name:?} is missing; `ordalia target new NAME` writes an example")
         }
         _ if message.starts_with("cannot extend value of type array") => {
             format!("{message}; beside [faults.NAME], the list `faults` must be `kinds` in [faults]")

@@ -19,7 +19,9 @@ impl External {
         let leader = self.file.leader_probe(role);
         let mut status = Status::new(if role.name.is_empty() { "up" } else { &role.name });
         match self.hub.get() {
-            _ if self.file.client.protocol == Protocol::Etcd && role.leader.is_none() => status = etcd::status(member, within).await?,
+            _ if self.file.client.protocol == Protocol::Etcd && role.leader.is_none() => {
+                status = etcd::status(member, within).await?
+            }
             _ if leader.is_some() => {}
             Some(hub) => hub.is_ready(place.node)?,
             None => self.deployment().demand(member, ("ready", &Probe::default()), within).await?,

@@ -3,8 +3,8 @@
 use serde_json::Value;
 
 use super::parser::{Parser, ends_word};
-use crate::name::SharedName;
 use crate::import::{Draft, Field};
+use crate::name::SharedName;
 use crate::{EventType, MicroOps, Process};
 
 impl Parser<'_> {

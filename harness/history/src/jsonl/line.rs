@@ -3,8 +3,8 @@
 use serde::Deserialize;
 
 use super::json::{Reader, Refusal};
-use crate::name::SharedName;
 use crate::import::{Draft, Field, FieldSet};
+use crate::name::SharedName;
 use crate::{Event, EventType, MicroOps, OpError, Process, process};
 
 /// The fields that every event has.

@@ -160,7 +160,8 @@ impl<'a> Episodes<'a> {
             return None;
         }
         let for_ms = for_ms.min(left_ms);
-        let timed = TimedFault { group: self.group_of(row), ..TimedFault::new(at_ms, for_ms, self.fault(kind, row)) };
+        let timed =
+            TimedFault { group: self.group_of(row), ..TimedFault::new(at_ms, for_ms, self.fault(kind, row)) };
         self.faults.push(match row.trigger {
             Some(trigger) => timed.on(trigger, 0),
             None => timed,

@@ -44,8 +44,7 @@ const SUM_OF_EIGHT_SEEDS: u64 = 0x7333_5326_cd1c_5c75;
 
 fn two_groups(first: u16, all: u16) -> Subject {
     let (ensemble, sensors) = NodeId::all(all).into_iter().partition(|node| node.number() <= first);
-    let group =
-        |name, nodes| Group { takes_clients: true, elects: true, ..Group::new(name, nodes) };
+    let group = |name, nodes| Group { takes_clients: true, elects: true, ..Group::new(name, nodes) };
     let groups = vec![group("ensemble", ensemble), group("sensors", sensors)];
     Subject { groups, ..Subject::electing(all) }
 }

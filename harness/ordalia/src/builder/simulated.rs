@@ -68,7 +68,7 @@ impl Test<Simulated> {
             fail_fast: true,
             check_determinism: self.driver.check_determinism,
             demands_points: false,
- resume: None,
+            resume: None,
         };
         let swept = sweep.run(SweepWatcher::SILENT)?;
         let verdict = swept.verdict();

@@ -109,7 +109,10 @@ impl<'a> LocalExecutor<'a> {
             directory: None,
             repeat,
         };
-        if result.verdict.valid != Verdict::Valid && self.campaign.stores_simulated && self.may_keep(cell, seed) {
+        if result.verdict.valid != Verdict::Valid
+            && self.campaign.stores_simulated
+            && self.may_keep(cell, seed)
+        {
             result.directory = Some(self.keep(test, &result.verdict, &budget, on_directory)?);
         }
         Ok(result)
@@ -221,9 +224,8 @@ impl ordalia_campaign::JobExecutor for LocalExecutor<'_> {
     fn repeat(&self, cell: &Cell, job: Job) -> String {
         let plan = self.plan(cell, job.seed);
         let command = match plan.mode {
-            Mode::Sim => {
-                SimTests::with_all_workloads(self.campaign.catalog, &plan).map(|tests| tests.test(job.seed).command)
-            }
+            Mode::Sim => SimTests::with_all_workloads(self.campaign.catalog, &plan)
+                .map(|tests| tests.test(job.seed).command),
             Mode::Real => self.real_test(&plan).map(|test| Some(test.settings().command.clone())),
         };
         command.ok().flatten().unwrap_or_default()

@@ -7,15 +7,15 @@ mod shards;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use crate::catalog::Startable;
 use executor::LocalExecutor;
 use ordalia_campaign::{
-    CampaignDirectory, CampaignError, FileError, Job, Journal, Limits, Past, Plan, Schedulers, read_schedulers, PlanRecord, Stored, Summary, Watcher,
-    Work, open_journal, read_plan,
+    CampaignDirectory, CampaignError, FileError, Job, Journal, Limits, Past, Plan, PlanRecord, Schedulers,
+    Stored, Summary, Watcher, Work, open_journal, read_plan, read_schedulers,
 };
 use ordalia_history::verdict::text::many;
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{ConfinedPath, DirectoryLock};
-use crate::catalog::Startable;
 pub use shards::{MergedCampaign, merge};
 use tokio::sync::watch;
 
@@ -133,8 +133,11 @@ impl Campaign<'_> {
     /// The directory of the campaign to resume, or a new directory.
     fn directory(&self, watcher: &dyn Watcher) -> Result<(CampaignDirectory, PlanRecord), Failure> {
         let record = PlanRecord::new(self.plan);
-        let stored =
-            if self.reuse == Reuse::Nothing { Stored::Nothing } else { CampaignDirectory::find(&self.results, &record)? };
+        let stored = if self.reuse == Reuse::Nothing {
+            Stored::Nothing
+        } else {
+            CampaignDirectory::find(&self.results, &record)?
+        };
         match stored {
             Stored::Unfinished(directory) => {
                 watcher.note(&format!("resuming {}", directory.root().display()));

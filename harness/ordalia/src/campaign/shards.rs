@@ -17,8 +17,8 @@ use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
-use super::executor::{KEPT_PER_CELL, LocalExecutor};
 use super::Campaign;
+use super::executor::{KEPT_PER_CELL, LocalExecutor};
 use crate::run::SimTest;
 use crate::shard::{
     Definition, Note, Outcome, Published, Tests, Worker, as_failure, import, note_attempts, replace_command,

@@ -29,7 +29,7 @@ pub type SystemEntry = Arc<dyn System>;
 pub struct Files {
     /// Reads a target file. The error names the line.
     pub load: fn(&Path) -> Result<SystemEntry, String>,
-    /// The template that `new target` writes.
+    /// The template that `target new` writes.
     pub template: &'static str,
     /// Adds a first description to a Compose file, and returns it. The error says what is expected of the file.
     pub add_section: fn(&Path) -> Result<ordalia_external::StarterSection, String>,
@@ -194,7 +194,7 @@ impl Catalog {
         }
         if name.contains(['/', '.']) && self.files.is_some() {
             let why = format!(
-                "expected a name or a .toml file, found {name:?}; `new target` writes a file for a server, and `run --maelstrom` takes a program"
+                "expected a name or a .toml file, found {name:?}; `target new` writes a file for a server, and `run --maelstrom` takes a program"
             );
             return Err(Failure::wrong("target", why));
         }

@@ -45,7 +45,7 @@ impl Catalog {
                     let smallest = run.root().join(smallest).display().to_string();
                     Some((
                         "open the smallest test",
-                        Command::new([self.program(), "open", &smallest]).to_string(),
+                        Command::new([self.program(), "results", "open", &smallest]).to_string(),
                     ))
                 }
                 None if !interactive => {

@@ -2,7 +2,7 @@
 //!
 //! # A claim is tested on both sides of its assumptions
 //! Each target declares its claims with the faults that must break them. If such a test passes, the checker or the faults are
-//! too weak, and `list claims --run` is unknown, not valid.
+//! too weak, and `bench claims` is unknown, not valid.
 
 mod markdown;
 mod testing;

@@ -31,7 +31,11 @@ pub fn campaign(catalog: &Catalog, rows: &[&Row], seeds: &Range<u64>) -> Result<
         let checker = row.claim.checker.to_owned();
         let name = row.cell_within();
         if !cells.iter().any(|cell| cell.name == name) {
-            let plan = TestPlan { time_limit: Some(TIME_LIMIT), seeds: seeds.clone().into(), ..row.plan(row.claim.options)? };
+            let plan = TestPlan {
+                time_limit: Some(TIME_LIMIT),
+                seeds: seeds.clone().into(),
+                ..row.plan(row.claim.options)?
+            };
             cells.push(Cell::new(&name, plan));
         }
         for cell in cells.iter_mut().filter(|cell| cell.name == name) {
@@ -48,7 +52,10 @@ pub fn campaign(catalog: &Catalog, rows: &[&Row], seeds: &Range<u64>) -> Result<
     }
     let jobs = cells.iter().map(|cell| cell.plan.seeds.len()).fold(0, u64::saturating_add);
     if !(1..=Plan::MAX_JOBS).contains(&jobs) {
-        return Err(Failure::usage(format!("expected claims with 1 to {} tests, found {jobs}", Plan::MAX_JOBS)));
+        return Err(Failure::usage(format!(
+            "expected claims with 1 to {} tests, found {jobs}",
+            Plan::MAX_JOBS
+        )));
     }
     Ok(Plan::new("claims", cells))
 }
@@ -94,7 +101,10 @@ impl Row {
 
 /// What a cell has shown about the claim of a checker. A seed shows that the claim holds only if the whole run is valid.
 fn outcome(cell: &CellSummary, checker: &str) -> Outcome {
-    let finding = cell.findings.iter().find(|finding| finding.checker == checker && finding.verdict == Verdict::Invalid);
+    let finding = cell
+        .findings
+        .iter()
+        .find(|finding| finding.checker == checker && finding.verdict == Verdict::Invalid);
     let violation = finding.map(|finding| Example {
         seed: finding.first.seed,
         command: finding.first.repeat.clone(),

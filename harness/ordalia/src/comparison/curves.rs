@@ -11,10 +11,10 @@ use ordalia_store::plan::{Mode, TestPlan, unknown};
 use tokio::sync::watch;
 
 use super::conditions::Conditions;
+use super::seeds::{FinishedSeed, Progress, Step};
 use super::side::{self, Side};
 use super::{By, Directory, Sides};
 use crate::Failure;
-use super::seeds::{FinishedSeed, Progress, Step};
 
 impl Sides<'_> {
     /// Compares the sides for each value of a setting. `trade_off` names two metrics to draw against each other. Of
@@ -42,7 +42,8 @@ impl Sides<'_> {
             if self.plan.mode == Mode::Sim {
                 self.add_simulated(step, &directory, &mut progress, interrupted, &mut curves.runs)?;
             } else {
-                let runs = self.make_runs(step, seeds.clone(), &directory, &mut progress, observer, interrupted)?;
+                let runs =
+                    self.make_runs(step, seeds.clone(), &directory, &mut progress, observer, interrupted)?;
                 for (entry, _) in runs.entries {
                     curves.runs.push(CurveRun::new(value, entry));
                 }
@@ -142,7 +143,8 @@ impl Sides<'_> {
                 let test = self.simulated_test(side, &step.sides[0], &step.conditions, *seed, &schedule)?;
                 let (verdict, metrics, info) = test.measured(&budget)?;
                 let schedule = schedule.clone();
-                let entry = Entry { side: position, info, schedule, verdict, metrics, directory: String::new() };
+                let entry =
+                    Entry { side: position, info, schedule, verdict, metrics, directory: String::new() };
                 measured.push((CurveRun::new(step.value.unwrap_or_default(), entry), test));
             }
             Ok(measured)
@@ -152,7 +154,8 @@ impl Sides<'_> {
         pool::run_each(jobs, self.jobs, measure, |seed, of_seed| {
             let mut measured = Vec::new();
             for (mut run, test) in of_seed {
-                let is_first = !runs.iter().any(|other| other.side == run.side && other.verdict == run.verdict);
+                let is_first =
+                    !runs.iter().any(|other| other.side == run.side && other.verdict == run.verdict);
                 if is_first && run.verdict != Verdict::Valid {
                     run.directory = directory.relative(&self.store(&test)?);
                 }

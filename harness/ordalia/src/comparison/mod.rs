@@ -23,12 +23,12 @@ pub use directory::Directory;
 pub use environment::SimEnvironment;
 use ordalia_checker::Verdict;
 use ordalia_runner::Observer;
-use ordalia_store::metrics::comparison::{Comparison, Entry,  Unlike, compare};
+use ordalia_store::metrics::comparison::{Comparison, Entry, Unlike, compare};
 use ordalia_store::metrics::metrics_of;
 use ordalia_store::plan::{Command, Mode, TestPlan, span};
 use ordalia_store::record::{RunDirectory, RunInfo, read_json};
-pub use shards::{ComparisonSettings, MergedComparison, merge};
 use seeds::Step;
+pub use shards::{ComparisonSettings, MergedComparison, merge};
 pub use stored::stored;
 use tokio::sync::watch;
 
@@ -155,7 +155,9 @@ impl Runs {
         let mut comparison = compare(&names, entries).map_err(refused)?;
         comparison.verdict = comparison.verdict.max(least);
         if interrupted {
-            notes.push("Interrupted, or out of time: only seeds with a run of every side are compared.".to_owned());
+            notes.push(
+                "Interrupted, or out of time: only seeds with a run of every side are compared.".to_owned(),
+            );
             comparison.verdict = comparison.verdict.max(Verdict::Unknown);
         }
         notes.append(&mut comparison.notes);

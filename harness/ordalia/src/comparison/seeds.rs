@@ -115,9 +115,15 @@ impl Sides<'_> {
         let execute = |seed: &u64| self.run_seed(step, *seed, directory, observer, interrupted);
         pool::run_each(jobs, self.jobs, execute, |seed, runs| {
             let Some(runs) = runs else { return Ok(ControlFlow::Break(())) };
-            let relative = |run: &RunDirectory| run.root().strip_prefix(self.results).unwrap_or(run.root()).to_owned();
+            let relative =
+                |run: &RunDirectory| run.root().strip_prefix(self.results).unwrap_or(run.root()).to_owned();
             let stored = runs.iter().map(relative).collect();
-            progress.checkpoint.add(&FinishedSeed { value: step.value, seed, stored, measured: Vec::new() })?;
+            progress.checkpoint.add(&FinishedSeed {
+                value: step.value,
+                seed,
+                stored,
+                measured: Vec::new(),
+            })?;
 
             let entries = entries(runs, directory)?;
             for (entry, _) in &entries {
@@ -162,9 +168,16 @@ impl Sides<'_> {
         let first_side = (position % sides.len() as u64) as usize;
         let mut runs = Vec::new();
         for side in sides[first_side..].iter().chain(&sides[..first_side]) {
-            observer.note(&format!("seed {seed} ({} of {}), {}", position + 1, self.plan.seeds.len(), side.name));
+            observer.note(&format!(
+                "seed {seed} ({} of {}), {}",
+                position + 1,
+                self.plan.seeds.len(),
+                side.name
+            ));
             runs.push(match self.plan.mode {
-                Mode::Sim => self.store(&self.simulated_test(side, &sides[0], conditions, seed, &schedule)?)?,
+                Mode::Sim => {
+                    self.store(&self.simulated_test(side, &sides[0], conditions, seed, &schedule)?)?
+                }
                 Mode::Real => self.real(side, conditions, seed, &schedule_file, observer, interrupted)?,
             });
             if *interrupted.borrow() {

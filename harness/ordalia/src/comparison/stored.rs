@@ -67,7 +67,7 @@ fn read(runs: &[PathBuf], command: String) -> Result<Runs, Failure> {
 fn stored_entry(side: usize, info: RunInfo, run: &RunDirectory, path: &Path) -> Result<Entry, Failure> {
     if !run.verdict().exists() {
         return Err(Failure::usage(format!(
-            "{} has no verdict yet; run this first: ordalia report {0}",
+            "{} has no verdict yet; run this first: ordalia results report {0}",
             run.root().display()
         )));
     }

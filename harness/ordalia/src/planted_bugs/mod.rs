@@ -269,7 +269,8 @@ fn median(rounds: &[Option<Found>]) -> Option<&Found> {
 
 /// True if a test fails, but passes without its planted bug.
 fn fails_because_of_bug(test: &SimTest) -> Result<bool, Failure> {
-    let is_invalid = |test: &SimTest| Ok::<_, Failure>(test.check(&Budget::default())?.0.valid == Verdict::Invalid);
+    let is_invalid =
+        |test: &SimTest| Ok::<_, Failure>(test.check(&Budget::default())?.0.valid == Verdict::Invalid);
     Ok(is_invalid(test)? && !is_invalid(&test.without_bugs())?)
 }
 

@@ -91,7 +91,8 @@ pub(super) fn draw(
     plan.keys = plan.keys.or(draws.pick("keys", profile.real.keys));
     plan.max_writes_per_key =
         plan.max_writes_per_key.or(draws.pick("writes-per-key", profile.real.writes_per_key));
-    plan.client_timeout = plan.client_timeout.or(draws.millis("client-timeout", profile.real.client_timeouts_ms));
+    plan.client_timeout =
+        plan.client_timeout.or(draws.millis("client-timeout", profile.real.client_timeouts_ms));
     let workload = catalog.find_workload(plan.workload.as_deref().unwrap_or(entry.workload()))?;
     let mut plan = with_default_rate(plan, &workload);
     plan.rate = plan.rate.or(draws.pick("rate", profile.real.rates).map(|rate| Rate(Some(rate.into()))));

@@ -64,7 +64,8 @@ pub(crate) fn check_length(plan: &TestPlan, nodes: usize, profile: &Profile) -> 
     let interval_ms = span::in_ms(plan.real_fault_interval()).clamp(10, longest);
     let faults = span::in_ms(plan.time_limit()) / interval_ms;
     // A fault takes about 100 bytes, and 12 for each link that it names: half of them on average.
-    let names_links = !profile.presets.is_empty() || profile.all_kinds().iter().any(|kind| kind.is_of_links());
+    let names_links =
+        !profile.presets.is_empty() || profile.all_kinds().iter().any(|kind| kind.is_of_links());
     let links = if names_links { (nodes * nodes / 2) as u64 } else { 0 };
     let size = faults.saturating_mul(100 + 12 * links);
     if size <= MAX_SCHEDULE {

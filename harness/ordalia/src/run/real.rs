@@ -215,7 +215,8 @@ pub fn judge_run(
 ) -> Result<TestVerdict, Failure> {
     judge_directory(directory, checkers, budget).map_err(|error| match error {
         JudgeError::Checker(why) => {
-            let again = Command::new(["ordalia", "report", &directory.root().display().to_string()]);
+            let again =
+                Command::new(["ordalia", "results", "report", &directory.root().display().to_string()]);
             Failure::usage(format!(
                 "{why}\nThe history is kept. When that is fixed, this checks it again: {again}"
             ))

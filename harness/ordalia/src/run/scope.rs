@@ -2,7 +2,7 @@
 //! claim to tolerate them.
 
 use ordalia_nemesis::{FaultKind, Schedule, Scope};
-use ordalia_node::{ NodeConfig, NodeId, Reconfigure};
+use ordalia_node::{NodeConfig, NodeId, Reconfigure};
 #[cfg(feature = "real")]
 use ordalia_runner::target::Target;
 use ordalia_store::plan::TestPlan;

@@ -90,7 +90,8 @@ impl<'a> Search<'a> {
     /// Fails if no test could be completed yet, if another process runs the same search, or if a file cannot be written.
     pub fn run(&self, fresh: bool, watcher: SearchWatcher<'_>) -> Result<Searched, Failure> {
         let resume = Resume { directory: self.results, fresh };
-        let (tests, expected) = TestSource::new(self, self.first.settings().seed(), resume, watcher)?.run()?;
+        let (tests, expected) =
+            TestSource::new(self, self.first.settings().seed(), resume, watcher)?.run()?;
         let searched = Searched::new(&tests, &expected, *watcher.interrupted.borrow());
         link_worst_run(&searched, self.results)?;
         Ok(searched)

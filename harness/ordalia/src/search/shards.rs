@@ -13,7 +13,9 @@ use super::summary::Expected;
 use super::{Search, SearchWatcher, Searched, Tested, link_worst_run};
 use crate::Failure;
 use crate::resume::{Note, Resume};
-use crate::shard::{Assignment, Definition, Outcome, Published, Tests, Worker, as_failure, import, note_attempts};
+use crate::shard::{
+    Assignment, Definition, Outcome, Published, Tests, Worker, as_failure, import, note_attempts,
+};
 
 /// The distance between the seeds of two shards. It is larger than every random first seed.
 const SEEDS_PER_SHARD: u64 = 10_000_000_000;
@@ -48,7 +50,11 @@ impl Search<'_> {
     ///
     /// # Errors
     /// Fails like [`Search::run`], or if the results cannot be published.
-    pub fn run_shard(&self, assignment: &Assignment, watcher: SearchWatcher<'_>) -> Result<Published, Failure> {
+    pub fn run_shard(
+        &self,
+        assignment: &Assignment,
+        watcher: SearchWatcher<'_>,
+    ) -> Result<Published, Failure> {
         let worker = Worker::begin(assignment, self.definition(assignment.shard.count())?)?;
         let directory = worker.directory();
         let offset = u64::from(assignment.shard.number() - 1) * SEEDS_PER_SHARD;
@@ -76,7 +82,12 @@ impl Search<'_> {
 ///
 /// # Errors
 /// Fails if the shards do not belong together.
-pub fn merge(shards: &Shards, settings: &SearchSettings, results: &Path, note: Note<'_>) -> Result<Searched, Failure> {
+pub fn merge(
+    shards: &Shards,
+    settings: &SearchSettings,
+    results: &Path,
+    note: Note<'_>,
+) -> Result<Searched, Failure> {
     let belongs = |shard, tested: &Tested| settings.belongs_to(shard, tested.seed);
     let merged: Merged<Expected, Tested> = shards.merge(belongs).map_err(as_failure)?;
     note_attempts(&merged, note);

@@ -55,14 +55,17 @@ impl<'a> TestSource<'a> {
         resume: Resume<'a>,
         watcher: SearchWatcher<'a>,
     ) -> Result<Self, Failure> {
-        let (mut checkpoint, tests) = resume.open::<Tested>("search", &(), std::slice::from_ref(&search.plan))?;
+        let (mut checkpoint, tests) =
+            resume.open::<Tested>("search", &(), std::slice::from_ref(&search.plan))?;
         checkpoint.lock()?;
 
         let time_before = Duration::from_millis(tests.last().map_or(0, |last| last.after_ms));
         if !tests.is_empty() {
             let count = many(tests.len(), "test");
             let time = span::text(Duration::from_secs(time_before.as_secs()));
-            (watcher.note)(&format!("resuming after {count} in {time}; if the system has changed, use --fresh"));
+            (watcher.note)(&format!(
+                "resuming after {count} in {time}; if the system has changed, use --fresh"
+            ));
         }
         // Without a given seed, this process has drawn another first seed than the earlier ones.
         let next_seed = match tests.iter().map(|tested| tested.seed).min() {
@@ -155,7 +158,8 @@ impl JobSource for TestSource<'_> {
         let plan = self.search.plan.with_seed(self.next_seed);
         self.next_seed = self.next_seed.wrapping_add(1);
 
-        let mut test = RealTest::new(self.search.catalog, &plan, self.search.results)?.stored_in(self.directory);
+        let mut test =
+            RealTest::new(self.search.catalog, &plan, self.search.results)?.stored_in(self.directory);
         self.profiles.extend(test.allowed_profiles());
         if self.search.first.settings().allows_hazards {
             test.allow_hazards();

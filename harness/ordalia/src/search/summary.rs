@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_checker::Verdict;
 use ordalia_campaign::junit::TestCase;
+use ordalia_checker::Verdict;
 use serde::{Deserialize, Serialize};
 
 use super::Tested;
@@ -142,8 +142,10 @@ mod tests {
     }
 
     fn searched(tests: &[Tested], is_interrupted: bool) -> Searched {
-        let expected =
-            Expected { profiles: ["mixed".to_owned()].into(), triggers: vec!["elected".into(), "other".into()] };
+        let expected = Expected {
+            profiles: ["mixed".to_owned()].into(),
+            triggers: vec!["elected".into(), "other".into()],
+        };
         Searched::new(tests, &expected, is_interrupted)
     }
 

@@ -58,7 +58,8 @@ impl Tested {
         if let Some(counts) = detail("faults", "effective") {
             self.effective = BTreeMap::deserialize(counts).unwrap_or_default();
         }
-        let never_fired = detail("faults", NEVER_FIRED).and_then(|names| Vec::<String>::deserialize(names).ok());
+        let never_fired =
+            detail("faults", NEVER_FIRED).and_then(|names| Vec::<String>::deserialize(names).ok());
         let never_fired = never_fired.unwrap_or_default();
         for fault in &schedule.faults {
             for trigger in fault.triggers() {

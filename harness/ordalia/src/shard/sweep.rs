@@ -89,7 +89,8 @@ pub fn sweep_shard(
     let mut results = Vec::new();
     let swept = sweep.run_each(watcher, &mut |result| results.push(result.clone()))?;
     let totals = Totals { wall_s: swept.wall_s, assertions: swept.assertions };
-    let outcome = Outcome { totals, tests: &results, planned, runs: Vec::new(), interrupted: swept.interrupted };
+    let outcome =
+        Outcome { totals, tests: &results, planned, runs: Vec::new(), interrupted: swept.interrupted };
     worker.publish(&outcome, watcher.note)
 }
 

@@ -214,7 +214,9 @@ impl Worker {
     ) -> Failure {
         let written = self.definition.write(&self.local_set);
         let remedy = match written.and_then(|()| self.upload(&self.local_set, outcome, &mut Vec::new())) {
-            Ok(_) => format!("its results are in {}, which `merge` takes too", self.local_set.address()),
+            Ok(_) => {
+                format!("its results are in {}, which `results merge` takes too", self.local_set.address())
+            }
             Err(_) => format!("its finished runs are in {}", self.directory().display()),
         };
         anyhow!("shard {} cannot be published: {error}; {remedy}", self.shard()).into()

@@ -5,8 +5,8 @@ use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use ordalia_campaign::{not_valid, pool};
 use ordalia_campaign::shard::checksum;
+use ordalia_campaign::{not_valid, pool};
 use ordalia_checker::{TestVerdict, Verdict};
 use ordalia_history::FaultPhase;
 use ordalia_history::verdict::{Finding, Interval};
@@ -24,8 +24,8 @@ use super::candidate::{Candidate, Failing, Traced};
 use super::strategy::{Outcome, Stop, Trial, Trials};
 use super::{Progress, RESULTS, Shrink};
 use crate::Failure;
-use crate::run::RealTest;
 use crate::resume::fingerprint;
+use crate::run::RealTest;
 
 const JOURNAL: &str = "trials.jsonl";
 

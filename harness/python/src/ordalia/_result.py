@@ -26,7 +26,7 @@ class Result:
     report: Path
     """The HTML file of the report."""
     directory: Path | None = None
-    """The directory of the run, for `ordalia shrink` and `ordalia report`. None for a check."""
+    """The directory of the run, for `ordalia shrink` and `ordalia results report`. None for a check."""
     seed: int | None = None
     """The seed of the run. None for a check."""
 
@@ -75,7 +75,7 @@ class Result:
         """
         from . import _program
 
-        lines = _program.call(["convert", str(self.history), "-", "--to", "jsonl"]).stdout.splitlines()
+        lines = _program.call(["history", "convert", str(self.history), "-", "--to", "jsonl"]).stdout.splitlines()
         operations, open_ones = [], {}
         for event in map(_values.decode, lines):
             if not isinstance(process := event["process"], int):

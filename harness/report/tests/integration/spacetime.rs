@@ -18,9 +18,9 @@ const LOAD: u64 = 1_000_000;
 /// Writes the files of a run with two nodes and one client. The history has the client's operations of the trace.
 fn store(root: &Path, trace: &[Value]) -> RunDirectory {
     let info = json!({
-        "version": "0", "binary": "0", "command": "ordalia sim --seed 1", "started": "now",
-        "target": {"name": "t"}, "workload": "w", "seed": 1, "nodes": 2, "concurrency": 1, "time_limit_ms": 1,
-        "client_timeout_ms": 1, "faults": [], "fault_interval_ms": 0, "proxied": false, "simulated": true,
+        "format": 1, "version": "0", "binary": "0", "command": "ordalia sim --seed 1", "started": "now",
+        "target": {"name": "t"}, "workload": "w", "seed": 1, "nodes": 2,
+        "plan": {"mode": "sim", "target": "t", "concurrency": 1, "time-limit": "1ms"}, "faults": [], "proxied": false, "simulated": true,
         "deaths": [{"time": 900_000, "node": "n2", "how": "it panicked"}],
     });
     fs::write(root.join("run.json"), info.to_string()).unwrap();

@@ -66,7 +66,8 @@ impl Latencies {
                 Some(fractions.map(|q| quantile(&ascending, q).unwrap_or_default()))
             }
             Kept::Histogram(histogram, max_ns) if !histogram.is_empty() => {
-                let middle_of_bucket = |q| histogram.median_equivalent(histogram.value_at_quantile(q)).min(*max_ns);
+                let middle_of_bucket =
+                    |q| histogram.median_equivalent(histogram.value_at_quantile(q)).min(*max_ns);
                 Some(fractions.map(|q| if q >= 1.0 { *max_ns } else { middle_of_bucket(q) }))
             }
             _ => None,

@@ -141,24 +141,82 @@ const MIXED: TestProfile = TestProfile {
 const HOT: TestProfile = TestProfile { adds: &[], real: HOT_LOAD, ..MIXED };
 
 /// A sequence that is known to break consensus algorithms. It needs five nodes for its exact form.
-const SCRIPTED: TestProfile = TestProfile { simulated: Some(Load { nodes: &[5], ..SIMULATED_LIGHT_LOAD }), ..HOT };
+const SCRIPTED: TestProfile =
+    TestProfile { simulated: Some(Load { nodes: &[5], ..SIMULATED_LIGHT_LOAD }), ..HOT };
 
 /// All profiles. The seeds of real tests take turns with them, in this order.
 pub const PROFILES: &[TestProfile] = &[
-    TestProfile { name: "leader-cut", needs: &["partition:leader"], adds: &["delay"], fault_intervals_ms: &[3_000], ..HOT },
-    TestProfile { name: "restarts", needs: &["kill"], adds: &["restart-all", "crash", "triggers", "bursts"], ..MIXED },
-    TestProfile { name: "partitions", needs: &["partition"], adds: &["kill", "delay", "bursts"], fault_intervals_ms: &[1_500, 3_000], ..HOT },
-    TestProfile { name: "power-loss", needs: &["power-loss"], adds: &["disk", "partition", "triggers"], ..MIXED },
-    TestProfile { name: "failover", needs: &["kill:leader", "delay"], adds: &["loss", "duplicate", "reorder", "hold", "replay", "triggers"], ..HOT },
-    TestProfile { name: "leader-pause", needs: &["pause:leader"], adds: &["delay"], fault_intervals_ms: &[3_000], ..HOT },
-    TestProfile { name: "lag", needs: &["delay:one-way"], adds: &["kill:leader"], fault_intervals_ms: &[700, 1_500], ..HOT },
-    TestProfile { name: "rounds", needs: &["rounds"], real: Load { keys: &[1, 2], ..HOT_LOAD }, simulated: Some(SIMULATED_HOT_LOAD), ..HOT },
-    TestProfile { name: "light-rounds", needs: &["rounds"], real: LIGHT_LOAD, simulated: Some(SIMULATED_LIGHT_LOAD), ..HOT },
+    TestProfile {
+        name: "leader-cut",
+        needs: &["partition:leader"],
+        adds: &["delay"],
+        fault_intervals_ms: &[3_000],
+        ..HOT
+    },
+    TestProfile {
+        name: "restarts",
+        needs: &["kill"],
+        adds: &["restart-all", "crash", "triggers", "bursts"],
+        ..MIXED
+    },
+    TestProfile {
+        name: "partitions",
+        needs: &["partition"],
+        adds: &["kill", "delay", "bursts"],
+        fault_intervals_ms: &[1_500, 3_000],
+        ..HOT
+    },
+    TestProfile {
+        name: "power-loss",
+        needs: &["power-loss"],
+        adds: &["disk", "partition", "triggers"],
+        ..MIXED
+    },
+    TestProfile {
+        name: "failover",
+        needs: &["kill:leader", "delay"],
+        adds: &["loss", "duplicate", "reorder", "hold", "replay", "triggers"],
+        ..HOT
+    },
+    TestProfile {
+        name: "leader-pause",
+        needs: &["pause:leader"],
+        adds: &["delay"],
+        fault_intervals_ms: &[3_000],
+        ..HOT
+    },
+    TestProfile {
+        name: "lag",
+        needs: &["delay:one-way"],
+        adds: &["kill:leader"],
+        fault_intervals_ms: &[700, 1_500],
+        ..HOT
+    },
+    TestProfile {
+        name: "rounds",
+        needs: &["rounds"],
+        real: Load { keys: &[1, 2], ..HOT_LOAD },
+        simulated: Some(SIMULATED_HOT_LOAD),
+        ..HOT
+    },
+    TestProfile {
+        name: "light-rounds",
+        needs: &["rounds"],
+        real: LIGHT_LOAD,
+        simulated: Some(SIMULATED_LIGHT_LOAD),
+        ..HOT
+    },
     TestProfile { name: "figure-8", needs: &["figure-8"], ..SCRIPTED },
     TestProfile { name: "vote-storm", needs: &["vote-storm"], ..SCRIPTED },
     TestProfile { name: "comeback", needs: &["comeback"], simulated: Some(SIMULATED_PATIENT_LOAD), ..HOT },
     TestProfile { name: "split-change", needs: &["split-change"], ..SCRIPTED },
-    TestProfile { name: "membership", needs: &["membership"], adds: &["partition", "kill"], fault_intervals_ms: &[1_500, 3_000], ..MIXED },
+    TestProfile {
+        name: "membership",
+        needs: &["membership"],
+        adds: &["partition", "kill"],
+        fault_intervals_ms: &[1_500, 3_000],
+        ..MIXED
+    },
     // Anomalies of transactions need no fault, but operations that overlap.
     TestProfile { name: "contention", real: Load { name: "contention", rates: &[1_000], ..HOT_LOAD }, ..HOT },
     MIXED,

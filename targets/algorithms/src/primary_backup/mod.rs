@@ -192,7 +192,7 @@ impl Node for PrimaryBackup {
     }
 
     fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
-        let (replicas, service) = Group::split(nodes, ("replicas", nodes.saturating_sub(1)), "view service");
+        let (replicas, service) = Group::split(nodes, ("replicas", nodes.saturating_sub(1)), "view-service");
         vec![Group { takes_clients: true, elects: true, ..replicas }, service]
     }
 

@@ -40,8 +40,12 @@ mod tests {
             case.add_problem(verdict, "found", "1 < 2\u{1}");
             case
         };
-        let xml = render(vec![TestCase::new("good", 0.0), case(Verdict::Invalid), case(Verdict::Unknown)]).unwrap();
-        assert!(xml.contains(r#"tests="3""#) && xml.contains(r#"failures="1""#) && xml.contains(r#"errors="1""#), "{xml}");
+        let xml =
+            render(vec![TestCase::new("good", 0.0), case(Verdict::Invalid), case(Verdict::Unknown)]).unwrap();
+        assert!(
+            xml.contains(r#"tests="3""#) && xml.contains(r#"failures="1""#) && xml.contains(r#"errors="1""#),
+            "{xml}"
+        );
         assert!(xml.contains(r#"<failure message="found">found: 1 &lt; 2</failure>"#), "{xml}");
     }
 }

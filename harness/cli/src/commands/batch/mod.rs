@@ -52,7 +52,9 @@ impl Outputs {
 /// Writes a file, and creates its directory first.
 pub fn write_file(path: &Path, text: &str) -> anyhow::Result<()> {
     let parent = path.parent().map_or(Ok(()), std::fs::create_dir_all);
-    parent.and_then(|()| std::fs::write(path, text)).with_context(|| format!("cannot write {}", path.display()))
+    parent
+        .and_then(|()| std::fs::write(path, text))
+        .with_context(|| format!("cannot write {}", path.display()))
 }
 
 /// How many parts a batch can be divided into.
@@ -70,7 +72,10 @@ impl Size {
             return Ok(());
         }
         let parts = many(self.count, self.unit);
-        Err(Failure::usage(format!("expected at most one shard for each {}, found {shards} for {parts}", self.unit)))
+        Err(Failure::usage(format!(
+            "expected at most one shard for each {}, found {shards} for {parts}",
+            self.unit
+        )))
     }
 }
 
@@ -114,7 +119,10 @@ pub fn conclude_shard(assignment: &Assignment, published: &Published, unit: &str
     let planned = many(published.planned, unit);
 
     let mut out = stdout();
-    writeln!(out, "{verdict}: shard {shard}: {done} of {planned}, {valid} valid, {unknown} unknown, {invalid} invalid")?;
+    writeln!(
+        out,
+        "{verdict}: shard {shard}: {done} of {planned}, {valid} valid, {unknown} unknown, {invalid} invalid"
+    )?;
     writeln!(out, "result: {}", published.address)?;
     writeln!(out, "`results merge` gives the verdict and the findings of all shards")?;
 

@@ -31,7 +31,8 @@ pub fn bench(catalog: &Catalog, args: &BenchBugsArgs) -> Outcome {
     };
     let plan = measurement.campaign()?;
     let outputs = Outputs::new(&args.batch, &args.output);
-    let campaign = Campaign { stores_simulated: false, ..campaign::new(catalog, &plan, &args.batch.limits, &outputs) };
+    let campaign =
+        Campaign { stores_simulated: false, ..campaign::new(catalog, &plan, &args.batch.limits, &outputs) };
     if !args.batch.is_local() {
         return campaign::distribute(campaign, &args.batch, &outputs, Vec::new());
     }

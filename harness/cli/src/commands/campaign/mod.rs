@@ -34,7 +34,7 @@ pub fn campaign(catalog: &Catalog, args: &CampaignArgs) -> Outcome {
         ..new(catalog, &plan, &args.batch.limits, &outputs)
     };
     campaign.limits.real_jobs = args.real_jobs.map_or(plan.real_jobs, usize::from);
-    campaign.limits.stop_early = args.fail_fast.unwrap_or(plan.stop_early);
+    campaign.limits.fail_fast = args.fail_fast.unwrap_or(plan.fail_fast);
 
     if !args.batch.is_local() {
         return distribute(campaign, &args.batch, &outputs, vec![carried(&args.file, &plan, &text)]);
@@ -66,7 +66,7 @@ pub fn within(plan: &Plan, limits: &LimitArgs, budget: Option<Duration>) -> Limi
     Limits {
         jobs: limits.jobs_or(plan.jobs),
         real_jobs: plan.real_jobs,
-        stop_early: plan.stop_early,
+        fail_fast: plan.fail_fast,
         deadline: budget.and_then(|budget| Instant::now().checked_add(budget)),
         reserve: budget.map_or(Duration::ZERO, |budget| plan.reserve(budget)),
     }
@@ -74,7 +74,11 @@ pub fn within(plan: &Plan, limits: &LimitArgs, budget: Option<Duration>) -> Limi
 
 /// The file of a campaign, for workers that cannot read it. The name of the copy gives the campaign its default name.
 pub fn carried(file: &Path, plan: &Plan, text: &str) -> CarriedFile {
-    CarriedFile { path: file.display().to_string(), name: format!("{}.toml", plan.name), text: text.to_owned() }
+    CarriedFile {
+        path: file.display().to_string(),
+        name: format!("{}.toml", plan.name),
+        text: text.to_owned(),
+    }
 }
 
 /// Runs a campaign in this process, and writes its JUnit report.
@@ -87,7 +91,12 @@ pub fn run_here(campaign: &Campaign<'_>, outputs: &Outputs) -> Result<(CampaignD
 }
 
 /// Runs one shard of a campaign, or submits all of them.
-pub fn distribute(campaign: Campaign<'_>, args: &BatchArgs, outputs: &Outputs, files: Vec<CarriedFile>) -> Outcome {
+pub fn distribute(
+    campaign: Campaign<'_>,
+    args: &BatchArgs,
+    outputs: &Outputs,
+    files: Vec<CarriedFile>,
+) -> Outcome {
     let size = Size { count: campaign.plan.job_count(), unit: "run" };
     if let Some(assignment) = batch::assignment(args, outputs, size)? {
         return run_shard(campaign, &assignment, outputs);
@@ -116,7 +125,13 @@ fn run_shard(mut campaign: Campaign<'_>, assignment: &Assignment, outputs: &Outp
 /// Merges the shards of a campaign, and prints its summary.
 pub fn merge(catalog: &Catalog, shards: &Shards, settings: &CampaignSettings, outputs: &Outputs) -> Outcome {
     let merged = waiting("merging", || {
-        ordalia::campaign::merge(catalog, (shards, settings), Division::of_campaign, &outputs.results, &print_note)
+        ordalia::campaign::merge(
+            catalog,
+            (shards, settings),
+            Division::of_campaign,
+            &outputs.results,
+            &print_note,
+        )
     })?;
     summary::print(&merged.directory, &merged.summary, outputs.json)?;
     outputs.write_junit(|| merged.summary.test_cases())?;

@@ -66,7 +66,10 @@ fn expected(summary: &Summary) -> String {
         };
         met += u64::from(cell.verdict == Verdict::Valid);
         let found = format!("{} of {}", cell.found, cell.runs());
-        let seconds = cell.wall_ms.checked_div(cell.found).map_or("–".to_owned(), |ms| format!("{:.1}", ms as f64 / 1e3));
+        let seconds = cell
+            .wall_ms
+            .checked_div(cell.found)
+            .map_or("–".to_owned(), |ms| format!("{:.1}", ms as f64 / 1e3));
         rows.push([outcome.to_owned(), found, seconds, expectation.to_string(), cell.cell.name.clone()]);
     }
     if rows.is_empty() {
@@ -80,7 +83,8 @@ fn expected(summary: &Summary) -> String {
 /// For each other cell with a planted bug: whether it was found, by which checkers, and how long that took. Empty if there are
 /// no such cells.
 fn planted(summary: &Summary) -> String {
-    let cells = summary.cells.iter().filter(|cell| !cell.cell.plan.bugs.is_empty() && cell.cell.expect.is_none());
+    let cells =
+        summary.cells.iter().filter(|cell| !cell.cell.plan.bugs.is_empty() && cell.cell.expect.is_none());
     let rows: Vec<[String; 4]> = cells.clone().map(detection).collect();
     if rows.is_empty() {
         return String::new();

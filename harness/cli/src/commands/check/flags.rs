@@ -116,7 +116,7 @@ pub fn for_objects(
     }
     if args.certificate.is_some() && model.and_then(ordalia::programs::named).is_some() {
         return Err(Failure::usage(
-            "--certificate needs a built-in model, because `verify` runs no programs",
+            "--certificate needs a built-in model, because `history verify` runs no programs",
         ));
     }
     let mut flags = Unclaimed::new(args);

@@ -12,8 +12,8 @@ use ordalia_report::format::{many, shorten, time, value};
 use ordalia_runner::NodeState;
 use ordalia_store::record::{ConfinedPath, RunDirectory, last_lines, read_history};
 
-use crate::commands::table::table;
 use crate::args::Action;
+use crate::commands::table::table;
 use crate::exit::Outcome;
 use crate::interactive::{Interactive, Reply, ask};
 use crate::streams::{note, stdout, wrapped};
@@ -21,7 +21,9 @@ use crate::streams::{note, stdout, wrapped};
 /// Asks the cluster, and prints its answer.
 pub fn act(catalog: &Catalog, results: &Path, action: &Action) -> Outcome {
     let text = match (ask(results, action)?, action) {
-        (_, Action::Down) => format!("the cluster is down; `{} open` shows its report", catalog.program()),
+        (_, Action::Down) => {
+            format!("the cluster is down; `{} results open` shows its report", catalog.program())
+        }
         (Reply::Text(text), _) => text,
         (Reply::Completed(event), _) => return completed(&event),
         (Reply::Status(nodes, faults), _) => {

@@ -1,4 +1,4 @@
-//! `ordalia up`: keeps a cluster running until it is stopped.
+//! `ordalia cluster up`: keeps a cluster running until it is stopped.
 
 use std::io::Write;
 use std::net::Ipv4Addr;
@@ -96,7 +96,8 @@ async fn open_endpoints(operator: &Arc<Operator>, first: u16, has_keys: bool) ->
 
 fn instructions(catalog: &Catalog, args: &UpArgs, nodes: u16, has_keys: bool) -> String {
     let mut command = Command::new([catalog.program(), "cluster"]);
-    command.flag_if("--results", Some(args.results.display()).filter(|_| args.results != Path::new("results")));
+    command
+        .flag_if("--results", Some(args.results.display()).filter(|_| args.results != Path::new("results")));
     let of_keys = if has_keys { &["put x 1", "get x --node n1", "check"][..] } else { &[] };
     let actions = ["status"].iter().chain(of_keys).chain(&["kill n1", "heal", "down", "--help"]);
     let head =

@@ -14,7 +14,7 @@ use ordalia::Failure;
 use ordalia::campaign::{Campaign, Reuse, read};
 use ordalia_campaign::gate::order::order;
 use ordalia_campaign::gate::{Baseline, BaselineError, GateReport, compare};
-use ordalia_campaign::{Job, Limits, Plan, StopEarly, Summary};
+use ordalia_campaign::{FailFast, Job, Limits, Plan, Summary};
 use ordalia_checker::Verdict;
 use ordalia_store::plan::unknown;
 pub use shard::merge;
@@ -144,7 +144,7 @@ fn round<'a>(
     args: &GateArgs,
     budget: Option<Duration>,
 ) -> Campaign<'a> {
-    let limits = Limits { stop_early: StopEarly::Never, ..campaign::within(plan, &args.batch.limits, budget) };
+    let limits = Limits { fail_fast: FailFast::Never, ..campaign::within(plan, &args.batch.limits, budget) };
     let whole = campaign::new(catalog, plan, &args.batch.limits, &outputs_of(args));
     Campaign { text, order, limits, reuse: Reuse::Nothing, ..whole }
 }

@@ -21,7 +21,12 @@ use crate::exit::Outcome;
 use crate::view::waiting;
 
 /// Runs one shard of a gate, or submits all of them. The campaign has this plan, this text and this file.
-pub fn distribute(catalog: &Catalog, (plan, text, file): (&Plan, &str, &Path), baseline: &Baseline, args: &GateArgs) -> Outcome {
+pub fn distribute(
+    catalog: &Catalog,
+    (plan, text, file): (&Plan, &str, &Path),
+    baseline: &Baseline,
+    args: &GateArgs,
+) -> Outcome {
     let outputs = outputs_of(args);
     let size = Size { count: plan.job_count(), unit: "run" };
     let whole = round(catalog, plan, text, order(plan, baseline), args, None);
@@ -51,7 +56,12 @@ pub fn distribute(catalog: &Catalog, (plan, text, file): (&Plan, &str, &Path), b
 
 /// Runs the jobs of one shard, with the further rounds that its real cells need. Its verdict is that of its new findings: metrics
 /// and missing findings can be judged only with all seeds.
-fn run_shard(mut own: Campaign<'_>, baseline: &Baseline, assignment: &Assignment, args: &GateArgs) -> Outcome {
+fn run_shard(
+    mut own: Campaign<'_>,
+    baseline: &Baseline,
+    assignment: &Assignment,
+    args: &GateArgs,
+) -> Outcome {
     let plan = own.plan;
     let division = Division::of_gate(plan);
     own.order.retain(|job| division.has(assignment.shard, *job));
@@ -63,7 +73,8 @@ fn run_shard(mut own: Campaign<'_>, baseline: &Baseline, assignment: &Assignment
     let mut worked = Vec::new();
     let (found, _) = rounds(plan, baseline, own.order.clone(), args, |jobs, budget| {
         // Each round of a shard has a journal of its own, so all of them can be resumed.
-        let round = Campaign { reuse: Reuse::BuiltIn, ..round(own.catalog, plan, own.text, jobs, args, budget) };
+        let round =
+            Campaign { reuse: Reuse::BuiltIn, ..round(own.catalog, plan, own.text, jobs, args, budget) };
         let done = round.run_shard(&worker, worked.len(), &Display::new(args.plain), &interrupted)?;
         let summary = Summary::new(plan, &record, &done);
         worked.push(done);
@@ -88,7 +99,13 @@ pub fn merge(
     outputs: &Outputs,
 ) -> Outcome {
     let merged = waiting("merging", || {
-        ordalia::campaign::merge(catalog, (shards, settings), Division::of_gate, &outputs.results, &print_note)
+        ordalia::campaign::merge(
+            catalog,
+            (shards, settings),
+            Division::of_gate,
+            &outputs.results,
+            &print_note,
+        )
     })?;
     if merged.summary.totals.jobs > Plan::MAX_LISTED {
         return Err(super::too_large(merged.summary.totals.jobs));

@@ -30,14 +30,18 @@ pub fn conclude(catalog: &Catalog, shards: &Shards, outputs: &Outputs) -> Outcom
     let tests = shards.settings::<Tests>().map_err(as_failure)?.tests;
     let is_gate = matches!(tests, Tests::Gate { .. });
     if is_gate && outputs.json {
-        return Err(Failure::usage("--json: these are the shards of a gate, which has --junit and --markdown"));
+        return Err(Failure::usage(
+            "--json: these are the shards of a gate, which has --junit and --markdown",
+        ));
     }
     if !is_gate && outputs.gate != GateOutputArgs::default() {
         return Err(Failure::usage("--markdown, --github and --results-url are for the shards of a gate"));
     }
     match &tests {
         Tests::Campaign(settings) => campaign::merge(catalog, shards, settings, outputs),
-        Tests::Gate { campaign, baseline, any_machine } => gate::merge(catalog, shards, campaign, baseline, *any_machine, outputs),
+        Tests::Gate { campaign, baseline, any_machine } => {
+            gate::merge(catalog, shards, campaign, baseline, *any_machine, outputs)
+        }
         Tests::Sweep(settings) => sim::merge(catalog, shards, settings, outputs),
         Tests::Comparison(settings) => compare::merge(catalog, shards, settings, outputs),
         Tests::Search(settings) => search::merge(catalog, shards, settings, outputs),

@@ -21,7 +21,9 @@ pub fn results(catalog: &ordalia::Catalog, args: &ResultsArgs) -> Outcome {
         ResultsCommand::Diff(args) => diff::diff(results, args),
         ResultsCommand::Open(args) => open::open(catalog, results, args),
         ResultsCommand::Serve(args) => crate::serve::serve(results, args),
-        ResultsCommand::Report(args) => waiting("checking and drawing", || super::report::report(catalog, results, args)),
+        ResultsCommand::Report(args) => {
+            waiting("checking and drawing", || super::report::report(catalog, results, args))
+        }
         ResultsCommand::Merge(args) => merge::merge(catalog, results, args),
         ResultsCommand::Rm(args) => rm::rm(results, args),
         ResultsCommand::Gc(args) => gc::gc(results, args),

@@ -1,4 +1,4 @@
-//! `ordalia open`: shows a report in the browser.
+//! `ordalia results open`: shows a report in the browser.
 
 use std::io::Write;
 use std::path::Path;

@@ -50,7 +50,9 @@ pub fn sweep(catalog: &Catalog, tests: &SimTests, seeds: Range<u64>, args: &SimA
 /// Runs the seeds of one shard, or submits all shards.
 pub fn distribute(catalog: &Catalog, tests: &SimTests, seeds: Range<u64>, args: &SimArgs) -> Outcome {
     if args.batch.limits.budget.is_some() {
-        return Err(Failure::usage("--budget cannot be used with --shard or --on, which divide a range of --seeds"));
+        return Err(Failure::usage(
+            "--budget cannot be used with --shard or --on, which divide a range of --seeds",
+        ));
     }
     let outputs = Outputs::new(&args.batch, &args.output);
     let size = Size { count: seeds.end - seeds.start, unit: "seed" };
@@ -75,7 +77,12 @@ pub fn distribute(catalog: &Catalog, tests: &SimTests, seeds: Range<u64>, args: 
 /// Merges the shards of a sweep, then shrinks and stores the first failing test.
 pub fn merge(catalog: &Catalog, shards: &Shards, settings: &SweepSettings, outputs: &Outputs) -> Outcome {
     let (tests, swept) = waiting("merging", || merge_sweep(catalog, shards, settings, &print_note))?;
-    let storing = Storing { results: &outputs.results, budget: settings.plan.budget(), shrink_time: settings.shrink_time, real: 0 };
+    let storing = Storing {
+        results: &outputs.results,
+        budget: settings.plan.budget(),
+        shrink_time: settings.shrink_time,
+        real: 0,
+    };
     conclude(catalog, &tests, &swept, &storing, outputs)
 }
 
@@ -98,7 +105,13 @@ fn with_progress<T>(
 }
 
 /// Prints the result of a sweep, then shrinks and stores the first failing test.
-fn conclude(catalog: &Catalog, tests: &SimTests, swept: &Swept, storing: &Storing<'_>, outputs: &Outputs) -> Outcome {
+fn conclude(
+    catalog: &Catalog,
+    tests: &SimTests,
+    swept: &Swept,
+    storing: &Storing<'_>,
+    outputs: &Outputs,
+) -> Outcome {
     print(tests, swept, outputs.json)?;
     outputs.write_junit(|| vec![swept.test_case(tests)])?;
     if let Some((seed, checker, _)) = swept.failures.first().filter(|(_, checker, _)| checker != DETERMINISM)

@@ -342,7 +342,7 @@ fn equal_times_order_only_the_operations_of_one_process() {
     ] {
         fs::write(directory.path().join("h"), history).unwrap();
         expect_in(directory.path(), "check h --certificate c --minimal m", status, "");
-        expect_in(directory.path(), "verify h c", status, "verified");
+        expect_in(directory.path(), "history verify h c", status, "verified");
         if status == 1 {
             expect_in(directory.path(), "check m", 1, "invalid");
         }

@@ -41,7 +41,7 @@ fn the_history_is_found_in_a_store() {
     for path in ["store", "store/latest", "store/latest/", TEST, "store/latest/history.edn"] {
         expect_in(both.path(), &format!("check {path} --certificate c"), 0, "valid: register");
     }
-    expect_in(both.path(), "verify store/latest c", 0, "verified");
+    expect_in(both.path(), "history verify store/latest c", 0, "verified");
     expect_in(
         store(&[("history.edn", ""), ("history.txt", txt)]).path(),
         "check store/latest",

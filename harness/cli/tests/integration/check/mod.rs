@@ -94,7 +94,8 @@ fn an_error_in_a_history_names_the_line() {
     fs::write(&path, &lines).unwrap();
     check(&path, &["--certificate", certificate.to_str().unwrap()]);
     fs::write(&path, format!("{twice}\n{}\n", twice.replace("\"index\":0", "\"index\":1"))).unwrap();
-    let verified = ordalia_with(&["verify", path.to_str().unwrap(), certificate.to_str().unwrap()]);
+    let verified =
+        ordalia_with(&["history", "verify", path.to_str().unwrap(), certificate.to_str().unwrap()]);
     assert!(stderr_of(&verified).contains("history.jsonl:2: event 1: "), "{}", stderr_of(&verified));
 }
 

@@ -43,7 +43,7 @@ fn register(code: u8, [first, second]: [u8; 2], is_swapped: bool, read: Option<u
 fn a_key_reads_as_the_empty_string_until_it_is_written() {
     let case = serial(&[plain(0, "", ""), plain(2, "a", ""), plain(0, "", "a")]);
     case.expect(&format!("{PLAIN} --certificate c"), 0, "valid");
-    case.expect("verify h c --rename 0=get,1=put,2=append", 0, "verified");
+    case.expect("history verify h c --rename 0=get,1=put,2=append", 0, "verified");
     serial(&[plain(1, "a", ""), plain(0, "", "")]).expect(PLAIN, 1, "invalid");
 }
 

@@ -69,7 +69,7 @@ fn updates_of_a_repeated_value_are_lost_only_if_they_outnumber_its_writes() {
     Case::serial(history).expect("check h --level serializable", 2, "written twice");
     let lost = Case::serial(&format!("{history}; 2 ok [:r :n 1] [:w :n 2]"));
     lost.expect("check h --level serializable --certificate c --minimal m --html p", 1, "only 2 times");
-    lost.expect("verify h c --level serializable", 1, "verified");
+    lost.expect("history verify h c --level serializable", 1, "verified");
     lost.expect("check h --level read-committed", 2, "written twice");
 }
 

@@ -44,8 +44,8 @@ fn a_compose_file_without_a_description_leads_to_a_finding_or_a_clear_error() {
     lab.run("image localhost/redis /usr/bin/redis-server");
     let service = "{image: localhost/redis, command: [sh, -c, 'echo first; exec redis-server --protected-mode no'], environment: {PASSWORD: hunter2}}";
     lab.write("compose.yml", &format!("services:\n  cache: {service}\n"));
-    lab.expect("ordalia run compose.yml", 254, "new target --from compose.yml");
-    lab.expect("ordalia new target --from compose.yml", 0, "nodes: [cache]");
+    lab.expect("ordalia run compose.yml", 254, "target new --from compose.yml");
+    lab.expect("ordalia target new --from compose.yml", 0, "nodes: [cache]");
     lab.expect("ordalia run compose.yml -w set -t 3s --faults kill --seed 1", 1, "acknowledged writes lost");
     let count = |lab: &mut Lab, text: &str| -> usize {
         lab.run(&format!("grep -c '{text}' results/latest/nodes/n1/log")).parse().unwrap()

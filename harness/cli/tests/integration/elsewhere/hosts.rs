@@ -155,7 +155,7 @@ fn nothing_is_left_when_the_controller_or_an_agent_is_killed_or_the_link_is_cut(
     lab.wait_until_clean();
     start_until_cut(&mut lab);
     cut_the_link(&mut lab);
-    lab.expect("ordalia report results/latest", 2, "UNKNOWN");
+    lab.expect("ordalia results report results/latest", 2, "UNKNOWN");
 }
 
 #[needs("root sshd ssh nft")]

@@ -110,7 +110,7 @@ fn the_flags_on_all_other_pages_exist() {
 #[second_tier]
 #[test]
 fn the_reference_is_that_of_the_program() {
-    let reference = expect_in(Path::new(ROOT), "man --markdown", 0, "");
+    let reference = expect_in(Path::new(ROOT), "manual markdown", 0, "");
     if std::env::var_os("UPDATE_GOLDEN").is_some() {
         fs::write(format!("{ROOT}/harness/docs/reference.md"), &reference).unwrap();
     }

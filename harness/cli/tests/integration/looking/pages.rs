@@ -30,23 +30,23 @@ fn the_pages_work_in_a_browser() {
 fn check_pages(pattern: &str) {
     let directory = run_page("harness/docs/gallery/README.md");
     let expect = |command: &str, status| expect_in(directory.path(), command, status, "");
-    let (mut up, _) = start(directory.path(), "up raft-kv -n 3 --reads local");
+    let (mut up, _) = start(directory.path(), "cluster up raft-kv -n 3 --reads local");
     let log = directory.path().join("results/latest/nodes/n1/log");
     for command in
         ["cut n1", &format!("put '{HOSTILE}' '{HOSTILE}'"), &format!("get '{HOSTILE}' --node n1"), "down"]
     {
-        expect(&format!("ctl {command}"), 0);
+        expect(&format!("cluster {command}"), 0);
     }
     up.0.wait().unwrap();
     fs::write(log, format!("{HOSTILE}\n").repeat(50)).unwrap();
-    expect("report", 1);
+    expect("results report", 1);
     let small = "--sim -t 3s -r 50 -c 3 --seeds 0..1";
     expect(&format!("compare raft-kv 'raft-kv --reads lease' -n 3 --faults kill:one {small}"), 0);
     expect(&format!("compare raft-kv --faults none --by nodes=3,5 {small}"), 0);
     fs::write(directory.path().join("c.toml"), "[matrix]\nmode = 'sim'\ntarget = 'bully'\nseeds = '0..3'\n")
         .unwrap();
     expect("campaign c.toml", 0);
-    let (_server, url) = start(directory.path(), "serve --port 0");
+    let (_server, url) = start(directory.path(), "results serve --port 0");
     let checks = format!("{ROOT}/harness/cli/tests/integration/looking/browser/pages.mjs");
     let output =
         Command::new("node").args([&checks, &url, pattern]).current_dir(&directory).output().unwrap();

@@ -1,4 +1,4 @@
-//! `serve` with hostile requests and damaged results.
+//! `results serve` with hostile requests and damaged results.
 
 use std::fs;
 use std::io::{Read, Write};
@@ -45,7 +45,7 @@ fn only_files_of_the_results_are_served_whatever_is_asked() {
         fs::write(at(&format!("results/a.b/{run}/{file}")), text).unwrap();
     }
     symlink(at("secret"), at("results/a.b/3-3/history.jsonl")).unwrap();
-    let (_server, url) = start(directory.path(), "serve --port 0");
+    let (_server, url) = start(directory.path(), "results serve --port 0");
     let _silent: Vec<TcpStream> = (0..300).map(|_| connect(&url)).collect();
     for path in [
         "/files/../secret",
@@ -75,7 +75,7 @@ fn only_files_of_the_results_are_served_whatever_is_asked() {
     );
     expect(&url, "/?verdict=invalid", "", 200, "was cut off");
     expect(&url, "/run?name=latest", "", 200, "Promised");
-    let _up = start(directory.path(), "up echo");
+    let _up = start(directory.path(), "cluster up echo");
     expect(&url, "/run?name=latest", "", 200, "follows the run");
 }
 
@@ -83,7 +83,7 @@ fn only_files_of_the_results_are_served_whatever_is_asked() {
 #[test]
 fn beyond_loopback_a_token_is_needed() {
     let directory = results();
-    let (_server, url) = start(directory.path(), "serve --port 0 --host 0.0.0.0 --results .");
+    let (_server, url) = start(directory.path(), "results serve --port 0 --host 0.0.0.0 --results .");
     let token = url.split('=').nth(1).unwrap();
     expect(&url, "/", "", 403, "token");
     expect(&url, "/files/x?token=", "", 403, "token");

@@ -87,7 +87,7 @@ impl Scene {
 #[test]
 fn a_report_replaces_what_it_writes_and_leaves_out_what_it_cannot_trust() {
     let scene = Scene::new();
-    let (expected, _) = scene.run("report results/latest");
+    let (expected, _) = scene.run("results report results/latest");
     let others = [
         "verdict.json",
         "finding.json",
@@ -103,7 +103,7 @@ fn a_report_replaces_what_it_writes_and_leaves_out_what_it_cannot_trust() {
         for path in &paths {
             scene.set(trap, path);
         }
-        let (_server, url) = start(scene.directory.path(), "serve --port 0");
+        let (_server, url) = start(scene.directory.path(), "results serve --port 0");
         for file in ["verdict.json", "report/index.html", "nodes/n1/log", "nodes/n2/log"] {
             serve::expect(&url, &format!("/files/latest/{file}"), "", 404, "no such");
         }
@@ -116,7 +116,7 @@ fn a_report_replaces_what_it_writes_and_leaves_out_what_it_cannot_trust() {
         ] {
             scene.run(command);
         }
-        let (status, said) = scene.run("report results/latest");
+        let (status, said) = scene.run("results report results/latest");
         assert_eq!(status, expected, "{said}");
         assert!(
             fs::read_to_string(scene.run.join("report/index.html"))
@@ -134,15 +134,15 @@ fn what_a_command_needs_must_be_a_regular_file() {
     fs::write(scene.directory.path().join("c.toml"), campaign).unwrap();
     for (name, command) in [
         ("run.json", "results show latest"),
-        ("history.jsonl", "report results/latest"),
+        ("history.jsonl", "results report results/latest"),
         ("history.jsonl", "check results/latest"),
-        ("history.jsonl", "convert results/latest/history.jsonl -"),
+        ("history.jsonl", "history convert results/latest/history.jsonl -"),
         ("schedule.json", "run --repeat results/latest --yes"),
         ("sim.json", "sim --repeat results/latest"),
-        ("faults.jsonl", "report results/latest"),
+        ("faults.jsonl", "results report results/latest"),
         ("run.lock", "results rm latest"),
-        ("report.lock", "report results/latest"),
-        ("report", "report results/latest"),
+        ("report.lock", "results report results/latest"),
+        ("report", "results report results/latest"),
         ("../../removed.jsonl", "results rm latest"),
         ("../../comparisons", "compare --runs results/latest results/latest"),
         ("../../campaigns", "campaign c.toml"),
@@ -191,9 +191,12 @@ fn a_run_that_was_not_made_here_is_repeated_only_with_consent() {
 fn a_run_of_an_older_version_is_named_as_such() {
     let scene = Scene::new();
     fs::write(scene.run.join("run.json"), r#"{"version": "0.0.1", "target": "raft-kv"}"#).unwrap();
-    for command in
-        ["results list", "results show latest", "report results/latest", "run --repeat results/latest"]
-    {
+    for command in [
+        "results list",
+        "results show latest",
+        "results report results/latest",
+        "run --repeat results/latest",
+    ] {
         let (_, said) = scene.run(command);
         assert!(said.contains("found those of version 0.0.1"), "{command}: {said}");
     }

@@ -21,8 +21,8 @@ fn from_a_new_file_to_a_violation_and_its_repair() {
         fs::copy(format!("{ROOT}/harness/examples/python-kv/{name}"), here.join("server.py")).unwrap()
     };
     fs::write(here.join("cut.json"), CUT).unwrap();
-    expect("new target my-kv", 0, "my-kv.toml");
-    expect("new target my-kv", 254, "exists already");
+    expect("target new my-kv", 0, "my-kv.toml");
+    expect("target new my-kv", 254, "exists already");
     take("server.py");
     expect("target check my-kv.toml", 0, "an answer that never comes → outcome unknown");
     expect("sim my-kv.toml", 254, "only runs as real processes");

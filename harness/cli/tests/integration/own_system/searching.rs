@@ -113,7 +113,7 @@ fn a_finding_that_does_not_repeat_is_unknown_and_kept() {
     expect_in(here, command, 1, "INVALID");
     fs::copy(here.join("fixed.py"), here.join("server.py")).unwrap();
     expect_in(here, "shrink -j 5", 2, "did not repeat in");
-    expect_in(here, "report results/latest", 1, "Not shown by experiment");
+    expect_in(here, "results report results/latest", 1, "Not shown by experiment");
     expect_in(here, command, 0, "VALID");
     expect_in(here, "shrink", 254, "expected an invalid run, but this one is valid");
 }
@@ -146,13 +146,12 @@ fn an_interrupted_search_is_unknown_and_goes_on() {
     let here = directory.path();
     let command =
         "search python-kv.toml --server fixed.py -n 2 -t 2s -r 100 -j 1 --faults pause:one --seed 0";
-    let journal =
-        || Some(fs::read_dir(here.join("results/searches")).ok()?.next()?.ok()?.path().join("tests.jsonl"));
+    let journal = || Some(fs::read_dir(here.join("results/unfinished")).ok()?.next()?.ok()?.path());
     let (status, said) = interrupted(here, command, journal);
     assert!(status == Some(2) && said.contains("the same command goes on"), "{said}");
     // The time of the first call counts, so this one runs nothing.
-    let said = expect_in(here, &format!("{command} --for 1s"), 0, "resuming after");
-    assert!(said.contains("with an effect: pause") && !journal().unwrap().exists(), "{said}");
+    let said = expect_in(here, &format!("{command} --budget 1s"), 0, "resuming after");
+    assert!(said.contains("with an effect: pause") && journal().is_none(), "{said}");
 }
 
 #[second_tier]
@@ -199,5 +198,5 @@ fn a_simulated_run_is_shrunk_by_the_simulator() {
         1,
         "INVALID",
     );
-    expect_in(directory.path(), "shrink --for 2s", 1, "shrunk to");
+    expect_in(directory.path(), "shrink --budget 2s", 1, "shrunk to");
 }

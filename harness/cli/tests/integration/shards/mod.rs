@@ -1,4 +1,4 @@
-//! `--shard` and `ordalia merge`.
+//! `--shard` and `ordalia results merge`.
 
 mod schedulers;
 
@@ -79,7 +79,7 @@ fn a_merged_campaign_is_that_of_one_machine_and_has_its_failing_runs() {
     let local = printed(here, "campaign trial.toml --results local", &VARYING);
     assert!(local.0 == 1 && local.1["not_reached"].is_array(), "{local:#?}");
     run_shards::<3>(here, "campaign trial.toml");
-    assert_eq!(printed(here, "merge 1 2 3", &VARYING), local);
+    assert_eq!(printed(here, "results merge 1 2 3", &VARYING), local);
 
     let merged = here.join("results/campaigns/trial/latest");
     let summary = json(&merged.join("summary.json"));
@@ -94,12 +94,12 @@ fn a_merged_campaign_is_that_of_one_machine_and_has_its_failing_runs() {
 
     // A shard that ran twice counts once, and a second merge copies no run again.
     command_in(here, "campaign trial.toml --shard 2/3 --results 4");
-    assert_eq!(printed(here, "merge 1 2 3 4", &VARYING), local);
+    assert_eq!(printed(here, "results merge 1 2 3 4", &VARYING), local);
     assert_eq!(expect_in(here, "results list --json", 0, run), listed);
 
     // A violation outranks a missing shard, and the loss of its run.
     fs::remove_dir_all(set(&here.join("1")).join("runs")).unwrap();
-    let said = expect_in(here, "merge 1 --results alone", 1, "2 of 3 shards did not finish: 2-3");
+    let said = expect_in(here, "results merge 1 --results alone", 1, "2 of 3 shards did not finish: 2-3");
     assert!(said.contains("is not copied"), "{said}");
 }
 
@@ -109,25 +109,25 @@ fn missing_damaged_and_foreign_shards_never_give_valid() {
     let directory = campaign("", "target = \"raft-kv\"\nseeds = \"0..2\"");
     let here = directory.path();
     assert_eq!(run_shards::<2>(here, "campaign trial.toml"), [0, 0]);
-    expect_in(here, "merge 1 2/shards", 0, "valid: trial: 2 of 2 runs");
-    expect_in(here, "merge 1 1 absent", 2, "1 of 2 shards did not finish: 2");
+    expect_in(here, "results merge 1 2/shards", 0, "valid: trial: 2 of 2 runs");
+    expect_in(here, "results merge 1 1 absent", 2, "1 of 2 shards did not finish: 2");
     let page = fs::read_to_string(here.join("results/campaigns/trial/latest/index.html")).unwrap();
     assert!(page.contains("Incomplete: 1 of 2 shards did not finish"));
-    expect_in(here, "merge absent", 254, "expected results of --shard in absent, found none");
-    expect_in(here, "merge 1 2 --junit gate.xml", 254, "for the shards of a gate");
+    expect_in(here, "results merge absent", 254, "expected results of --shard in absent, found none");
+    expect_in(here, "results merge 1 2 --junit gate.xml", 254, "for the shards of a gate");
 
     let whole = fs::read(result(&here.join("2"))).unwrap();
     let cut = set(&here.join("2")).join("2-of-2.cut.jsonl");
     fs::write(&cut, &whole[..whole.len() / 2]).unwrap();
-    expect_in(here, "merge 1 2", 2, "2-of-2.cut.jsonl cannot be used");
+    expect_in(here, "results merge 1 2", 2, "2-of-2.cut.jsonl cannot be used");
     fs::remove_file(cut).unwrap();
 
     expect_in(here, "campaign trial.toml --shard 2/2 --check-time 1m --results limit", 0, "");
-    expect_in(here, "merge 1 limit", 254, "different tests or settings");
+    expect_in(here, "results merge 1 limit", 254, "different tests or settings");
     expect_in(here, "campaign trial.toml --shard 1/1 --results whole", 0, "");
-    expect_in(here, "merge 1 whole", 254, "divided into 2 and 1 shards");
+    expect_in(here, "results merge 1 whole", 254, "divided into 2 and 1 shards");
     fs::copy(result(&here.join("limit")), set(&here.join("1")).join("2-of-2.foreign.jsonl")).unwrap();
-    expect_in(here, "merge 1", 254, "2-of-2.foreign.jsonl cannot be merged");
+    expect_in(here, "results merge 1", 254, "2-of-2.foreign.jsonl cannot be merged");
 }
 
 fn program_with_another_build_id() -> Vec<u8> {
@@ -158,7 +158,7 @@ fn another_build_is_refused() {
     };
     expect_in(here, "campaign trial.toml --shard 1/2", 0, "");
     other("campaign trial.toml --shard 2/2", 0, "");
-    expect_in(here, "merge results", 254, "different builds");
+    expect_in(here, "results merge results", 254, "different builds");
 
     let script = expect_in(here, "campaign trial.toml --on slurm --print", 0, "#SBATCH --array=1-2\n");
     let submission = script.split_once("--submission ").unwrap().1.split(' ').next().unwrap();
@@ -167,7 +167,7 @@ fn another_build_is_refused() {
     expect_in(here, &format!("{worker} --check-time 1m"), 254, "expected the tests of the submitter");
 
     expect_in(here, &format!("sim raft-kv {SHORT} --seeds 0..1 --shard 1/1 --results sweep"), 0, "");
-    other("merge sweep", 254, "it needs the build");
+    other("results merge sweep", 254, "it needs the build");
 }
 
 #[second_tier]
@@ -185,9 +185,9 @@ fn a_killed_shard_is_resumed_and_uploads_no_valid_run() {
         fs::read_to_string(work.join("journal-1.jsonl")).ok()?.contains("recording").then_some(())
     });
     drop(worker);
-    expect_in(here, "merge results", 2, "0 of 3 runs");
+    expect_in(here, "results merge results", 2, "0 of 3 runs");
     expect_in(here, command, 0, "3 runs, 2 already done");
-    let (status, summary) = printed(here, "merge results", &[]);
+    let (status, summary) = printed(here, "results merge results", &[]);
     assert_eq!((status, &summary["totals"]["valid"]), (0, &3.into()));
     assert!(!summary["runs"][2]["repeat"].as_str().unwrap().contains("--results"), "{summary:#}");
     let set = set(&here.join("results"));
@@ -223,9 +223,14 @@ fn a_merged_sweep_is_that_of_one_machine() {
         let local = printed(here, &format!("{command} --results local"), &varying);
         assert_eq!(local.0, expected, "{local:#?}");
         assert_eq!(run_shards::<2>(here, &command).into_iter().max(), Some(expected % 2));
-        assert_eq!(printed(here, "merge 1 2", &varying), local);
+        assert_eq!(printed(here, "results merge 1 2", &varying), local);
         assert_eq!(here.join("results/latest/report/index.html").is_file(), expected == 1);
-        expect_in(here, "merge 2", if expected == 1 { 1 } else { 2 }, "1 of 2 shards did not finish: 1");
+        expect_in(
+            here,
+            "results merge 2",
+            if expected == 1 { 1 } else { 2 },
+            "1 of 2 shards did not finish: 1",
+        );
     }
 }
 
@@ -246,10 +251,15 @@ fn a_merged_gate_is_that_of_one_machine_and_fails_without_a_shard() {
         expect_in(here, &format!("{command} --junit gate.xml"), expected, "4 of 4 runs");
         let local = junit();
         assert_eq!(run_shards::<2>(here, &command).into_iter().max(), Some(expected));
-        expect_in(here, "merge 1 2 --junit gate.xml", expected, "4 of 4 runs");
+        expect_in(here, "results merge 1 2 --junit gate.xml", expected, "4 of 4 runs");
         assert_eq!(junit(), local);
         // The cell has runs in the other shard, which would be enough under a budget.
-        expect_in(here, "merge 2 --junit gate.xml", if expected == 1 { 1 } else { 2 }, "results are missing");
+        expect_in(
+            here,
+            "results merge 2 --junit gate.xml",
+            if expected == 1 { 1 } else { 2 },
+            "results are missing",
+        );
         assert!(junit().concat().contains("<failure message=\"results are missing\">1 of 2 shards"));
         for shard in ["1", "2"] {
             fs::remove_dir_all(here.join(shard)).unwrap();
@@ -271,7 +281,7 @@ fn the_shard_of_a_gate_repeats_real_runs_whose_metrics_are_worse() {
     fs::write(here.join("ci.json"), baseline.to_string()).unwrap();
     expect_in(here, "gate --baseline ci.json --shard 1/2", 0, "round 3 of 3");
     expect_in(here, "gate --baseline ci.json --shard 2/2", 0, "0 of 0 runs");
-    expect_in(here, "merge results", 1, "answered operations got worse");
+    expect_in(here, "results merge results", 1, "answered operations got worse");
 }
 
 #[second_tier]
@@ -283,7 +293,7 @@ fn a_merged_comparison_is_that_of_one_machine() {
     let command = format!("compare raft-kv 'raft-kv --reads lease' --sim {SHORT} --seeds 0..2");
     let local = printed(here, &format!("{command} --results local"), &varying);
     assert_eq!(run_shards::<2>(here, &command), [0, 0]);
-    assert_eq!(printed(here, "merge 1 2", &varying), local);
+    assert_eq!(printed(here, "results merge 1 2", &varying), local);
     let comparison = json(&here.join("results/comparisons/latest/compare.json"));
     expect_in(
         here,
@@ -291,10 +301,10 @@ fn a_merged_comparison_is_that_of_one_machine() {
         0,
         "reads=lease",
     );
-    expect_in(here, "merge 1", 2, "Incomplete: 1 of 2 shards did not finish: 2");
+    expect_in(here, "results merge 1", 2, "Incomplete: 1 of 2 shards did not finish: 2");
     fs::remove_dir_all(set(&here.join("2")).join("runs")).unwrap();
-    expect_in(here, "merge 1 2 --results lost", 2, "the runs of seed 1 (valid)");
-    expect_in(here, "merge 2 --results lost", 2, "there are no runs to compare");
+    expect_in(here, "results merge 1 2 --results lost", 2, "the runs of seed 1 (valid)");
+    expect_in(here, "results merge 2 --results lost", 2, "there are no runs to compare");
 }
 
 #[second_tier]
@@ -313,7 +323,7 @@ fn wrong_flags_are_refused_before_anything_runs() {
         ("campaign trial.toml --on kubernetes", "needs --results s3://"),
         ("campaign trial.toml --results s3://bucket", "only --shard and --on write to a bucket"),
         ("campaign trial.toml --shard 1/2 --results gs://bucket", "expected a directory or s3://"),
-        ("sim --shard 1/2 --for 1m", "cannot be used with"),
+        ("sim --shard 1/2 --budget 1m", "cannot be used with"),
         ("gate --baseline ci.json --shard 1/2 --junit gate.xml", "cannot be used with"),
     ] {
         expect_in(directory.path(), command, 254, expected);

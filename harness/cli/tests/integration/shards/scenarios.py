@@ -182,7 +182,7 @@ def s3():
     # A list has pages of 1,000 objects, and the results are on the second.
     directory = next((minio.data / "results/night ly/shards").iterdir()).name
     assert minio.put(f"/night%20ly/shards/{directory}/0-[1-1000]")
-    ordalia(f"merge '{BUCKET}' --results half", 1, "1 of 2 shards did not finish: 2")
+    ordalia(f"results merge '{BUCKET}' --results half", 1, "1 of 2 shards did not finish: 2")
 
     # The bucket becomes full while the second shard runs.
     second = Submitter("second", shard(2))
@@ -191,13 +191,13 @@ def s3():
     os.kill(worker.pid, signal.SIGCONT)
     assert second.process.wait() == 255 and "make room in the bucket; its results are in results/" in second.log.read_text(), second.log.read_text()
     (minio.data / "filler").unlink()
-    assert comparable(ordalia(f"merge '{BUCKET}' results --results both --json", 1)) == local
+    assert comparable(ordalia(f"results merge '{BUCKET}' results --results both --json", 1)) == local
     eventually("room in the bucket", lambda: minio.put("/probe"))
     ordalia(shard(2), 1, "6 runs, 6 already done")
-    summary = ordalia(f"merge '{BUCKET}' --results merged --json", 1)
+    summary = ordalia(f"results merge '{BUCKET}' --results merged --json", 1)
     assert comparable(summary) == local, summary
     run = json.loads(summary)["cells"][1]["findings"][0]["first"]["directory"]
-    ordalia(f"open {run} --results merged", 0, "report/index.html", BROWSER="true")
+    ordalia(f"results open {run} --results merged", 0, "report/index.html", BROWSER="true")
     no_secret_in("results", "merged", minio.data / "results")
 
 
@@ -219,7 +219,7 @@ def kubernetes():
     manifest = ordalia(f"{command} --print", 0)
     sh("kubectl create --filename - && kubectl wait --for=condition=Complete --timeout=5m job --all", input=manifest)
     printed = next((minio.data / "results/night ly/shards").glob(f"tiny-*-{manifest.split('--submission ')[1].split('-')[0]}"))
-    ordalia(f"merge '{BUCKET}/shards/{printed.name}'", 0, "2 of 2 runs")
+    ordalia(f"results merge '{BUCKET}/shards/{printed.name}'", 0, "2 of 2 runs")
     sh(f"mkdir other; cp '{PROGRAM}' other/ordalia; echo >>other/ordalia")
     other = subprocess.run(["other/ordalia", *shlex.split(command)], capture_output=True, text=True)
     assert other.returncode == 2 and "this worker is refused: expected the build" in other.stderr, other.stderr

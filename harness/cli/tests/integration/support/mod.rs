@@ -95,7 +95,7 @@ pub fn json(path: &Path) -> serde_json::Value {
 pub fn assert_same_verdict_again(run: &Path) {
     let verdict = || fs::read_to_string(run.join("verdict.json")).unwrap();
     let before = verdict();
-    let again = ordalia_with(&["report", run.to_str().unwrap()]);
+    let again = ordalia_with(&["results", "report", run.to_str().unwrap()]);
     assert_eq!(verdict(), before, "{}: {}", run.display(), stderr_of(&again));
     let expected = match &json(&run.join("verdict.json"))["valid"] {
         serde_json::Value::Bool(valid) => i32::from(!valid),

@@ -187,7 +187,11 @@ fn most_absent(nodes: usize, has_commands: bool) -> usize {
 
 /// The nodes that can be members.
 fn candidates(world: &World<'_>) -> Vec<NodeId> {
-    ordalia_node::Group::replica_sets(&world.groups).into_iter().next().map(|set| set.nodes).unwrap_or_default()
+    ordalia_node::Group::replica_sets(&world.groups)
+        .into_iter()
+        .next()
+        .map(|set| set.nodes)
+        .unwrap_or_default()
 }
 
 #[cfg(test)]

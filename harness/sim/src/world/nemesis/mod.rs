@@ -98,7 +98,10 @@ impl World<'_> {
 
     fn fire(&mut self, trigger: &str, node: NodeId, receiver: Option<NodeId>) {
         for fault in self.injectors.nemesis.listeners(trigger) {
-            self.advance_fault(fault, Input::Fired { node, receiver, view: self.group_view(self.injectors.nemesis.group(fault)) });
+            self.advance_fault(
+                fault,
+                Input::Fired { node, receiver, view: self.group_view(self.injectors.nemesis.group(fault)) },
+            );
         }
     }
 

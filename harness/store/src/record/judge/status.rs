@@ -162,7 +162,8 @@ impl<'a> StatusJudge<'a> {
         let replica_set = self.info.replica_set_of(leader);
         let (first, then) = *self.leaders.entry((replica_set, term)).or_insert((leader, time));
         if first != leader {
-            let term = if replica_set.is_empty() { term.to_string() } else { format!("{term} of {replica_set}") };
+            let term =
+                if replica_set.is_empty() { term.to_string() } else { format!("{term} of {replica_set}") };
             let one = node(&first.to_string());
             let other = node(&leader.to_string());
             self.broken(
@@ -293,7 +294,9 @@ impl<'a> StatusJudge<'a> {
     fn left_out(&self) -> Option<String> {
         let states = &self.info.states;
         let has_partner = |one: &StateHash| {
-            let is_replica = |node| node != one.node && self.info.replica_set_of(node) == self.info.replica_set_of(one.node);
+            let is_replica = |node| {
+                node != one.node && self.info.replica_set_of(node) == self.info.replica_set_of(one.node)
+            };
             states.iter().any(|other| is_replica(other.node) && other.index == one.index)
         };
         let is_compared = |node| states.iter().any(|own| own.node == node && has_partner(own));

@@ -38,11 +38,19 @@ pub struct Kubernetes<'a> {
 }
 
 impl<'a> Kubernetes<'a> {
-    pub fn new(mut job: Job, settings: &'a KubernetesSettings, program: &'a str, files: &'a [CarriedFile]) -> Result<Self, Failure> {
+    pub fn new(
+        mut job: Job,
+        settings: &'a KubernetesSettings,
+        program: &'a str,
+        files: &'a [CarriedFile],
+    ) -> Result<Self, Failure> {
         for file in files {
             if file.text.len() > MAX_TEXT_BYTES {
                 let found = file.text.len();
-                let why = format!("--on kubernetes: expected at most {MAX_TEXT_BYTES} bytes in {}, found {found}", file.path);
+                let why = format!(
+                    "--on kubernetes: expected at most {MAX_TEXT_BYTES} bytes in {}, found {found}",
+                    file.path
+                );
                 return Err(Failure::usage(why));
             }
             // The workers read their own copy. Its path is a word, or the value in `--flag=PATH`.
@@ -80,7 +88,8 @@ impl<'a> Kubernetes<'a> {
         }
         let mut variables = Vec::new();
         for (number, file) in self.files.iter().enumerate() {
-            variables.push(json!({ "name": format!("{TEXT_VARIABLE}{number}"), "value": escaped(&file.text) }));
+            variables
+                .push(json!({ "name": format!("{TEXT_VARIABLE}{number}"), "value": escaped(&file.text) }));
         }
         json!({
             "name": "worker",

@@ -96,18 +96,26 @@ impl<'a> Submitter<'a> {
                 self.run(&settings.workers, |job| Slurm::new(job, &settings))
             }
             On::Kubernetes => {
-                let settings = schedulers.kubernetes.ok_or_else(|| no_table("kubernetes", "shards, image and secret"))?;
+                let settings = schedulers
+                    .kubernetes
+                    .ok_or_else(|| no_table("kubernetes", "shards, image and secret"))?;
                 if !storage::is_url(&self.outputs.results) {
                     return Err(Failure::usage(
                         "--on kubernetes needs --results s3://BUCKET/PREFIX, because pods share no directory",
                     ));
                 }
-                self.run(&settings.workers, |job| Kubernetes::new(job, &settings, self.catalog.program(), &self.files))
+                self.run(&settings.workers, |job| {
+                    Kubernetes::new(job, &settings, self.catalog.program(), &self.files)
+                })
             }
         }
     }
 
-    fn run<S: Scheduler>(&self, workers: &Workers, new_scheduler: impl Fn(Job) -> Result<S, Failure>) -> Outcome {
+    fn run<S: Scheduler>(
+        &self,
+        workers: &Workers,
+        new_scheduler: impl Fn(Job) -> Result<S, Failure>,
+    ) -> Outcome {
         self.size.check(workers.shards)?;
         let definition = (self.define)(workers.shards)?;
         if self.batch.print {
@@ -119,7 +127,8 @@ impl<'a> Submitter<'a> {
 
         // An unfinished submission of the same tests is followed again.
         let Destination { storage, local } = storage::open(&self.outputs.results)?;
-        let state = State::open(&local, &definition, (S::NAME, &storage.address("")), self.batch.limits.fresh)?;
+        let state =
+            State::open(&local, &definition, (S::NAME, &storage.address("")), self.batch.limits.fresh)?;
         let set = ShardSet::new(&storage, &definition.directory(Some(state.submission())));
         let scheduler = new_scheduler(self.job(&definition, workers, state.submission())?)?;
         definition.write(&set)?;
@@ -130,7 +139,8 @@ impl<'a> Submitter<'a> {
         let is_complete = follower.run(self.outputs.plain)?;
 
         let shards = Shards::open(vec![set.clone()], &set.address()).map_err(as_failure)?;
-        let verdict = merge::conclude(self.catalog, &shards, &Outputs { results: local, ..self.outputs.clone() })?;
+        let verdict =
+            merge::conclude(self.catalog, &shards, &Outputs { results: local, ..self.outputs.clone() })?;
         if is_complete {
             state.finish()?;
         } else {
@@ -140,7 +150,12 @@ impl<'a> Submitter<'a> {
     }
 
     /// The job of a submission.
-    fn job(&self, definition: &Definition, workers: &Workers, submission: &Submission) -> Result<Job, Failure> {
+    fn job(
+        &self,
+        definition: &Definition,
+        workers: &Workers,
+        submission: &Submission,
+    ) -> Result<Job, Failure> {
         let results = &self.outputs.results;
         let place = if storage::is_url(results) { results.clone() } else { std::path::absolute(results)? };
         let id = checksum(format!("{}/{submission}", place.display()).as_bytes());
@@ -159,11 +174,14 @@ impl<'a> Submitter<'a> {
             words.extend(["--jobs".to_owned(), workers.cpus.to_string()]);
         }
 
-        let logs = storage::local(results).join(SHARDS).join(definition.directory(Some(submission))).join("logs");
+        let logs =
+            storage::local(results).join(SHARDS).join(definition.directory(Some(submission))).join("logs");
         Ok(Job { name: format!("ordalia-{name}-{id}"), shards: workers.shards, words, last_words, logs })
     }
 }
 
 fn no_table(name: &str, keys: &str) -> Failure {
-    Failure::usage(format!("--on {name}: expected a table [{name}] with {keys}, in the campaign's file or in --scheduler-file"))
+    Failure::usage(format!(
+        "--on {name}: expected a table [{name}] with {keys}, in the campaign's file or in --scheduler-file"
+    ))
 }
