@@ -198,7 +198,7 @@ fn wrong_arguments_are_wrong_usage() {
 fn the_seeds_until_a_planted_bug_is_found_are_counted() {
     let directory = results();
     let command = "bench bugs raft-kv --bug quorum-of-alive -t 8s --rounds 1 --sample 10 --json";
-    let found = ordalia().current_dir(&directory).args(command.split(' ')).output().unwrap();
+    let found = crate::support::ordalia().current_dir(&directory).args(command.split(' ')).output().unwrap();
     let table: serde_json::Value = serde_json::from_slice(&found.stdout).unwrap();
     assert_eq!(status(&found), 0, "{table:#}");
     assert_eq!(table[0]["bug"], "quorum-of-alive");
