@@ -24,6 +24,7 @@
 //! | [`sweep`] | runs the simulated tests of many seeds |
 //! | [`planted_bugs`] | counts the seeds until planted bugs are found |
 //! | [`claims`] | tests the claims of targets within their assumptions and beyond them |
+//! | `check` (feature `real`) | checks a recorded history |
 //! | `comparison` (feature `real`) | compares several targets under the same faults |
 //! | `campaign` (feature `real`) | runs or resumes a matrix of tests |
 //! | `shard` (feature `real`) | runs a part of many tests, and merges the parts |
@@ -37,6 +38,8 @@ mod builder;
 #[cfg(feature = "real")]
 pub mod campaign;
 pub mod catalog;
+#[cfg(feature = "real")]
+pub mod check;
 pub mod claims;
 #[cfg(feature = "real")]
 pub mod comparison;

@@ -3,9 +3,6 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use ordalia_checker::Budget;
-use ordalia_checker::transactions::Level;
-use ordalia_store::plan::TestPlan;
 
 use super::{CheckLimitArgs, DisplayArgs, ImportArgs};
 
@@ -38,9 +35,6 @@ pub struct CheckArgs {
     /// Isolation level of transactions, such as serializable or snapshot-isolation [default: strict-serializable]
     #[arg(long = "level", value_name = "NAME")]
     pub level_name: Option<String>,
-    /// The level to check, as soon as it is known from its name or from the directory of the test.
-    #[arg(skip)]
-    pub level: Option<Level>,
     #[command(flatten)]
     pub limits: CheckLimitArgs,
     #[command(flatten)]
@@ -56,21 +50,4 @@ pub struct CheckArgs {
     pub minimal: Option<PathBuf>,
     #[command(flatten)]
     pub import: ImportArgs,
-}
-
-impl CheckArgs {
-    /// The name of the algorithm for linearizability.
-    pub fn algorithm(&self) -> &str {
-        self.algorithm.as_deref().unwrap_or("auto")
-    }
-
-    /// The settings of the reader.
-    pub fn reader(&self) -> ordalia_history::Import {
-        self.import.import(self.budget().memory_bytes)
-    }
-
-    /// The limits of each check.
-    pub fn budget(&self) -> Budget {
-        self.limits.overriding(TestPlan::default()).budget()
-    }
 }

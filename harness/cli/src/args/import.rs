@@ -5,9 +5,6 @@ use ordalia_history::edn::Keys;
 use ordalia_history::{FIELDS, Import};
 use ordalia_store::plan::unknown;
 
-/// The memory that a history may take, in bytes. A larger value of `--check-memory` raises it.
-const HISTORY_BYTES: u64 = 4 << 30;
-
 /// How a history is read.
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Reading")]
@@ -20,7 +17,7 @@ pub struct ImportArgs {
     fields: Vec<(String, String)>,
     /// Field that does not matter, although it looks like an outcome, a key, a session or an argument, or F.result or F.argument for those of the operation F; can be repeated
     #[arg(long = "ignore", value_name = "NAME", value_delimiter = ',')]
-    pub ignored: Vec<String>,
+    ignored: Vec<String>,
     /// Give an operation, a step of a txn or an outcome another name, such as put=write or busy=fail; can be repeated
     #[arg(long = "rename", value_name = "OLD=NEW", value_delimiter = ',', value_parser = pair)]
     renames: Vec<(String, String)>,
@@ -32,7 +29,7 @@ pub struct ImportArgs {
     coerce: bool,
     /// Value that stands for nil, such as NotFound or -1
     #[arg(long, value_name = "VALUE", allow_negative_numbers = true)]
-    pub nil: Option<String>,
+    nil: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -63,13 +60,8 @@ fn field(text: &str) -> Result<(String, String), String> {
 }
 
 impl ImportArgs {
-    /// Whether this value of `--check-memory` allows a larger history than usual.
-    pub fn raises_limit(memory: u64) -> bool {
-        memory > HISTORY_BYTES
-    }
-
-    /// The settings of the reader. `memory` is the value of `--check-memory`.
-    pub fn import(&self, memory: u64) -> Import {
+    /// The settings of the reader.
+    pub fn import(&self) -> Import {
         use ordalia_history::Format::{Cobra, Csv, Dbcop, Edn, Jepsen, Jsonl, Plume, Porcupine};
         Import {
             format: (self.format as usize)
@@ -82,7 +74,7 @@ impl ImportArgs {
             fold_case: true,
             coerce: self.coerce,
             nil: self.nil.clone(),
-            most_bytes: Some(memory.max(HISTORY_BYTES)),
+            most_bytes: None,
         }
     }
 }

@@ -7,7 +7,7 @@ use anyhow::Context;
 use ordalia::Failure;
 use ordalia_history::edn::Keys;
 use ordalia_history::verdict::text::many;
-use ordalia_history::{Event, EventType, Format, Import, Recorded, Setting, Sink, edn, jsonl};
+use ordalia_history::{Event, EventType, Format, Recorded, Sink, edn, jsonl};
 
 use crate::args::{ConvertArgs, Written};
 use crate::exit::Outcome;
@@ -16,13 +16,11 @@ use crate::streams::{note, stdout};
 /// Converts a history.
 pub fn convert(args: &ConvertArgs) -> Outcome {
     let written = args.to.map_or_else(|| by_name(&args.output), Ok)?;
-    let import = Import { fold_case: false, ..args.import.import(0) };
-    let file = super::check::jepsen::history_file(&args.input)?;
-    let mut recorded = super::check::input::recorded(&file, &import)?;
-    let keys = import.keys;
-    // That flag also says how EDN is written.
-    recorded.reading.idle.retain(|setting| *setting != Setting::PlainKeys || written != Written::Edn);
-    super::check::for_reading(&mut recorded)?;
+    let mut check = super::check::new_check(&args.input, &args.import, false);
+    check.import.fold_case = false;
+    let keys = check.import.keys;
+    // `--plain-keys` also says how EDN is written.
+    let recorded = check.read(written == Written::Edn)?;
     if !recorded.reading.ignored.is_empty() {
         note!(
             "ordalia: fields ignored: {}",

@@ -99,7 +99,7 @@ fn workload_group(requires: &[String]) -> usize {
 }
 
 fn models() -> Vec<(String, String)> {
-    rows(MODELS.iter().map(|model| (model.name, model.about)).chain(super::check::transactions::MODELS))
+    rows(MODELS.iter().map(|model| (model.name, model.about)).chain(ordalia::check::TRANSACTION_MODELS))
 }
 
 fn rows<'a>(entries: impl Iterator<Item = (&'a str, &'a str)>) -> Vec<(String, String)> {

@@ -17,7 +17,6 @@ mod list;
 mod manual;
 mod new;
 mod node;
-mod proof;
 mod report;
 mod results;
 mod run;
@@ -26,7 +25,6 @@ mod shrink;
 mod sim;
 mod table;
 mod target_check;
-mod verify;
 
 use ordalia::Catalog;
 use ordalia_runner::network::filter;
@@ -61,7 +59,7 @@ pub fn execute(catalog: &Catalog, command: Command) -> Outcome {
         Command::Cluster(args) => cluster::cluster(catalog, args),
         Command::Check(mut args) => {
             args.file = history_file(&args.file)?;
-            check::check(catalog, &mut args)
+            check::check(catalog, args)
         }
         Command::History(HistoryCommand::Convert(mut args)) => {
             args.input = history_file(&args.input)?;
@@ -69,7 +67,7 @@ pub fn execute(catalog: &Catalog, command: Command) -> Outcome {
         }
         Command::History(HistoryCommand::Verify(mut args)) => {
             args.history = history_file(&args.history)?;
-            waiting("verifying", || verify::verify(&args))
+            waiting("verifying", || check::verify(args))
         }
         Command::Results(args) => results::results(catalog, &args),
         Command::Explain { name } => explain::explain(catalog, &name),

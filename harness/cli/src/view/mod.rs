@@ -19,7 +19,7 @@ use ordalia_nemesis::Schedule;
 use ordalia_runner::{Observer, Orders, Progress, Remote};
 use screen::Screen;
 pub use terminal::restore;
-pub use waiting::waiting;
+pub use waiting::{Waiting, waiting};
 
 use crate::streams::{lock, note};
 

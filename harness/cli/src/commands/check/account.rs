@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::io::Write;
 
+use ordalia::check::Outcomes;
 use ordalia_history::verdict::text::{abridge, count, many, one_line};
-use ordalia_history::{Dropped, NumberedBy, Operations, Outcome, Recorded};
+use ordalia_history::{Dropped, NumberedBy, Recorded};
 use serde::Serialize;
 use serde_json::Value;
 
@@ -31,43 +32,27 @@ struct Account<'a> {
     notices: &'a [String],
 }
 
-/// How the operations of clients have ended.
-#[derive(Clone, Copy, Default, Serialize)]
-pub struct Outcomes {
-    ok: u64,
-    fail: u64,
-    info: u64,
-}
-
-impl Outcomes {
-    /// Counts the outcomes of the clients' operations.
-    pub fn new(operations: Operations<'_>) -> Self {
-        let mut outcomes = Self::default();
-        for (.., outcome) in operations.briefs().filter(|(process, ..)| process.is_client()) {
-            *match outcome {
-                Outcome::Ok => &mut outcomes.ok,
-                Outcome::Fail => &mut outcomes.fail,
-                Outcome::Info => &mut outcomes.info,
-            } += 1;
-        }
-        outcomes
+/// Prints the numbers of outcomes in one line. `checked` is the number of operations that the verdict mentions.
+pub fn print_outcomes(outcomes: Outcomes, checked: Option<u64>) -> anyhow::Result<()> {
+    let mut out = stdout();
+    let Outcomes { ok, fail, info } = outcomes;
+    write!(
+        out,
+        "operations: {} ok, {} failed, {} with an unknown outcome",
+        count(ok),
+        count(fail),
+        count(info)
+    )?;
+    if let Some(checked) = checked
+        && checked < ok + fail + info
+    {
+        write!(
+            out,
+            "; the verdict counts the {} that may have changed the state or have shown it",
+            count(checked)
+        )?;
     }
-
-    /// Prints the numbers of outcomes in one line. `checked` is the number of operations that the verdict mentions.
-    pub fn print(self, checked: Option<u64>) -> anyhow::Result<()> {
-        let fewer = checked.filter(|checked| *checked < self.ok + self.fail + self.info).map(|checked| {
-            format!(
-                "; the verdict counts the {} that may have changed the state or have shown it",
-                count(checked)
-            )
-        });
-        let [ok, fail, info] = [self.ok, self.fail, self.info].map(count);
-        Ok(writeln!(
-            stdout(),
-            "operations: {ok} ok, {fail} failed, {info} with an unknown outcome{}",
-            fewer.unwrap_or_default()
-        )?)
-    }
+    Ok(writeln!(out)?)
 }
 
 /// The name of a reason in JSON, and its words after a number of records.

@@ -3,18 +3,16 @@
 use std::fmt::Write as _;
 use std::io::Write as _;
 
+use ordalia::check::{Check, LINEARIZABLE, has_proofs};
 use ordalia_checker::{Judgement, TestVerdict, Verdict};
 use ordalia_history::verdict::text::{abridge, many, named_process, one_line};
 use ordalia_report::format::precise_time;
 use serde_json::{Map, Value};
 
-use super::flags::has_proofs;
-use super::properties::LINEARIZABLE;
-use crate::args::CheckArgs;
 use crate::streams::stdout;
 
 /// Prints the verdict, its reasons, and hints.
-pub fn print(verdict: &TestVerdict, args: &CheckArgs) -> anyhow::Result<()> {
+pub fn print(verdict: &TestVerdict, check: &Check) -> anyhow::Result<()> {
     let mut out = stdout();
     if verdict.checkers.len() > 1 {
         writeln!(out, "{}\n", verdict.valid)?;
@@ -24,7 +22,7 @@ pub fn print(verdict: &TestVerdict, args: &CheckArgs) -> anyhow::Result<()> {
             write!(out, "{name}: ")?;
         }
         // Only linearizability has hints.
-        let hints = if name == LINEARIZABLE { hints(judgement, args) } else { Vec::new() };
+        let hints = if name == LINEARIZABLE { hints(judgement, check) } else { Vec::new() };
         out.write_all(text(judgement, &hints).as_bytes())?;
     }
     Ok(())
@@ -186,7 +184,7 @@ fn effort(details: &Map<String, Value>) -> Option<String> {
 }
 
 /// What the user can do next.
-fn hints(judgement: &Judgement, args: &CheckArgs) -> Vec<String> {
+fn hints(judgement: &Judgement, check: &Check) -> Vec<String> {
     let mut hints = Vec::new();
     match judgement.valid {
         Verdict::Invalid => {
@@ -197,11 +195,11 @@ fn hints(judgement: &Judgement, args: &CheckArgs) -> Vec<String> {
                 ));
             }
             let proofs = has_proofs(string(&judgement.details, "model"));
-            let is_built_in = args.model.as_deref().and_then(ordalia::programs::named).is_none();
+            let is_built_in = check.model.as_deref().and_then(ordalia::programs::named).is_none();
             let more = [
-                (args.html.is_none(), "--html FILE writes a page that shows it"),
-                (proofs && args.minimal.is_none(), "--minimal FILE writes a minimal failing history"),
-                (proofs && is_built_in && args.certificate.is_none(), "--certificate FILE writes a proof"),
+                (check.html.is_none(), "--html FILE writes a page that shows it"),
+                (proofs && check.minimal.is_none(), "--minimal FILE writes a minimal failing history"),
+                (proofs && is_built_in && check.certificate.is_none(), "--certificate FILE writes a proof"),
             ];
             let more: Vec<&str> = more.into_iter().filter_map(|(new, hint)| new.then_some(hint)).collect();
             if !more.is_empty() {
@@ -217,7 +215,7 @@ fn hints(judgement: &Judgement, args: &CheckArgs) -> Vec<String> {
         }
         Verdict::Unknown if number(&judgement.details, "unknown_key_count").is_some_and(|keys| keys > 0) => {
             let mut more = vec!["try a higher --check-memory or --check-time"];
-            if args.algorithm() != "auto" {
+            if check.algorithm() != "auto" {
                 more.push("--algorithm auto is often faster");
             }
             if number(&judgement.details, "keys_checked").is_some_and(|keys| keys > 1) {
@@ -227,7 +225,7 @@ fn hints(judgement: &Judgement, args: &CheckArgs) -> Vec<String> {
         }
         _ => {}
     }
-    if let (Some(path), false) = (&args.html, judgement.details.is_empty()) {
+    if let (Some(path), false) = (&check.html, judgement.details.is_empty()) {
         hints.push(format!("page written to {}", path.display()));
     }
     hints

@@ -1,11 +1,10 @@
 //! `--key KEY`: selects the keys to check.
 
+use crate::check::Source;
 use std::collections::BTreeSet;
 
-use ordalia::Failure;
-use ordalia_history::{Dropped, Operation, Recorded, Value};
-
-use super::input::notice;
+use crate::Failure;
+use ordalia_history::{Dropped, Operation, Value};
 
 /// How many keys an error message names.
 const NAMED: usize = 8;
@@ -14,7 +13,7 @@ const NAMED: usize = 8;
 ///
 /// # Errors
 /// Fails if the history does not have one of the keys.
-pub fn keep(operations: &mut Vec<Operation>, keys: &[String], source: &mut Recorded) -> Result<(), Failure> {
+pub fn keep(operations: &mut Vec<Operation>, keys: &[String], source: &mut Source) -> Result<(), Failure> {
     if keys.is_empty() {
         return Ok(());
     }
@@ -27,7 +26,8 @@ pub fn keep(operations: &mut Vec<Operation>, keys: &[String], source: &mut Recor
     let others = operations.extract_if(.., |one| !keys.iter().any(|key| is(one.key.as_ref(), key)));
     let events: u64 =
         others.filter(Operation::is_client).map(|one| 1 + u64::from(one.complete_index.is_some())).sum();
-    source.reading.drop_records(Dropped::OtherKey, events / source.events_per_record());
+    let records = events / source.events_per_record();
+    source.reading.drop_records(Dropped::OtherKey, records);
     Ok(())
 }
 
@@ -36,7 +36,7 @@ pub fn keep(operations: &mut Vec<Operation>, keys: &[String], source: &mut Recor
 ///
 /// # Errors
 /// Fails if no transaction has one of the keys.
-pub fn keep_steps(source: &mut Recorded, keys: &[String]) -> Result<(), Failure> {
+pub fn keep_steps(source: &mut Source, keys: &[String]) -> Result<(), Failure> {
     if keys.is_empty() {
         return Ok(());
     }
@@ -63,12 +63,9 @@ pub fn keep_steps(source: &mut Recorded, keys: &[String]) -> Result<(), Failure>
         }
     }
     let keys = keys.join(", ");
-    notice(
-        source,
-        format!(
-            "only the micro-operations on {keys} are checked, so no anomaly that needs another key is found"
-        ),
-    );
+    source.notice(format!(
+        "only the micro-operations on {keys} are checked, so no anomaly that needs another key is found"
+    ));
     Ok(())
 }
 

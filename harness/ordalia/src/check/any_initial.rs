@@ -6,14 +6,14 @@
 
 use std::collections::{HashMap, HashSet};
 
-use ordalia::Failure;
+use crate::Failure;
 use ordalia_checker::linearizable::LinearizabilityChecker;
 use ordalia_checker::{Budget, History, Verdict};
 use ordalia_history::{Event, EventType, Numbering, Operation, Outcome, Process, Value, pair};
 
-use super::properties::LINEARIZABLE;
+use super::model::LINEARIZABLE;
 use super::ties;
-use crate::args::CheckArgs;
+use crate::check::Check;
 
 /// What the flag needs, for messages.
 pub const NEEDS: &str = "--initial any needs the checker linearizable, and registers or keys without appends";
@@ -22,20 +22,20 @@ pub const NEEDS: &str = "--initial any needs the checker linearizable, and regis
 const OPERATIONS: [&str; 8] = ["read", "get", "write", "put", "set", "delete", "swap", "cas"];
 
 /// Whether the flag is given.
-pub fn is_asked(args: &CheckArgs) -> bool {
-    args.initial.as_deref() == Some("any")
+pub fn is_asked(check: &Check) -> bool {
+    check.initial.as_deref() == Some("any")
 }
 
 /// Refuses the flags that cannot be combined with this one.
 ///
 /// # Errors
 /// Fails if another checker or a proof is asked for. A proof would hold for only one of the initial values.
-pub fn check_flags(args: &CheckArgs, as_transactions: Option<bool>) -> Result<(), Failure> {
-    match is_asked(args) {
-        true if as_transactions == Some(true) || args.checkers.iter().any(|name| name != LINEARIZABLE) => {
+pub fn check_flags(check: &Check, as_transactions: Option<bool>) -> Result<(), Failure> {
+    match is_asked(check) {
+        true if as_transactions == Some(true) || check.checkers.iter().any(|name| name != LINEARIZABLE) => {
             Err(Failure::usage(NEEDS))
         }
-        true if args.certificate.is_some() || args.minimal.is_some() => {
+        true if check.certificate.is_some() || check.minimal.is_some() => {
             Err(Failure::usage("--certificate and --minimal need a known initial value, found --initial any"))
         }
         _ => Ok(()),
@@ -166,7 +166,7 @@ mod tests {
     use rand::{RngExt, SeedableRng};
     use serde_json::json;
 
-    use super::super::make;
+    use super::super::model::make;
     use super::*;
 
     /// Six operations of three processes on a register with the values 0 to 2, and with random results.

@@ -1,19 +1,18 @@
 //! `--html FILE` for a test of Jepsen or Maelstrom, and for checkers without a page of their own: the whole report.
 
+use crate::check::Source;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
-use ordalia::Catalog;
+use crate::Catalog;
 use ordalia_checker::{History, TestVerdict};
-use ordalia_history::Recorded;
 use ordalia_report::{HistoryReport, Reporter};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::jepsen::Test;
-use super::properties::LINEARIZABLE;
-use crate::args::CheckArgs;
-use crate::commands::proof::written;
-use crate::streams::note;
+use super::model::LINEARIZABLE;
+use super::proof::written;
+use crate::check::Check;
 
 /// The file with the timeline of a linearization, beside its report: `run.timeline.html` for `run.html`.
 pub fn timeline(report: &Path) -> PathBuf {
@@ -31,22 +30,22 @@ pub fn address(file: &Path) -> String {
 /// Fails if the page cannot be drawn or written.
 pub fn write(
     catalog: &Catalog,
-    args: &CheckArgs,
+    check: &Check,
     test: Option<&Test>,
-    (mut history, source): (History, &Recorded),
+    (mut history, source): (History, &Source),
     verdict: &TestVerdict,
 ) -> anyhow::Result<()> {
-    let Some(path) = &args.html else { return Ok(()) };
+    let Some(path) = &check.html else { return Ok(()) };
     for one in &mut history.operations {
         one.invoke_index = source.numbering.number(one.invoke_index);
         one.complete_index = one.complete_index.map(|index| source.numbering.number(index));
     }
     history.operations.sort_by_key(|one| one.invoke_index);
     let mut verdict = verdict.clone();
-    let mut notices = vec![format!("the history is {}", args.file.display())];
+    let mut notices = vec![format!("the history is {}", check.file.display())];
     notices.extend(source.notices.iter().cloned().chain(source.numbering.describe_times()));
     notices.extend(begin_at_zero(&mut history, &mut verdict));
-    let title = test.map_or_else(|| args.file.display().to_string(), |test| test.title.clone());
+    let title = test.map_or_else(|| check.file.display().to_string(), |test| test.title.clone());
     let timeline = verdict.checkers.contains_key(LINEARIZABLE).then(|| address(&timeline(path)));
     let promises = catalog.checkers().map(|info| (info.name, info.about)).chain(ordalia_checker::CHECKERS);
     let promises = promises.chain([("availability", "as many operations succeed as the test demands")]);
@@ -61,7 +60,7 @@ pub fn write(
     };
     let page = report.render(&reporter)?;
     written(path, |out| out.write_all(page.as_bytes()))?;
-    note!("ordalia: the report is {}", path.display());
+    check.note(&format!("the report is {}", path.display()));
     Ok(())
 }
 

@@ -7,19 +7,19 @@ mod directory;
 mod results;
 mod settings;
 
+use crate::check::Source;
 use std::path::Path;
 
+use crate::Failure;
 pub use demands::Demands;
 pub use directory::history_file;
-use ordalia::Failure;
 use ordalia_checker::Verdict;
 use ordalia_checker::transactions::Level;
-use ordalia_history::{Event, EventType, PackedEvents, Recorded, Value};
+use ordalia_history::{Event, EventType, PackedEvents, Value};
 use settings::Settings;
 
-use super::input::notice;
 use super::{levels, properties};
-use crate::args::CheckArgs;
+use crate::check::Check;
 
 /// A test of Jepsen or Maelstrom.
 pub struct Test {
@@ -32,8 +32,8 @@ pub struct Test {
 
 impl Test {
     /// The test of a history that has one of Jepsen's names for it.
-    pub fn new(args: &CheckArgs) -> Option<Self> {
-        let file = args.file.canonicalize().ok().filter(|_| directory::is_history(&args.file))?;
+    pub fn new(check: &Check) -> Option<Self> {
+        let file = check.file.canonicalize().ok().filter(|_| directory::is_history(&check.file))?;
         let directory = file.parent()?;
         let name = |path: Option<&Path>| Some(path?.file_name()?.to_string_lossy().into_owned());
         let names = [name(directory.parent()), name(Some(directory))];
@@ -41,10 +41,10 @@ impl Test {
             names[1].as_ref().is_some_and(|name| name.starts_with(|first: char| first.is_ascii_digit()));
         let settings =
             Settings::read(directory, names[usize::from(!is_dated)].as_deref().unwrap_or_default());
-        let is_specified = args.model.is_some()
-            || args.level.is_some()
-            || !args.checkers.is_empty()
-            || !args.keys.is_empty();
+        let is_specified = check.model.is_some()
+            || check.level.is_some()
+            || !check.checkers.is_empty()
+            || !check.keys.is_empty();
         let demands = if is_specified { Demands::default() } else { settings.demands };
         let title = Vec::from_iter(names.into_iter().skip(usize::from(!is_dated)).flatten()).join(" · ");
         Some(Self { title, settings, demands })
@@ -66,11 +66,9 @@ impl Test {
     }
 
     /// Gives a notice if the test has failed, and our verdict is valid.
-    pub fn compare(&self, verdict: Verdict, source: &mut Recorded) {
+    pub fn compare(&self, verdict: Verdict, source: &mut Source) {
         if verdict == Verdict::Valid && self.settings.has_failed {
-            notice(
-                source,
-                "results.edn says that the test is invalid, so it may have checked more than this verdict covers",
+            source.notice("results.edn says that the test is invalid, so it may have checked more than this verdict covers",
             );
         }
     }
@@ -79,16 +77,14 @@ impl Test {
     ///
     /// # Errors
     /// Fails if that level is not supported.
-    pub fn level(&self, source: &mut Recorded) -> Result<Option<Level>, Failure> {
+    pub fn level(&self, source: &mut Source) -> Result<Option<Level>, Failure> {
         let Some((names, origin)) = &self.settings.levels else {
-            notice(
-                source,
-                "the directory names no isolation level, so the strongest is checked, as Elle does; --level selects another",
+            source.notice("the directory names no isolation level, so the strongest is checked, as Elle does; --level selects another",
             );
             return Ok(None);
         };
         let level = levels::strongest(names, origin)?;
-        notice(source, format!("using the level {level}, from {origin}; --level selects another"));
+        source.notice(format!("using the level {level}, from {origin}; --level selects another"));
         Ok(Some(level))
     }
 
@@ -96,7 +92,7 @@ impl Test {
     ///
     /// Few logs have the model. Tests with Knossos begin with nil or with 0, so there the first result tells them apart.
     /// `packed` has the events of a history of registers.
-    pub fn initial(&self, packed: Option<&PackedEvents>, source: &mut Recorded) -> Option<Value> {
+    pub fn initial(&self, packed: Option<&PackedEvents>, source: &mut Source) -> Option<Value> {
         let (initial, origin) = match &self.settings.initial {
             Some(Value::Null) => return None,
             Some(initial) => (initial.clone(), "from :model in jepsen.log"),
@@ -108,22 +104,22 @@ impl Test {
             }
             None => return None,
         };
-        notice(source, format!("using the initial value {initial}, {origin}; --initial selects another"));
+        source.notice(format!("using the initial value {initial}, {origin}; --initial selects another"));
         Some(initial)
     }
 
     /// Gives the settings of the test's bank to the flags that were left out.
-    pub fn configure_bank(&self, args: &mut CheckArgs, source: &mut Recorded) {
-        if !args.checkers.iter().any(|name| name == properties::BANK) {
+    pub fn configure_bank(&self, check: &mut Check, source: &mut Source) {
+        if !check.checkers.iter().any(|name| name == properties::BANK) {
             return;
         }
-        if let (None, Some(total)) = (args.total, self.settings.total) {
-            args.total = Some(total);
-            notice(source, format!("using the total {total}, from :total-amount in jepsen.log"));
+        if let (None, Some(total)) = (check.total, self.settings.total) {
+            check.total = Some(total);
+            source.notice(format!("using the total {total}, from :total-amount in jepsen.log"));
         }
-        if self.settings.allows_negative_balances && !args.negative_balances {
-            args.negative_balances = true;
-            notice(source, "balances may be negative, from :negative-balances? in jepsen.log");
+        if self.settings.allows_negative_balances && !check.negative_balances {
+            check.negative_balances = true;
+            source.notice("balances may be negative, from :negative-balances? in jepsen.log");
         }
     }
 }

@@ -8,12 +8,12 @@ use std::path::Path;
 use anyhow::Context;
 use ordalia_checker::certificate::Refusal;
 use ordalia_checker::linearizable::{Examination, LinearizabilityChecker, Shrunk};
-use ordalia_checker::{Budget, Certificate, History, Verdict};
+use ordalia_checker::{Certificate, History, Verdict};
 use ordalia_history::edn::Keys;
 use ordalia_history::verdict::text::many;
 use ordalia_history::{Event, EventType, Value, edn, jsonl};
 
-use crate::streams::note;
+use super::Check;
 
 /// What helps if a proof is too large to be verified.
 pub const SMALLER_PROOFS: &str = "a proof needs all updates that share values with those of the violation, so unique values and \
@@ -31,13 +31,15 @@ pub struct CheckedHistory<'a> {
     pub history: &'a History,
     /// The result of the check.
     pub found: &'a Examination,
-    /// The limits for shrinking the failure.
-    pub budget: Budget,
+    /// The settings of the check, which name the files.
+    pub check: &'a Check,
 }
 
 impl CheckedHistory<'_> {
-    /// Writes the requested files. If a file has nothing to prove, this prints why, and is not an error.
-    pub fn write(&self, certificate: Option<&Path>, minimal: Option<&Path>) -> anyhow::Result<()> {
+    /// Writes the requested files. If a file has nothing to prove, this notes why, and is not an error.
+    pub fn write(&self) -> anyhow::Result<()> {
+        let certificate = self.check.certificate.as_deref();
+        let minimal = self.check.minimal.as_deref();
         if certificate.is_none() && minimal.is_none() {
             return Ok(());
         }
@@ -49,10 +51,10 @@ impl CheckedHistory<'_> {
             (Some(path), Some(shrunk)) => self.write_minimal(path, shrunk)?,
             (Some(path), None) => {
                 let verdict = self.found.judgement.valid;
-                note!(
-                    "ordalia: {} was not written: there is no failure to show, the verdict is {verdict}",
+                self.check.note(&format!(
+                    "{} was not written: there is no failure to show, the verdict is {verdict}",
                     path.display()
-                );
+                ));
             }
             _ => {}
         }
@@ -64,13 +66,13 @@ impl CheckedHistory<'_> {
         if self.found.judgement.valid != Verdict::Invalid {
             return None;
         }
-        self.checker.shrink(self.history, self.found.first_failure(self.history)?, &self.budget)
+        self.checker.shrink(self.history, self.found.first_failure(self.history)?, &self.check.budget())
     }
 
     fn write_certificate(&self, path: &Path, shrunk: Option<&Shrunk>) -> anyhow::Result<()> {
         let core = shrunk.map(|shrunk| &shrunk.proof);
         let unwritten = |reason: &dyn std::fmt::Display| {
-            note!("ordalia: {} was not written: {reason}", path.display());
+            self.check.note(&format!("{} was not written: {reason}", path.display()));
             Ok(())
         };
         let certificate = match Certificate::new(self.model, self.initial, self.history, self.found, core) {
@@ -80,7 +82,7 @@ impl CheckedHistory<'_> {
         match self.checker.verify(self.history, &certificate) {
             Ok(_) => {}
             Err(large @ Refusal::TooLarge(..)) => {
-                note!("ordalia: {}: {large}; {SMALLER_PROOFS}", path.display())
+                self.check.note(&format!("{}: {large}; {SMALLER_PROOFS}", path.display()))
             }
             Err(reason) => return unwritten(&reason),
         }
@@ -93,7 +95,7 @@ impl CheckedHistory<'_> {
         written(path, |out| events.iter().try_for_each(|event| write_event(path, out, event)))?;
         let few = &shrunk.shown().operations;
         let kind = if shrunk.shown().sound { "prove the failure" } else { "illustrate the failure" };
-        note!("ordalia: {} in {} {kind}", many(few.len(), "operation"), path.display());
+        self.check.note(&format!("{} in {} {kind}", many(few.len(), "operation"), path.display()));
         Ok(())
     }
 }

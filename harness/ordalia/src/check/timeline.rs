@@ -12,7 +12,7 @@ use ordalia_report::LinearizationPage;
 ///
 /// # Errors
 /// Fails if the file cannot be written.
-pub fn draw(
+pub fn write(
     (path, back): (&Path, Option<&str>),
     history_file: &Path,
     checker: &dyn LinearizabilityChecker,

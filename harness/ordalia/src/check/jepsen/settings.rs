@@ -12,7 +12,7 @@ use ordalia_history::Value;
 use super::Demands;
 use super::directory::{LOG, find};
 use super::results::Results;
-use crate::commands::check::levels;
+use crate::check::levels;
 
 /// The most bytes that are read of the log and of the results.
 const MAX_BYTES: u64 = 1 << 20;
@@ -128,7 +128,7 @@ mod tests {
     #[test]
     fn only_keys_of_the_test_itself_count() {
         assert_eq!(
-            of_map("{:args []\n :db\n {:kind 1\n  :total-amount 5}\n :total-amounts 3}"),
+            of_map("{:check []\n :db\n {:kind 1\n  :total-amount 5}\n :total-amounts 3}"),
             Settings::default()
         );
         assert_eq!(of_map("{:total-amount 100\n :rate 5}").total, Some(100));

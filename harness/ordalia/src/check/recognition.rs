@@ -4,13 +4,13 @@
 //! checked in several ways. For them the default is linearizability, but a test of Jepsen or Maelstrom gets the checker that
 //! these tools use, because such a system has usually promised no more.
 
+use crate::check::Source;
 use std::collections::BTreeSet;
 
-use ordalia::Catalog;
+use crate::Catalog;
 use ordalia_checker::properties::EtcdRequests;
-use ordalia_history::{Event, EventType, PackedEvents, Recorded, Value};
+use ordalia_history::{Event, EventType, PackedEvents, Value};
 
-use super::input::notice;
 use super::jepsen::Test;
 
 /// A checker, the sign of its histories in words, and a test for that sign.
@@ -87,7 +87,7 @@ struct Shape<'a> {
 }
 
 impl<'a> Shape<'a> {
-    fn new(source: &'a Recorded, test: Option<&Test>) -> Self {
+    fn new(source: &'a Source, test: Option<&Test>) -> Self {
         let is_weak = !test.is_some_and(Test::uses_knossos);
         let has_final_reads = source.reading.ignored.contains("final?");
         let mut shape = Self {
@@ -153,10 +153,10 @@ pub fn is_of_registers(events: &PackedEvents) -> bool {
 }
 
 /// The checker of a history, if it is recognised and the catalog has it. A notice gives the reason.
-pub fn checker(catalog: &Catalog, source: &mut Recorded, test: Option<&Test>) -> Option<String> {
+pub fn checker(catalog: &Catalog, source: &mut Source, test: Option<&Test>) -> Option<String> {
     let shape = Shape::new(source, test);
     let (name, why, _) = RULES.iter().find(|(_, _, applies)| applies(&shape))?;
     catalog.checkers().find(|checker| checker.name == *name)?;
-    notice(source, format!("using the checker {name}, because {why}; --checker or --model selects another"));
+    source.notice(format!("using the checker {name}, because {why}; --checker or --model selects another"));
     Some((*name).to_owned())
 }

@@ -5,8 +5,7 @@ use std::collections::BTreeMap;
 use ordalia_history::verdict::text::{abridge, count, many, one_line};
 use ordalia_history::{EventType, OpError, Operations};
 
-use crate::args::CheckArgs;
-use crate::streams::note;
+use crate::check::Check;
 
 #[derive(Default)]
 struct Tally {
@@ -23,22 +22,22 @@ impl Tally {
         }
     }
 
-    fn note(&self) {
+    fn note(&self, check: &Check) {
         let with_error: u64 = self.errors.values().map(|(number, _)| number).sum();
         let commonest = self.errors.values().max_by_key(|(number, _)| *number);
         if let Some((number, example)) = commonest.filter(|_| with_error > self.operations / 2) {
-            note!(
-                "ordalia: the most common error, in {} of {}, is {}",
+            check.note(&format!(
+                "the most common error, in {} of {}, is {}",
                 count(*number),
                 many(self.operations, "operation"),
                 abridge(&one_line(&example.to_string()), 200)
-            );
+            ));
         }
     }
 }
 
-/// Prints the most common error of the clients' operations, if most have an error.
-pub fn note_in(operations: Operations<'_>) {
+/// Notes the most common error of the clients' operations, if most have an error.
+pub fn note_in(check: &Check, operations: Operations<'_>) {
     let mut tally = Tally::default();
     operations.find(&mut |_, one| {
         if one.is_client() {
@@ -46,12 +45,12 @@ pub fn note_in(operations: Operations<'_>) {
         }
         false
     });
-    tally.note();
+    tally.note(check);
 }
 
 /// Like [`note_in`], for transactions. Their errors are not kept, so the file is read again, unless it is a pipe.
-pub fn note_in_file(args: &CheckArgs) {
-    let Some(Ok((events, _))) = args.file.is_file().then(|| args.reader().read_packed(&args.file)) else {
+pub fn note_in_file(check: &Check) {
+    let Some(Ok((events, _))) = check.file.is_file().then(|| check.reader().read_packed(&check.file)) else {
         return;
     };
     let mut tally = Tally::default();
@@ -60,5 +59,5 @@ pub fn note_in_file(args: &CheckArgs) {
     for event in completions {
         tally.add(event.error.as_ref());
     }
-    tally.note();
+    tally.note(check);
 }

@@ -1,6 +1,6 @@
 //! What a system may have promised instead of the property that was guessed from its operations.
 
-use ordalia::Catalog;
+use crate::Catalog;
 use ordalia_checker::properties::GlobalRevision;
 use ordalia_checker::{Checker as _, History, Verdict};
 use ordalia_history::Value;
@@ -8,7 +8,7 @@ use ordalia_history::Value;
 use self::Property::{Checker, Model};
 use super::hints::{MAX_EVENTS, budget};
 use super::loaded::Loaded;
-use super::make;
+use super::model::make;
 use super::properties::shares_revisions;
 
 #[derive(Clone, Copy)]

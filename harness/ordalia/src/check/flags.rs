@@ -3,14 +3,16 @@
 //! Every flag that was given is refused, unless one of the selected checkers claims it. [`Unclaimed::new`] names all fields of
 //! the arguments, so a new flag does not compile before it is listed there.
 
-use ordalia::Failure;
+use crate::Failure;
+use crate::check::Source;
 use ordalia_checker::transactions::{Isolation, Transactions};
 use ordalia_checker::{Checker, Inputs};
-use ordalia_history::{Format, Recorded, Setting, Value};
+use ordalia_history::{Format, Setting, Value};
 
-use super::input::notice;
+use super::model::has_proofs;
 use super::properties::{BANK, with_linearizable};
-use crate::args::{CheckArgs, ImportArgs};
+use super::settings::DEFAULT_HISTORY_BYTES;
+use crate::check::Check;
 
 ordalia_node::named! {
     /// A flag that only some checkers use.
@@ -50,15 +52,15 @@ impl Flag {
 struct Unclaimed(Vec<Flag>);
 
 impl Unclaimed {
-    fn new(args: &CheckArgs) -> Self {
+    fn new(check: &Check) -> Self {
         // The reader accounts for `import`. The other fields without a name here apply to every check.
-        let CheckArgs {
+        let Check {
             file: _,
             checkers: _,
             keys: _,
             html: _,
             level: _,
-            display: _,
+            observer: _,
             import: _,
             model,
             initial,
@@ -66,10 +68,11 @@ impl Unclaimed {
             negative_balances,
             algorithm,
             level_name,
-            limits,
+            check_time,
+            check_memory,
             certificate,
             minimal,
-        } = args;
+        } = check;
         let given = [
             (Flag::Model, model.is_some()),
             (Flag::Initial, initial.is_some()),
@@ -77,8 +80,8 @@ impl Unclaimed {
             (Flag::NegativeBalances, *negative_balances),
             (Flag::Algorithm, algorithm.is_some()),
             (Flag::Level, level_name.is_some()),
-            (Flag::TimeLimit, limits.check_time.is_some()),
-            (Flag::Memory, limits.check_memory.is_some_and(|bytes| !ImportArgs::raises_limit(bytes))),
+            (Flag::TimeLimit, check_time.is_some()),
+            (Flag::Memory, check_memory.is_some_and(|bytes| bytes <= DEFAULT_HISTORY_BYTES)),
             (Flag::Certificate, certificate.is_some()),
             (Flag::Minimal, minimal.is_some()),
         ];
@@ -102,25 +105,25 @@ impl Unclaimed {
 /// # Errors
 /// Fails if a flag has no effect.
 pub fn for_objects(
-    args: &CheckArgs,
+    check: &Check,
     model: Option<&str>,
     others: &[Box<dyn Checker>],
     initial: Option<&Value>,
 ) -> Result<(), Failure> {
     use Flag::*;
     if let (Some(model @ ("versioned-register" | "revision-register")), Some(word)) =
-        (model, &args.import.nil)
+        (model, &check.import.nil)
         && word.parse::<u64>().is_ok()
     {
         return Err(Failure::usage(format!("--nil {word} would also replace versions of the model {model}")));
     }
-    if args.certificate.is_some() && model.and_then(ordalia::programs::named).is_some() {
+    if check.certificate.is_some() && model.and_then(crate::programs::named).is_some() {
         return Err(Failure::usage(
             "--certificate needs a built-in model, because `history verify` runs no programs",
         ));
     }
-    let mut flags = Unclaimed::new(args);
-    let is_linearizable = with_linearizable(args);
+    let mut flags = Unclaimed::new(check);
+    let is_linearizable = with_linearizable(check);
     // Each model refuses an initial value and an algorithm that it does not have.
     flags.claim_if(is_linearizable, &[Model, Initial, Algorithm, TimeLimit, Memory]);
     flags.claim_if(is_linearizable && has_proofs(model), &[Certificate, Minimal]);
@@ -132,14 +135,9 @@ pub fn for_objects(
     }
     flags.refuse(&match model {
         Some(model) if others.is_empty() => format!("the model {model}"),
-        _ if args.checkers.is_empty() => "the checker linearizable".to_owned(),
-        _ => format!("--checker {}", args.checkers.join(",")),
+        _ if check.checkers.is_empty() => "the checker linearizable".to_owned(),
+        _ => format!("--checker {}", check.checkers.join(",")),
     })
-}
-
-/// Whether failures of a model can be shrunk and certified.
-pub fn has_proofs(model: Option<&str>) -> bool {
-    model != Some("barrier")
 }
 
 /// Checks the flags for a history of transactions.
@@ -147,13 +145,13 @@ pub fn has_proofs(model: Option<&str>) -> bool {
 /// # Errors
 /// Fails if a flag has no effect, or if another checker is selected too.
 pub fn for_transactions(
-    args: &CheckArgs,
+    check: &Check,
     history: &Transactions,
     format: Format,
     initial: Option<&Value>,
 ) -> Result<(), Failure> {
     use Flag::*;
-    if let Some(other) = args.checkers.iter().find(|name| *name != Isolation::NAME) {
+    if let Some(other) = check.checkers.iter().find(|name| *name != Isolation::NAME) {
         return Err(Failure::usage(format!("--checker {other} cannot be combined with an isolation level")));
     }
     if initial.is_some_and(Value::is_object) {
@@ -161,12 +159,12 @@ pub fn for_transactions(
             "an --initial for each key does not apply to isolation levels; see --model multi-register",
         ));
     }
-    let mut flags = Unclaimed::new(args);
+    let mut flags = Unclaimed::new(check);
     let has_lists = history.model() == "list-append";
     flags.claim_if(true, &[Level, TimeLimit, Memory, Certificate, Minimal]);
     // A history in which only nil was read is of both models.
     let is_of_both = has_lists == history.has_registers();
-    flags.claim_if(is_of_both || args.model.as_deref() == Some(history.model()), &[Model]);
+    flags.claim_if(is_of_both || check.model.as_deref() == Some(history.model()), &[Model]);
     // These formats define their initial value themselves.
     let has_registers = (history.has_registers() || !has_lists) && !format.has_only_sessions();
     flags.claim_if(has_registers || initial == Some(&Value::Null), &[Initial]);
@@ -180,11 +178,11 @@ pub fn for_transactions(
 ///
 /// # Errors
 /// Fails if another flag has changed nothing.
-pub fn for_reading(source: &mut Recorded) -> Result<(), Failure> {
+pub fn for_reading(source: &mut Source) -> Result<(), Failure> {
     for setting in std::mem::take(&mut source.reading.idle) {
         let why = why_idle(&setting);
         match setting {
-            Setting::Rename(..) | Setting::Nil(_) | Setting::Ignore(_) => notice(source, why),
+            Setting::Rename(..) | Setting::Nil(_) | Setting::Ignore(_) => source.notice(why),
             Setting::Map(..) | Setting::PlainKeys | Setting::Coerce => return Err(Failure::usage(why)),
         }
     }

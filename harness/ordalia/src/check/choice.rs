@@ -1,15 +1,14 @@
 //! Chooses the model for a history: the given one, or the one that its operations fit.
 
-use ordalia::Failure;
+use crate::Failure;
 use ordalia_checker::linearizable::{MODELS, ModelInfo, Words};
 use ordalia_checker::transactions::Isolation;
 use ordalia_checker::{Judgement, TestVerdict, Verdict};
 use ordalia_history::{Operation, Operations, Outcome};
 
 use super::alternatives;
-use super::transactions::is_model;
-use crate::args::CheckArgs;
-use crate::streams::note;
+use super::model::is_of_transactions;
+use crate::check::Check;
 
 /// The model for histories without operations. Their verdict is unknown with every model.
 const FOR_EMPTY: &str = "cas-register";
@@ -18,16 +17,16 @@ const FOR_EMPTY: &str = "cas-register";
 ///
 /// # Errors
 /// Fails if the flags contradict each other.
-pub fn as_transactions(args: &CheckArgs) -> Result<Option<bool>, Failure> {
-    let has_level = args.level.is_some() || args.checkers.iter().any(|name| name == Isolation::NAME);
-    match args.model.as_deref() {
-        Some(model) if has_level && !is_model(model) => Err(Failure::usage(format!(
+pub fn as_transactions(check: &Check) -> Result<Option<bool>, Failure> {
+    let has_level = check.level.is_some() || check.checkers.iter().any(|name| name == Isolation::NAME);
+    match check.model.as_deref() {
+        Some(model) if has_level && !is_of_transactions(model) => Err(Failure::usage(format!(
             "isolation levels need the model list-append or rw-register, found {model}"
         ))),
-        Some(model) => Ok(Some(is_model(model))),
+        Some(model) => Ok(Some(is_of_transactions(model))),
         None => Ok((has_level
-            || !args.checkers.is_empty()
-            || args.initial.as_ref().is_some_and(|each| each.contains(['=', '{'])))
+            || !check.checkers.is_empty()
+            || check.initial.as_ref().is_some_and(|each| each.contains(['=', '{'])))
         .then_some(has_level)),
     }
 }
@@ -63,13 +62,13 @@ fn reads_only_pairs(operations: Operations<'_>) -> bool {
         && operations.find(&mut |_, one| is_result(one)).is_some()
 }
 
-/// The model for a history. If none is given, it is guessed from the operations, and printed.
+/// The model for a history. If none is given, it is guessed from the operations, and noted.
 ///
 /// # Errors
 /// Fails if no model is given, and the operations fit none or several.
-pub fn model(named: Option<&str>, operations: Operations<'_>) -> Result<String, Failure> {
-    if let Some(named) = named {
-        return Ok(named.to_owned());
+pub fn model(check: &Check, operations: Operations<'_>) -> Result<String, Failure> {
+    if let Some(named) = &check.model {
+        return Ok(named.clone());
     }
     let words = Words::new(operations);
     if words.names().is_empty() {
@@ -79,9 +78,9 @@ pub fn model(named: Option<&str>, operations: Operations<'_>) -> Result<String, 
     let fitting = fitting_models(&words);
     match fitting[..] {
         [one] => {
-            note!(
-                "ordalia: using the model {one}, guessed from the operations {names}; --model selects another"
-            );
+            check.note(&format!(
+                "using the model {one}, guessed from the operations {names}; --model selects another"
+            ));
             Ok(one.to_owned())
         }
         [] => Err(Failure::usage(no_model(&words))),

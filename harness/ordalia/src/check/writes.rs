@@ -1,17 +1,17 @@
 //! What the writes to registers have returned. Models do not look at it, but it may be the value that was replaced.
 
+use crate::check::Source;
 use std::collections::{HashMap, HashSet};
 use std::mem::discriminant;
 use std::path::Path;
 
+use crate::Failure;
 use anyhow::anyhow;
-use ordalia::Failure;
 use ordalia_checker::History;
 use ordalia_history::verdict::text::value;
-use ordalia_history::{Operation, Operations, Outcome, Recorded, Value};
+use ordalia_history::{Operation, Operations, Outcome, Value};
 
 use super::appends;
-use super::input::notice;
 use super::results::has_result;
 
 /// The models in which a write returns nothing, and that have `swap`.
@@ -42,7 +42,7 @@ pub fn interpret(
     file: &Path,
     history: &mut History,
     initial: Option<&Value>,
-    source: &mut Recorded,
+    source: &mut Source,
 ) -> Result<(), Failure> {
     appends::interpret(&mut history.operations, initial, source);
     let ok = || history.operations.iter().filter(|one| one.outcome == Outcome::Ok);
@@ -70,9 +70,7 @@ pub fn interpret(
         for write in history.operations.iter_mut().filter(is_swap) {
             write.f = "swap".into();
         }
-        notice(
-            source,
-            "writes return values that were written before, so each is checked as a swap, which returns the value that it replaces",
+        source.notice("writes return values that were written before, so each is checked as a swap, which returns the value that it replaces",
         );
         return Ok(());
     }

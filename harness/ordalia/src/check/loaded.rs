@@ -2,14 +2,15 @@
 //!
 //! The check of linearizability takes either form. A packed history needs a tenth of the memory, and much less time.
 
+use crate::check::Source;
 use std::borrow::Cow;
 
-use ordalia::Failure;
+use crate::Failure;
 use ordalia_checker::History;
-use ordalia_history::{EventType, Head, Operations, PackedEvents, PackedHistory, Recorded, Value};
+use ordalia_history::{EventType, Head, Operations, PackedEvents, PackedHistory, Value};
 
 use super::{any_initial, input, keys, properties, ties};
-use crate::args::CheckArgs;
+use crate::check::Check;
 
 pub enum Loaded {
     Listed(History),
@@ -19,26 +20,28 @@ pub enum Loaded {
 impl Loaded {
     /// Pairs the events of a file. They are in `source`, unless they are still packed.
     pub fn new(
-        args: &CheckArgs,
+        check: &Check,
         packed: Option<PackedEvents>,
-        source: &mut Recorded,
+        source: &mut Source,
         initial: Option<&Value>,
     ) -> Result<Self, Failure> {
         match packed {
-            Some(events) if needs_lists(args, &events, source, initial) => unpack(args, &events, source)?,
+            Some(events) if needs_lists(check, &events, source, initial) => {
+                input::unpack(check, &events, source)?
+            }
             Some(events) => {
-                let history =
-                    PackedHistory::new(events).map_err(|error| input::unpaired(&args.file, source, error))?;
+                let history = PackedHistory::new(events)
+                    .map_err(|error| input::unpaired(&check.file, source, error))?;
                 if !history.has_keys_in_completions() {
                     return Ok(Self::Packed(history));
                 }
-                unpack(args, history.events(), source)?;
+                input::unpack(check, history.events(), source)?;
             }
             None => {}
         }
-        properties::allow_completions_only(args, source)?;
-        let mut history = input::history(&args.file, source, initial)?;
-        keys::keep(&mut history.operations, &args.keys, source)?;
+        properties::allow_completions_only(check, source)?;
+        let mut history = input::history(check, source, initial)?;
+        keys::keep(&mut history.operations, &check.keys, source)?;
         Ok(Self::Listed(history))
     }
 
@@ -78,13 +81,13 @@ impl Loaded {
     ///
     /// # Errors
     /// Fails if they need more memory than a history may take.
-    pub fn listed_mut(&mut self, args: &CheckArgs, source: &Recorded) -> Result<&mut History, Failure> {
+    pub fn listed_mut(&mut self, check: &Check, source: &Source) -> Result<&mut History, Failure> {
         match self {
             Self::Listed(history) => Ok(history),
             Self::Packed(history) => {
-                input::demand_room(&args.file, &args.reader(), history.events(), source)?;
+                input::require_room(check, history.events(), source)?;
                 *self = Self::Listed(history.unpack());
-                self.listed_mut(args, source)
+                self.listed_mut(check, source)
             }
         }
     }
@@ -105,17 +108,12 @@ impl Loaded {
     }
 }
 
-/// Puts packed events into their source.
-pub fn unpack(args: &CheckArgs, events: &PackedEvents, source: &mut Recorded) -> Result<(), Failure> {
-    input::unpack(&args.file, &args.reader(), events, source)
-}
-
 /// Whether something will need the history as lists anyway, or will change its events before they are paired.
-fn needs_lists(args: &CheckArgs, events: &PackedEvents, source: &Recorded, initial: Option<&Value>) -> bool {
-    args.checkers.iter().any(|name| name != properties::LINEARIZABLE)
-        || [&args.html, &args.certificate, &args.minimal].into_iter().any(Option::is_some)
-        || !args.keys.is_empty()
-        || any_initial::is_asked(args)
+fn needs_lists(check: &Check, events: &PackedEvents, source: &Source, initial: Option<&Value>) -> bool {
+    check.checkers.iter().any(|name| name != super::LINEARIZABLE)
+        || [&check.html, &check.certificate, &check.minimal].into_iter().any(Option::is_some)
+        || !check.keys.is_empty()
+        || any_initial::is_asked(check)
         || initial.is_some_and(|initial| source.may_have_unknown_reads(events, initial))
         || !events.heads().any(|head| head.process.is_client() && head.kind == EventType::Invoke)
 }

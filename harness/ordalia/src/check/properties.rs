@@ -1,31 +1,27 @@
 //! The properties other than linearizability that `--checker` selects.
 
+use crate::check::Source;
 use std::collections::BTreeMap;
 
-use ordalia::Catalog;
-use ordalia::Failure;
-use ordalia::programs::{self, OwnChecker};
+use crate::Catalog;
+use crate::Failure;
+use crate::programs::{self, OwnChecker};
 use ordalia_checker::linearizable::Progress;
 use ordalia_checker::properties::{Bank, EtcdRequests};
-use ordalia_checker::{Budget, Checker, Judgement, TestVerdict, Verdict};
+use ordalia_checker::{Budget, Checker, History, Judgement, TestVerdict, Verdict};
 use ordalia_history::verdict::text::many;
-use ordalia_history::{Operations, Recorded, Value};
+use ordalia_history::{Operations, Value};
 use ordalia_store::plan::unknown;
 
-use super::input::notice;
-use super::loaded::Loaded;
-use crate::args::CheckArgs;
-use crate::streams::note;
-
-/// The only checker with models and algorithms.
-pub const LINEARIZABLE: &str = "linearizable";
+use super::model::LINEARIZABLE;
+use crate::check::Check;
 
 /// The only checker with a total.
 pub const BANK: &str = "bank";
 
 /// Whether linearizability is to be checked.
-pub fn with_linearizable(args: &CheckArgs) -> bool {
-    args.checkers.is_empty() || args.checkers.iter().any(|name| name == LINEARIZABLE)
+pub fn with_linearizable(check: &Check) -> bool {
+    check.checkers.is_empty() || check.checkers.iter().any(|name| name == LINEARIZABLE)
 }
 
 /// Whether a model takes the revisions of its keys from one counter, and a history has several keys. Then it is not enough to
@@ -41,20 +37,17 @@ pub fn shares_revisions(model: &str, operations: Operations<'_>) -> bool {
 }
 
 /// Says what the checkers have let pass, although a user may expect them to fail it.
-pub fn note_limits(verdict: &TestVerdict, source: &mut Recorded) {
+pub fn note_limits(verdict: &TestVerdict, source: &mut Source) {
     let stale =
         verdict.checkers.get("set-full").and_then(|judgement| judgement.details.get("stale_count")?.as_u64());
     if let Some(stale @ 1..) = stale {
         let elements = many(stale, "element");
-        notice(
-            source,
-            format!(
-                "set-full allows the stale reads of {elements}; --checker set-full-linearizable does not"
-            ),
-        );
+        source.notice(format!(
+            "set-full allows the stale reads of {elements}; --checker set-full-linearizable does not"
+        ));
     }
     if verdict.checkers.contains_key(EtcdRequests::NAME) {
-        notice(source, "the watches, the compactions and the defragmentations of a report are not checked");
+        source.notice("the watches, the compactions and the defragmentations of a report are not checked");
     }
 }
 
@@ -74,16 +67,16 @@ const TIMELESS: [&str; 8] = [
 ///
 /// # Errors
 /// Fails if a selected checker needs the real invocations.
-pub fn allow_completions_only(args: &CheckArgs, recorded: &mut Recorded) -> Result<(), Failure> {
+pub fn allow_completions_only(check: &Check, recorded: &mut Source) -> Result<(), Failure> {
     if !recorded.invent_invocations() {
         return Ok(());
     }
-    if with_linearizable(args) || args.checkers.iter().any(|name| !TIMELESS.contains(&name.as_str())) {
-        let location = recorded.lines.location(&args.file, 0);
+    if with_linearizable(check) || check.checkers.iter().any(|name| !TIMELESS.contains(&name.as_str())) {
+        let location = recorded.lines.location(&check.file, 0);
         let others = TIMELESS.join(", ");
         return Err(anyhow::anyhow!("{location}: expected an invocation for each operation, found only completions; if each record has both of its times, name them with --map call=NAME,return=NAME. Completions alone are enough for --checker {others}").into());
     }
-    note!("ordalia: there are only completions, which is enough for {}", args.checkers.join(", "));
+    check.note(&format!("there are only completions, which is enough for {}", check.checkers.join(", ")));
     Ok(())
 }
 
@@ -93,7 +86,7 @@ pub fn allow_completions_only(args: &CheckArgs, recorded: &mut Recorded) -> Resu
 /// Fails if there is no checker of that name. The message lists all names.
 pub fn named(
     catalog: &Catalog,
-    args: &CheckArgs,
+    check: &Check,
     initial: Option<&Value>,
 ) -> Result<Vec<Box<dyn Checker>>, Failure> {
     let names = || std::iter::once(LINEARIZABLE).chain(catalog.checkers().map(|checker| checker.name));
@@ -104,18 +97,18 @@ pub fn named(
         let info = catalog.checkers().find(|checker| checker.name == name);
         let info = info.ok_or_else(|| Failure::usage(unknown("checker", name, names())))?;
         Ok(match name.as_str() {
-            BANK => Box::new(Bank { total: args.total, allow_negative: args.negative_balances }),
+            BANK => Box::new(Bank { total: check.total, allow_negative: check.negative_balances }),
             _ => (info.make)(initial.unwrap_or(&Value::Null)),
         })
     };
-    args.checkers.iter().filter(|name| *name != LINEARIZABLE).map(make).collect()
+    check.checkers.iter().filter(|name| *name != LINEARIZABLE).map(make).collect()
 }
 
 /// Runs the checkers. After an interrupt their judgements are unknown.
 pub fn judge(
     checkers: &[Box<dyn Checker>],
     budget: &Budget,
-    history: &Loaded,
+    history: &History,
     progress: &Progress,
 ) -> TestVerdict {
     let mut verdict = TestVerdict { valid: Verdict::Valid, ..TestVerdict::compose(BTreeMap::new()) };
@@ -125,7 +118,7 @@ pub fn judge(
             judgement.unknown("interrupted", "the check was interrupted");
             judgement
         } else {
-            checker.check(&history.listed(), budget)
+            checker.check(history, budget)
         };
         verdict.add(checker.name(), judgement);
     }

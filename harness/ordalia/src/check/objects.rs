@@ -1,32 +1,32 @@
-//! `ordalia check` for a history of operations on objects.
+//! Judges a history of operations on objects.
 
+use crate::check::Source;
+use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Instant;
 
-use ordalia::Catalog;
-use ordalia::Failure;
+use crate::Catalog;
+use crate::Failure;
 use ordalia_checker::linearizable::{Examination, LinearizabilityChecker, Progress};
 use ordalia_checker::properties::GlobalRevision;
-use ordalia_checker::{Checker, Scope, TestVerdict, Verdict, wording};
+use ordalia_checker::{Checker, History, Scope, TestVerdict, Verdict, wording};
 use ordalia_history::verdict::message;
-use ordalia_history::{Dropped, Numbering, PackedEvents, Recorded, Value};
+use ordalia_history::{Dropped, Numbering, PackedEvents, Value};
 
 use super::jepsen::Test;
 use super::loaded::Loaded;
+use super::proof::CheckedHistory;
 use super::renumber::renumber;
 use super::ties::Order;
 use super::{
-    account, alternatives, any_initial, choice, draw, errors, flags, hints, input, make, observation, output,
-    progress, properties, report, results, writes,
+    Checked, Outcomes, Phase, Subject, alternatives, any_initial, choice, errors, flags, hints, input,
+    model::make, observation, properties, report, results, timeline, writes,
 };
-use crate::args::CheckArgs;
-use crate::commands::proof::CheckedHistory;
-use crate::exit::Outcome;
-use crate::streams::note;
+use crate::check::Check;
 
 /// The selected checkers, and what they need.
 struct Checks<'a> {
-    args: &'a CheckArgs,
+    check: &'a Check,
     initial: Option<&'a Value>,
     /// The name of the model and its checker, if linearizability is checked.
     linearizable: Option<(String, Box<dyn LinearizabilityChecker>)>,
@@ -50,67 +50,66 @@ impl Found {
     }
 }
 
-/// Checks the events of a file, and prints the verdict. They are in their source, unless they are still packed.
+/// Checks the events of a file. They are in their source, unless they are still packed.
 /// `is_guessed` says that the user has named neither a model nor a checker.
-pub fn check(
+pub fn judge(
     catalog: &Catalog,
-    args: &CheckArgs,
+    check: &Check,
     test: Option<&Test>,
     initial: Option<&Value>,
     is_guessed: bool,
-    (packed, mut source): (Option<PackedEvents>, Recorded),
-) -> Outcome {
-    let others = properties::named(catalog, args, initial)?;
-    flags::for_objects(args, args.model.as_deref(), &others, initial)?;
-    if args.total.is_none() && others.iter().any(|checker| checker.name() == properties::BANK) {
-        input::notice(
-            &mut source,
-            "the total of the bank is taken from the first read; --total gives the true one",
-        );
+    packed: Option<PackedEvents>,
+    mut source: Source,
+) -> Result<Checked, Failure> {
+    let others = properties::named(catalog, check, initial)?;
+    flags::for_objects(check, check.model.as_deref(), &others, initial)?;
+    if check.total.is_none() && others.iter().any(|checker| checker.name() == properties::BANK) {
+        source.notice("the total of the bank is taken from the first read; --total gives the true one");
     }
     let uses_sessions = others.iter().any(|checker| checker.inputs().sessions);
     if uses_sessions {
-        input::demand_plain_sessions(&source)?;
+        input::require_plain_sessions(&source)?;
     }
-    let mut history = Loaded::new(args, packed, &mut source, initial)?;
+    let mut history = Loaded::new(check, packed, &mut source, initial)?;
     if others.iter().all(|checker| checker.scope() == Scope::Clients) {
         source.reading.drop_records(Dropped::NoClient, history.events_of_nodes());
     }
-    let lacks_model = args.model.is_none() && args.checkers.is_empty();
+    let lacks_model = check.model.is_none() && check.checkers.is_empty();
     let guessed_from = is_guessed.then_some(catalog);
-    let outcomes = account::Outcomes::new(history.operations());
-    let has_report = test.is_some() || !properties::with_linearizable(args);
+    let outcomes = Outcomes::new(history.operations());
+    let has_report = test.is_some() || !properties::with_linearizable(check);
     let mut verdict = match lacks_model
         .then(|| choice::too_little(history.operations(), test.is_some()))
         .flatten()
     {
         Some(unknown) => {
-            let html = args.html.as_ref().filter(|_| !has_report);
-            for path in html.into_iter().chain(&args.certificate).chain(&args.minimal) {
-                note!("ordalia: {} was not written: the model is unknown", path.display());
+            let html = check.html.as_ref().filter(|_| !has_report);
+            for path in html.into_iter().chain(&check.certificate).chain(&check.minimal) {
+                check.note(&format!("{} was not written: the model is unknown", path.display()));
             }
             unknown
         }
         None => {
-            let checks = Checks { has_report, guessed_from, ..Checks::new(args, initial, others, &history)? };
+            let checks =
+                Checks { has_report, guessed_from, ..Checks::new(check, initial, others, &history)? };
             let has_writes =
                 uses_sessions || checks.model().is_some_and(|model| writes::MODELS.contains(&model));
             if has_writes && writes::have_results(history.operations()) {
-                writes::interpret(&args.file, history.listed_mut(args, &source)?, initial, &mut source)?;
+                writes::interpret(&check.file, history.listed_mut(check, &source)?, initial, &mut source)?;
             }
             let recorded = history.operations().len();
-            if any_initial::is_asked(args) {
-                checks.assume_any_initial(history.listed_mut(args, &source)?, &mut source)?;
+            if any_initial::is_asked(check) {
+                checks.assume_any_initial(history.listed_mut(check, &source)?, &mut source)?;
             }
             let mut verdict = checks.judge(&mut history, &source)?;
             if let Some(model) = checks.model() {
-                let is_of_test = test.is_some() || !input::has_ties(&args.file);
+                let is_of_test = test.is_some() || !input::has_ties(&check.file);
                 results::require_checked(model, history.operations(), is_of_test, &mut source, &mut verdict);
-                if !is_of_test && ordalia::programs::named(model).is_none() {
+                if !is_of_test && crate::programs::named(model).is_none() {
                     results::require_no_arguments(
                         model,
                         history.operations(),
-                        &args.import.ignored,
+                        &check.import.ignored,
                         &mut verdict,
                     );
                 }
@@ -118,46 +117,30 @@ pub fn check(
             observation::require(history.operations(), history.operations().len() - recorded, verdict)
         }
     };
-    hints::add_to_properties(guessed_from, &history, &mut verdict);
+    hints::add_to_properties(check, guessed_from, &history, &mut verdict);
     properties::note_limits(&verdict, &mut source);
     if verdict.valid == Verdict::Unknown {
-        errors::note_in(history.operations());
+        errors::note_in(check, history.operations());
     }
     if let Some(test) = &test {
         test.demands.judge(history.operations(), &mut verdict);
-    }
-    if let Some(test) = &test {
         test.compare(verdict.valid, &mut source);
     }
     if has_report && let Loaded::Listed(history) = history {
-        report::write(catalog, args, test, (history, &source), &verdict)?;
+        report::write(catalog, check, test, (history, &source), &verdict)?;
     }
-    print(args, &verdict, outcomes, &source)
-}
-
-fn print(args: &CheckArgs, verdict: &TestVerdict, outcomes: account::Outcomes, source: &Recorded) -> Outcome {
-    if args.display.json {
-        let mut json = serde_json::to_value(verdict)?;
-        json["outcomes"] = serde_json::to_value(outcomes)?;
-        account::print_json(json, source)?;
-    } else {
-        output::print(verdict, args)?;
-        account::print(source)?;
-        let linearizable = verdict.checkers.get(properties::LINEARIZABLE);
-        outcomes.print(linearizable.and_then(|judgement| judgement.details.get("operations")?.as_u64()))?;
-    }
-    Ok(Some(verdict.valid))
+    Ok(Checked { verdict, subject: Subject::Objects(outcomes), source: source.recorded })
 }
 
 impl<'a> Checks<'a> {
     fn new(
-        args: &'a CheckArgs,
+        check: &'a Check,
         initial: Option<&'a Value>,
         others: Vec<Box<dyn Checker>>,
         history: &Loaded,
     ) -> Result<Self, Failure> {
         let mut checks = Self {
-            args,
+            check,
             initial,
             linearizable: None,
             others,
@@ -165,11 +148,11 @@ impl<'a> Checks<'a> {
             has_report: false,
             guessed_from: None,
         };
-        if properties::with_linearizable(args) {
-            let model = choice::model(args.model.as_deref(), history.operations())?;
-            flags::for_objects(args, Some(&model), &checks.others, initial)?;
-            let checker = make(&model, initial, args.algorithm())?;
-            if args.checkers.is_empty() && properties::shares_revisions(&model, history.operations()) {
+        if properties::with_linearizable(check) {
+            let model = choice::model(check, history.operations())?;
+            flags::for_objects(check, Some(&model), &checks.others, initial)?;
+            let checker = make(&model, initial, check.algorithm())?;
+            if check.checkers.is_empty() && properties::shares_revisions(&model, history.operations()) {
                 checks.others.push(Box::new(GlobalRevision));
             }
             checks.linearizable = Some((model, checker));
@@ -182,45 +165,39 @@ impl<'a> Checks<'a> {
     }
 
     /// Gives each key the initial value that fits it, as `--initial any` asks.
-    fn assume_any_initial(
-        &self,
-        history: &mut ordalia_checker::History,
-        source: &mut Recorded,
-    ) -> Result<(), Failure> {
+    fn assume_any_initial(&self, history: &mut History, source: &mut Source) -> Result<(), Failure> {
         match &self.linearizable {
             Some((model, checker)) if any_initial::supports(model, history) => {
-                input::notice(
-                    source,
-                    "the initial value that fits each key counts as a write by the process initial",
-                );
-                any_initial::assume(history, &mut source.numbering, checker.as_ref(), &self.args.budget())
+                source
+                    .notice("the initial value that fits each key counts as a write by the process initial");
+                any_initial::assume(history, &mut source.numbering, checker.as_ref(), &self.check.budget())
             }
             _ => Err(Failure::usage(any_initial::NEEDS)),
         }
     }
 
     /// Checks a history, and writes the requested files. Events are named as in the file.
-    fn judge(&self, history: &mut Loaded, source: &Recorded) -> Result<TestVerdict, Failure> {
+    fn judge(&self, history: &mut Loaded, source: &Source) -> Result<TestVerdict, Failure> {
         let mut found = self.examine(history);
         // Less order can only help, so it matters only for a history that is invalid.
-        let is_in_doubt = found.verdict() == Verdict::Invalid && input::has_ties(&self.args.file);
+        let is_in_doubt = found.verdict() == Verdict::Invalid && input::has_ties(&self.check.file);
         let untied = is_in_doubt.then(|| history.untied()).flatten();
         let mut for_report = None;
         let numbering = match untied {
             Some(order) => {
                 let tied = std::mem::replace(history, history.reordered(&order));
-                for_report = Some(tied).filter(|_| self.args.html.is_some());
+                for_report = Some(tied).filter(|_| self.check.html.is_some());
                 found = self.examine_untied(history, &order, &found);
                 &source.numbering.reordered(order.former)
             }
             None => &source.numbering,
         };
-        self.demand_working_programs()?;
+        self.require_working_programs()?;
         let mut verdict = found.others;
         if let Some(mut examination) = found.linearizable {
             self.explain(history, numbering, &mut examination)?;
-            self.demand_working_programs()?;
-            verdict.add(properties::LINEARIZABLE, examination.judgement);
+            self.require_working_programs()?;
+            verdict.add(super::LINEARIZABLE, examination.judgement);
         }
         self.qualify(&mut verdict, source);
         for judgement in verdict.checkers.values_mut() {
@@ -233,23 +210,29 @@ impl<'a> Checks<'a> {
     }
 
     /// Fails as wrong usage if a model or a checker of the user has failed.
-    fn demand_working_programs(&self) -> Result<(), Failure> {
+    fn require_working_programs(&self) -> Result<(), Failure> {
         let of_model = self.linearizable.as_ref().and_then(|(_, checker)| checker.failure());
         let failure = of_model.or_else(|| self.others.iter().find_map(|checker| checker.failure()));
         failure.map_or(Ok(()), |why| Err(Failure::usage(why)))
     }
 
-    /// Runs all checkers, and displays the progress. An interrupt ends the check.
+    /// Runs all checkers. An interrupt ends the check.
     fn examine(&self, history: &Loaded) -> Found {
-        let budget = self.args.budget();
+        let budget = self.check.budget();
         let linearizable = self.linearizable.as_ref().map(|(_, checker)| {
-            let _display = progress::Display::start(Arc::clone(&self.progress), self.args.display.plain);
+            let _display = self.check.observer.enter(Phase::Linearizability(&self.progress));
             let started = Instant::now();
             let mut examination = checker.examine_operations(history.operations(), &budget, &self.progress);
             examination.judgement.detail("seconds", started.elapsed().as_secs_f64());
             examination
         });
-        Found { linearizable, others: properties::judge(&self.others, &budget, history, &self.progress) }
+        // A packed history is unpacked only if another checker needs that.
+        let listed = if self.others.is_empty() {
+            Cow::Owned(History { events: Vec::new(), operations: Vec::new() })
+        } else {
+            history.listed()
+        };
+        Found { linearizable, others: properties::judge(&self.others, &budget, &listed, &self.progress) }
     }
 
     /// Checks again without the order that equal times gave. `tied` is what was found with that order.
@@ -282,7 +265,7 @@ impl<'a> Checks<'a> {
         numbering: &Numbering,
         examination: &mut Examination,
     ) -> Result<(), Failure> {
-        let (Some((model, checker)), Self { args, initial, .. }) = (&self.linearizable, self) else {
+        let (Some((model, checker)), Self { check, initial, .. }) = (&self.linearizable, self) else {
             return Ok(());
         };
         let checker = checker.as_ref();
@@ -294,8 +277,8 @@ impl<'a> Checks<'a> {
         {
             judgement.detail("other_models", choice::other_models(model, history.operations()));
         }
-        let is_built_in = ordalia::programs::named(model).is_none();
-        let hints = if judgement.valid == Verdict::Invalid && !any_initial::is_asked(args) && is_built_in {
+        let is_built_in = crate::programs::named(model).is_none();
+        let hints = if judgement.valid == Verdict::Invalid && !any_initial::is_asked(check) && is_built_in {
             let alternative =
                 self.guessed_from.and_then(|catalog| alternatives::hint(catalog, model, history, initial));
             hints::for_model(history, model, initial).into_iter().chain(alternative).collect()
@@ -303,31 +286,30 @@ impl<'a> Checks<'a> {
             Vec::new()
         };
         for hint in &hints {
-            note!("ordalia: {hint}");
+            check.note(hint);
         }
         if !hints.is_empty() {
             judgement.detail("hints", &hints);
         }
         // The history is packed only if no file is to be written.
         let Loaded::Listed(history) = history else { return Ok(()) };
-        let checked =
-            CheckedHistory { model, initial, checker, history, found: examination, budget: args.budget() };
-        checked.write(args.certificate.as_deref(), args.minimal.as_deref())?;
-        if let Some(path) = &args.html {
-            let timeline = report::timeline(path);
+        let checked = CheckedHistory { model, initial, checker, history, found: examination, check };
+        checked.write()?;
+        if let Some(path) = &check.html {
+            let beside = report::timeline(path);
             let back = report::address(path);
             let place = if self.has_report {
-                (timeline.as_path(), Some(back.as_str()))
+                (beside.as_path(), Some(back.as_str()))
             } else {
                 (path.as_path(), None)
             };
-            draw::draw(place, &args.file, checker, history, numbering, examination, &hints)?;
+            timeline::write(place, &check.file, checker, history, numbering, examination, &hints)?;
         }
         Ok(())
     }
 
     /// Adds what the file does not say to the judgements.
-    fn qualify(&self, verdict: &mut TestVerdict, source: &Recorded) {
+    fn qualify(&self, verdict: &mut TestVerdict, source: &Source) {
         for checker in
             self.others.iter().filter(|checker| checker.inputs().sessions && source.reading.lacks_processes)
         {

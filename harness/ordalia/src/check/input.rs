@@ -1,27 +1,27 @@
 //! Reads a history as transactions, or as the operations of objects.
 
+use crate::check::Source;
 use std::path::Path;
 
+use crate::Failure;
 use anyhow::anyhow;
-use ordalia::Failure;
 use ordalia_checker::History;
 use ordalia_checker::transactions::{Assumptions, Builder, Transactions};
 use ordalia_history::verdict::text::{many, value};
 use ordalia_history::{
-    Dropped, Event, Import, Outcome, PackedEvents, PairError, ReadError, Recorded, Streamed, Value, too_large,
+    Dropped, Event, Outcome, PackedEvents, PairError, ReadError, Recorded, Streamed, Value, too_large,
 };
 
-use super::{flags, keys};
-use crate::streams::note;
+use super::{Check, flags, keys};
 
 /// The number of client events that are searched for a transaction, to guess the kind of a history.
 const LOOKED_AT: usize = 200;
 
 pub enum Input {
     /// The transactions, and all that is known about their file apart from its events.
-    Transactions(Box<Transactions>, Recorded),
+    Transactions(Box<Transactions>, Source),
     /// The events, and all else that is known about their file.
-    Events(PackedEvents, Recorded),
+    Events(PackedEvents, Source),
 }
 
 /// Whether an event is a transaction in Elle's form. Those of Knossos have `read` and `write`, and use multi-register.
@@ -41,20 +41,15 @@ fn failure(error: ReadError) -> Failure {
     }
 }
 
-fn tell(file: &Path, recorded: &Recorded) {
+/// Notes what the reader has repaired or ignored.
+fn observed(check: &Check, recorded: Recorded) -> Source {
     for notice in &recorded.notices {
-        note!("ordalia: {notice}");
+        check.note(notice);
     }
     if recorded.torn_tail {
-        note!("ordalia: the last line of {} is incomplete and is ignored", file.display());
+        check.note(&format!("the last line of {} is incomplete and is ignored", check.file.display()));
     }
-}
-
-/// Prints something about the way in which a file is read, and keeps it for the JSON output.
-pub fn notice(source: &mut Recorded, text: impl Into<String>) {
-    let text = text.into();
-    note!("ordalia: {text}");
-    source.notices.push(text);
+    Source { recorded, observer: check.observer.clone() }
 }
 
 /// Whether events with equal times may have happened in any order. The history of a run has them in their true order.
@@ -63,15 +58,15 @@ pub fn has_ties(file: &Path) -> bool {
 }
 
 /// The initial value that a file implies for registers and keys, if the user has named none.
-pub fn implied_initial(source: &mut Recorded, model: Option<&str>, import: &Import) -> Option<Value> {
-    let applies = import.nil.is_none() && model.is_none_or(|model| super::writes::MODELS.contains(&model));
-    let initial = source.initial.clone().filter(|_| applies)?;
-    notice(
-        source,
-        format!(
-            "using the initial value {initial}, which Go writes for a missing value; --initial selects another"
-        ),
-    );
+pub fn implied_initial(check: &Check, source: &mut Source) -> Option<Value> {
+    let has_registers = check.model.as_deref().is_none_or(|model| super::writes::MODELS.contains(&model));
+    if check.import.nil.is_some() || !has_registers {
+        return None;
+    }
+    let initial = source.initial.clone()?;
+    source.notice(format!(
+        "using the initial value {initial}, which Go writes for a missing value; --initial selects another"
+    ));
     Some(initial)
 }
 
@@ -79,7 +74,7 @@ pub fn implied_initial(source: &mut Recorded, model: Option<&str>, import: &Impo
 ///
 /// # Errors
 /// Fails if an unused field may hold the sessions.
-pub fn demand_plain_sessions(source: &Recorded) -> Result<(), Failure> {
+pub fn require_plain_sessions(source: &Source) -> Result<(), Failure> {
     source.reading.session_candidate.as_ref().map_or(Ok(()), |name| {
         Err(Failure::usage(format!(
             "the unused field {name} looks like a session, and the verdict depends on sessions; use --map process={name}, or --ignore {name}"
@@ -87,46 +82,28 @@ pub fn demand_plain_sessions(source: &Recorded) -> Result<(), Failure> {
     })
 }
 
-/// Reads all events, and prints what was repaired or ignored.
-pub fn recorded(file: &Path, import: &Import) -> Result<Recorded, Failure> {
-    let recorded = import.read(file).map_err(failure)?;
-    tell(file, &recorded);
-    Ok(recorded)
-}
-
-/// Reads all events like [`recorded`], and leaves them packed.
-fn packed(file: &Path, import: &Import) -> Result<(PackedEvents, Recorded), Failure> {
-    let (events, recorded) = import.read_packed(file).map_err(failure)?;
-    tell(file, &recorded);
-    Ok((events, recorded))
+/// Reads all events.
+pub fn read_events(check: &Check) -> Result<Source, Failure> {
+    let recorded = check.reader().read(&check.file).map_err(failure)?;
+    Ok(observed(check, recorded))
 }
 
 /// Checks that packed events may be unpacked.
 ///
 /// # Errors
 /// Fails if they would need more memory than a history may take.
-pub fn demand_room(
-    file: &Path,
-    import: &Import,
-    events: &PackedEvents,
-    source: &Recorded,
-) -> Result<(), Failure> {
-    let most = import.most_bytes.unwrap_or(u64::MAX);
-    let Some(beyond) = events.first_beyond(most) else { return Ok(()) };
-    Err(anyhow!("{}: {}", source.lines.location(file, beyond), too_large(most)).into())
+pub fn require_room(check: &Check, events: &PackedEvents, source: &Source) -> Result<(), Failure> {
+    let max_bytes = check.max_history_bytes();
+    let Some(beyond) = events.first_beyond(max_bytes) else { return Ok(()) };
+    Err(anyhow!("{}: {}", source.lines.location(&check.file, beyond), too_large(max_bytes)).into())
 }
 
 /// Puts packed events into their source.
 ///
 /// # Errors
 /// Fails if they would need more memory than a history may take.
-pub fn unpack(
-    file: &Path,
-    import: &Import,
-    events: &PackedEvents,
-    source: &mut Recorded,
-) -> Result<(), Failure> {
-    demand_room(file, import, events, source)?;
+pub fn unpack(check: &Check, events: &PackedEvents, source: &mut Source) -> Result<(), Failure> {
+    require_room(check, events, source)?;
     source.events = events.iter().collect();
     Ok(())
 }
@@ -137,24 +114,15 @@ pub fn unpaired(file: &Path, source: &Recorded, error: PairError) -> Failure {
 }
 
 /// Reads a history as transactions or as operations on objects. If `as_transactions` is `None`, the kind is guessed.
+/// Without `guesses_keys`, no value is taken for a key with a value, unless the file or a flag says so.
 pub fn read(
-    file: &Path,
-    import: &Import,
+    check: &Check,
     as_transactions: Option<bool>,
     initial: Option<&Value>,
+    guesses_keys: bool,
 ) -> Result<Input, Failure> {
-    read_keys(file, import, as_transactions, initial, (&[], true))
-}
-
-/// Like [`read`]. Of transactions, only the micro-operations on these keys are kept, unless there are none. Without
-/// `guesses_keys`, no value is taken for a key with a value, unless the file or a flag says so.
-pub fn read_keys(
-    file: &Path,
-    import: &Import,
-    as_transactions: Option<bool>,
-    initial: Option<&Value>,
-    (keys, guesses_keys): (&[String], bool),
-) -> Result<Input, Failure> {
+    let file = check.file.as_path();
+    let keys = &check.keys;
     let builder = || {
         Builder::assuming(Assumptions {
             initial: initial.cloned().unwrap_or_default(),
@@ -165,15 +133,15 @@ pub fn read_keys(
     if as_transactions != Some(false)
         && keys.is_empty()
         && (file.is_file() || file.is_dir())
-        && let Some(input) = streamed(file, import, builder(), as_transactions.is_some())?
+        && let Some(input) = streamed(check, builder(), as_transactions.is_some())?
     {
         return Ok(input);
     }
-    let (mut events, mut recorded) = packed(file, import)?;
+    let (mut events, recorded) = check.reader().read_packed(file).map_err(failure)?;
+    let mut recorded = observed(check, recorded);
     flags::for_reading(&mut recorded)?;
     if guesses_keys && events.split_evident_keys() {
-        notice(
-            &mut recorded,
+        recorded.notice(
             "each value begins with a key, so the keys are checked independently, as with --plain-keys",
         );
     }
@@ -186,7 +154,7 @@ pub fn read_keys(
     }) {
         return Ok(Input::Events(events, recorded));
     }
-    unpack(file, import, &events, &mut recorded)?;
+    unpack(check, &events, &mut recorded)?;
     keys::keep_steps(&mut recorded, keys)?;
     let history = builder()
         .finish_with(&recorded.events)
@@ -195,24 +163,20 @@ pub fn read_keys(
     Ok(transactions(history, recorded))
 }
 
-fn transactions(mut history: Transactions, mut source: Recorded) -> Input {
+fn transactions(mut history: Transactions, mut source: Source) -> Input {
     history.numbering = source.numbering.clone();
     history.has_sessions = !source.reading.lacks_processes;
-    source.reading.drop_records(Dropped::NoTransaction, history.ignored / source.events_per_record());
+    let records = history.ignored / source.events_per_record();
+    source.reading.drop_records(Dropped::NoTransaction, records);
     Input::Transactions(Box::new(history), source)
 }
 
 /// Reads transactions without keeping their events, which take fifty times the memory. `None` if the file has none, or if
 /// sorting or splitting its events may help.
-fn streamed(
-    file: &Path,
-    import: &Import,
-    mut builder: Builder,
-    mut is_certain: bool,
-) -> Result<Option<Input>, Failure> {
+fn streamed(check: &Check, mut builder: Builder, mut is_certain: bool) -> Result<Option<Input>, Failure> {
     let mut seen = 0;
-    let most = import.most_bytes.unwrap_or(u64::MAX);
-    let read = import.stream(file, &mut |streamed| {
+    let most = check.max_history_bytes();
+    let read = check.reader().stream(&check.file, &mut |streamed| {
         let streamed = match streamed {
             Streamed::MicroOps(event, steps) if !is_certain => {
                 Streamed::Event(Event { value: steps.to_value(), ..event })
@@ -232,8 +196,8 @@ fn streamed(
         }
     });
     match read {
-        Ok(mut recorded) if is_certain && !recorded.has_whole_operations => {
-            tell(file, &recorded);
+        Ok(recorded) if is_certain && !recorded.has_whole_operations => {
+            let mut recorded = observed(check, recorded);
             flags::for_reading(&mut recorded)?;
             Ok(Some(transactions(builder.finish(), recorded)))
         }
@@ -243,14 +207,13 @@ fn streamed(
 }
 
 /// Takes the events out of a file, and pairs them.
-pub fn history(file: &Path, recorded: &mut Recorded, initial: Option<&Value>) -> Result<History, Failure> {
+pub fn history(check: &Check, recorded: &mut Recorded, initial: Option<&Value>) -> Result<History, Failure> {
+    let file = check.file.as_path();
     let initial = initial.unwrap_or(&Value::Null);
     let unknown_reads = recorded.forget_unknown_reads(initial);
     if unknown_reads > 0 {
-        note!(
-            "ordalia: the initial value is {initial}, so the result of {} of nil counts as unknown, as in Knossos; after a write it would not",
-            many(unknown_reads, "read")
-        );
+        check.note(&format!("the initial value is {initial}, so the result of {} of nil counts as unknown, as in Knossos; after a write it would not",
+            many(unknown_reads, "read")));
     }
     let mut history = History::new(std::mem::take(&mut recorded.events))
         .map_err(|error| unpaired(file, recorded, error))?;

@@ -2,12 +2,12 @@
 //!
 //! Either shows the whole state. So such an append is checked as a cas from the value before it to the value after it.
 
+use crate::check::Source;
 use std::collections::HashSet;
 
-use ordalia_history::{Operation, Outcome, Recorded, Value};
+use ordalia_history::{Operation, Outcome, Value};
 use serde_json::json;
 
-use super::input::notice;
 use super::results::has_result;
 
 /// The value before an append whose result does not end with its argument.
@@ -58,7 +58,7 @@ fn returned(operations: &[Operation]) -> Option<Returned> {
 }
 
 /// Turns the appends into cas operations if they return values of their keys.
-pub fn interpret(operations: &mut [Operation], initial: Option<&Value>, source: &mut Recorded) {
+pub fn interpret(operations: &mut [Operation], initial: Option<&Value>, source: &mut Source) {
     let Some(returned) = returned(operations) else {
         return;
     };
@@ -82,5 +82,5 @@ pub fn interpret(operations: &mut [Operation], initial: Option<&Value>, source: 
         operation.f = "cas".into();
     }
     let which = if returned == Returned::Before { "before" } else { "after" };
-    notice(source, format!("appends return the value {which} them, so each is checked as a cas"));
+    source.notice(format!("appends return the value {which} them, so each is checked as a cas"));
 }

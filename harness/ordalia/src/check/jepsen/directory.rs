@@ -4,9 +4,8 @@ use std::fs::File;
 use std::io::{Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 
-use ordalia::Failure;
-
-use crate::streams::note;
+use crate::Failure;
+use crate::check::Check;
 
 /// The files with the operations of a test, the most complete one first. The log is the only one if the test has crashed.
 const HISTORIES: [&str; 3] = ["history.edn", "history.txt", LOG];
@@ -35,7 +34,8 @@ pub(super) fn find(directory: &Path, name: &str) -> Option<PathBuf> {
 ///
 /// # Errors
 /// Fails if the path is a link to a test that is missing, or if a test has no history that can be read.
-pub fn history_file(path: &Path) -> Result<PathBuf, Failure> {
+pub fn history_file(check: &Check) -> Result<PathBuf, Failure> {
+    let path = check.file.as_path();
     let latest = path.join("latest");
     let is_store = latest.is_symlink() && !HISTORIES.iter().any(|name| find(path, name).is_some());
     let directory = if is_store { &latest } else { path };
@@ -55,7 +55,7 @@ pub fn history_file(path: &Path) -> Result<PathBuf, Failure> {
     // A test without operations has an empty history.
     let empty = || HISTORIES.iter().map(|name| directory.join(name)).find(|file| file.is_file());
     if let Some(file) = file.or_else(empty) {
-        note!("ordalia: reading {}", file.display());
+        check.note(&format!("reading {}", file.display()));
         return Ok(file);
     }
     refuse_binary(directory)?;

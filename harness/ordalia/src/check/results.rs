@@ -1,11 +1,11 @@
 //! A history does not pass while a model ignores arguments or results, such as the revision of a write or whether a delete found its key.
 
+use crate::check::Source;
 use ordalia_checker::{TestVerdict, Verdict};
 use ordalia_history::verdict::{message, wording};
-use ordalia_history::{Operation, Operations, Outcome, Recorded, Value};
+use ordalia_history::{Operation, Operations, Outcome, Value};
 
-use super::input::notice;
-use super::properties::LINEARIZABLE;
+use super::model::LINEARIZABLE;
 use super::writes;
 
 /// Models, and the operations whose results they do not look at.
@@ -50,12 +50,10 @@ fn first_unchecked<'a>(operations: Operations<'a>, f: &str) -> Option<&'a Operat
 }
 
 /// Says that the result true was not taken for "the element was new" or "the key was there", as many libraries mean it.
-fn note_acknowledgements(operations: Operations<'_>, f: &str, source: &mut Recorded) {
+fn note_acknowledgements(operations: Operations<'_>, f: &str, source: &mut Source) {
     let may_report_a_change = ["add", "remove", "delete"].contains(&f);
     if may_report_a_change && operations.find_result(&[f], &|operation| operation.output == true).is_some() {
-        notice(
-            source,
-            format!(
+        source.notice(format!(
                 "the result true of {f} counts as an acknowledgement, and not as a claim that the state has changed"
             ),
         );
@@ -68,7 +66,7 @@ pub fn require_checked(
     model: &str,
     operations: Operations<'_>,
     is_of_test: bool,
-    source: &mut Recorded,
+    source: &mut Source,
     verdict: &mut TestVerdict,
 ) {
     let Some((_, names)) = UNCHECKED.iter().find(|(models, _)| models.contains(&model)) else {
@@ -86,7 +84,7 @@ pub fn require_checked(
             continue;
         };
         if is_of_test {
-            notice(source, format!("the results of {f} are not checked, because the model {model} has none"));
+            source.notice(format!("the results of {f} are not checked, because the model {model} has none"));
             continue;
         }
         let completion = source.numbering.number(first.complete_index.unwrap_or(first.invoke_index));

@@ -1,6 +1,6 @@
 //! The names of isolation levels: ours, and those of Elle that are not supported.
 
-use ordalia::Failure;
+use crate::Failure;
 use ordalia_checker::transactions::Level;
 
 use super::unsupported::Unsupported;

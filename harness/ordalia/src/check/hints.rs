@@ -2,16 +2,17 @@
 
 use std::time::Duration;
 
-use ordalia::Catalog;
+use crate::Catalog;
 use ordalia_checker::properties::GlobalRevision;
 use ordalia_checker::{Budget, History, TestVerdict, Verdict};
 use ordalia_history::{Numbering, Operation, Outcome, Value, coerce, replace_by_nil};
 use ordalia_store::plan::Command;
 
+use super::Check;
 use super::loaded::Loaded;
-use super::properties::{BANK, LINEARIZABLE};
-use super::{alternatives, any_initial, make};
-use crate::streams::note;
+use super::model::LINEARIZABLE;
+use super::properties::BANK;
+use super::{alternatives, any_initial, model::make};
 
 /// The longest history, in events, that is copied and checked again to try a hint.
 pub(super) const MAX_EVENTS: usize = 500_000;
@@ -43,7 +44,12 @@ pub fn for_model(history: &Loaded, model: &str, initial: Option<&Value>) -> Vec<
 
 /// Adds hints to the invalid judgements of checkers other than linearizability. `guessed_from` has the weaker checkers, if the
 /// user has not asked for these ones.
-pub fn add_to_properties(guessed_from: Option<&Catalog>, history: &Loaded, verdict: &mut TestVerdict) {
+pub fn add_to_properties(
+    check: &Check,
+    guessed_from: Option<&Catalog>,
+    history: &Loaded,
+    verdict: &mut TestVerdict,
+) {
     let is_linearizable = verdict.checkers.get(LINEARIZABLE).is_some_and(|one| one.valid == Verdict::Valid);
     let properties = verdict.checkers.iter_mut().filter(|(name, _)| *name != LINEARIZABLE);
     for (name, judgement) in properties.filter(|(_, one)| one.valid == Verdict::Invalid) {
@@ -61,7 +67,7 @@ pub fn add_to_properties(guessed_from: Option<&Catalog>, history: &Loaded, verdi
             guessed_from.and_then(|catalog| alternatives::hint(catalog, name, history, None))
         };
         if let Some(hint) = hint {
-            note!("ordalia: {hint}");
+            check.note(&hint);
             judgement.detail("hints", [hint]);
         }
     }

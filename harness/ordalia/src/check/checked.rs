@@ -1,0 +1,57 @@
+//! The result of a check.
+
+use ordalia_checker::TestVerdict;
+use ordalia_history::{Operations, Outcome, Recorded};
+use serde::Serialize;
+
+/// The result of [`Check::run`](super::Check::run).
+#[derive(Debug)]
+pub struct Checked {
+    /// The judgements of all checkers. They name events as the file does.
+    pub verdict: TestVerdict,
+    /// What was checked.
+    pub subject: Subject,
+    /// How the file was read, with the notices about that. The events are not kept.
+    pub source: Recorded,
+}
+
+/// The kind of history that was checked.
+#[derive(Clone, Copy, Debug)]
+pub enum Subject {
+    /// Operations on objects.
+    Objects(Outcomes),
+    /// Transactions.
+    Transactions {
+        /// True if real time can be judged.
+        has_invocations: bool,
+        /// True if the order of sessions can be judged.
+        has_sessions: bool,
+    },
+    /// Nothing, because the isolation level is not supported.
+    Unsupported,
+}
+
+/// How the operations of clients have ended.
+#[derive(Clone, Copy, Debug, Default, Serialize)]
+pub struct Outcomes {
+    /// The number of operations that succeeded.
+    pub ok: u64,
+    /// The number of operations that certainly had no effect.
+    pub fail: u64,
+    /// The number of operations with an unknown outcome.
+    pub info: u64,
+}
+
+impl Outcomes {
+    pub(super) fn new(operations: Operations<'_>) -> Self {
+        let mut outcomes = Self::default();
+        for (.., outcome) in operations.briefs().filter(|(process, ..)| process.is_client()) {
+            match outcome {
+                Outcome::Ok => outcomes.ok += 1,
+                Outcome::Fail => outcomes.fail += 1,
+                Outcome::Info => outcomes.info += 1,
+            }
+        }
+        outcomes
+    }
+}

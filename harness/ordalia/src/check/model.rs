@@ -1,0 +1,48 @@
+//! The names of models, and their checkers.
+
+use ordalia_checker::linearizability_checker;
+use ordalia_checker::linearizable::LinearizabilityChecker;
+use ordalia_history::Value;
+
+use crate::Failure;
+use crate::programs::{self, OwnModel};
+
+/// The name of the only checker with models and algorithms.
+pub const LINEARIZABLE: &str = "linearizable";
+
+/// The models of transactions, each with a description. One checker judges both, and their mix.
+pub const TRANSACTION_MODELS: [(&str, &str); 2] = [
+    ("list-append", "transactions that append to lists and read them, judged by --level"),
+    ("rw-register", "transactions that write unique values and read them, judged by --level"),
+];
+
+/// True if this is the name of a model of transactions.
+pub fn is_of_transactions(name: &str) -> bool {
+    TRANSACTION_MODELS.iter().any(|(known, _)| *known == name)
+}
+
+/// True if failures of a model can be shrunk and certified.
+pub fn has_proofs(model: Option<&str>) -> bool {
+    model != Some("barrier")
+}
+
+/// The checker of a model, which is built in or a program.
+pub fn make(
+    model: &str,
+    initial: Option<&Value>,
+    algorithm: &str,
+) -> Result<Box<dyn LinearizabilityChecker>, Failure> {
+    let Some(program) = programs::named(model) else {
+        return linearizability_checker(model, initial, algorithm)
+            .map_err(|error| Failure::usage(error.to_string()));
+    };
+    if initial.is_some() {
+        return Err(Failure::usage(
+            "--initial needs a built-in model; a program names its own initial state",
+        ));
+    }
+    if algorithm != "auto" {
+        return Err(Failure::usage("--algorithm needs a built-in model"));
+    }
+    Ok(Box::new(OwnModel::new(program)))
+}

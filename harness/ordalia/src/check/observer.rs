@@ -1,0 +1,71 @@
+//! How a caller follows a check.
+
+use std::any::Any;
+use std::fmt;
+use std::ops::{Deref, DerefMut};
+use std::sync::Arc;
+
+use ordalia_checker::linearizable::Progress;
+use ordalia_history::Recorded;
+
+/// A part of a check that may take long.
+#[derive(Clone, Copy)]
+pub enum Phase<'a> {
+    /// The file is read.
+    Reading,
+    /// Transactions are checked.
+    Isolation,
+    /// Linearizability is checked. [`Progress::interrupt`] ends the check with an unknown verdict.
+    Linearizability(&'a Arc<Progress>),
+}
+
+/// Is told what a check does. The check itself prints nothing.
+pub trait Observer {
+    /// Receives an assumption of the check, such as a guessed model, or a hint for the user.
+    fn note(&self, _text: &str) {}
+
+    /// Is called when a phase begins. The returned guard is dropped when the phase ends.
+    fn enter(&self, _phase: Phase<'_>) -> Box<dyn Any> {
+        Box::new(())
+    }
+}
+
+impl fmt::Debug for dyn Observer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Observer")
+    }
+}
+
+/// An observer that ignores everything.
+pub(super) struct Silent;
+
+impl Observer for Silent {}
+
+/// What is known about a file that was read, with the observer of its check.
+pub(super) struct Source {
+    pub recorded: Recorded,
+    pub observer: Arc<dyn Observer>,
+}
+
+impl Source {
+    /// Reports something about the way in which the file is read, and keeps it with the result.
+    pub fn notice(&mut self, text: impl Into<String>) {
+        let text = text.into();
+        self.observer.note(&text);
+        self.recorded.notices.push(text);
+    }
+}
+
+impl Deref for Source {
+    type Target = Recorded;
+
+    fn deref(&self) -> &Recorded {
+        &self.recorded
+    }
+}
+
+impl DerefMut for Source {
+    fn deref_mut(&mut self) -> &mut Recorded {
+        &mut self.recorded
+    }
+}

@@ -1,0 +1,121 @@
+//! The steps of a check: validate the settings, read the file, and judge its transactions or its objects.
+
+use ordalia_checker::transactions::Level;
+use ordalia_history::{PackedEvents, Recorded, Setting, Value};
+
+use super::input::{self, Input};
+use super::jepsen::{self, Test};
+use super::model::make;
+use super::{
+    Check, Checked, Phase, Source, any_initial, choice, flags, levels, objects, properties, recognition,
+    transactions, unsupported,
+};
+use crate::{Catalog, Failure, programs};
+
+impl Check {
+    /// Checks the history, and writes the requested files. `catalog` has the checkers other than linearizability and isolation.
+    ///
+    /// # Errors
+    /// Fails with [`Failure::Usage`] if a setting is unknown or has no effect, or if the model cannot be guessed. Fails
+    /// otherwise if the file cannot be read as a history, or if a file cannot be written.
+    pub fn run(&self, catalog: &Catalog) -> Result<Checked, Failure> {
+        // The check fills in the settings that follow from the file and its directory.
+        let mut check = self.clone();
+        read_and_judge(catalog, &mut check).or_else(unsupported::as_unknown)
+    }
+
+    /// Reads all events of the history, and judges nothing. With `keeps_plain_keys`, the caller has a use of its own for
+    /// `--plain-keys`, so that flag need not change how the file is read.
+    ///
+    /// # Errors
+    /// Fails if the file cannot be read as a history, or if a setting of the reader has no effect.
+    pub fn read(&self, keeps_plain_keys: bool) -> Result<Recorded, Failure> {
+        let mut check = self.clone();
+        check.file = jepsen::history_file(self)?;
+        let mut source = input::read_events(&check)?;
+        if keeps_plain_keys {
+            source.reading.idle.retain(|setting| *setting != Setting::PlainKeys);
+        }
+        flags::for_reading(&mut source)?;
+        Ok(source.recorded)
+    }
+}
+
+fn read_and_judge(catalog: &Catalog, check: &mut Check) -> Result<Checked, Failure> {
+    // Errors in the settings are reported before a large file is read, as far as they do not depend on it.
+    check.level = check.level_name.as_deref().map(levels::named).transpose()?;
+    let has_any_initial = any_initial::is_asked(check);
+    let initial = if has_any_initial { None } else { check.initial_value()? };
+    let initial = initial.as_ref();
+    let mut as_transactions = choice::as_transactions(check)?;
+    any_initial::check_flags(check, as_transactions)?;
+    let others = properties::named(catalog, check, initial)?;
+    if as_transactions == Some(false) {
+        if let Some(model) = &check.model {
+            make(model, initial, check.algorithm())?;
+        }
+        flags::for_objects(check, check.model.as_deref(), &others, initial)?;
+    }
+    if has_any_initial {
+        as_transactions = Some(false);
+    }
+
+    check.file = jepsen::history_file(check)?;
+    let test = Test::new(check);
+    // The names of the user's own operations say nothing about their values.
+    let has_programs = check.model.iter().chain(&check.checkers).any(|name| programs::named(name).is_some());
+    let reading = check.observer.enter(Phase::Reading);
+    let input = input::read(check, as_transactions, initial, !has_programs)?;
+    drop(reading);
+
+    match input {
+        Input::Transactions(history, mut source) => {
+            flags::for_transactions(check, &history, source.format, initial)?;
+            if let (None, Some(test)) = (check.level, &test) {
+                check.level = test.level(&mut source)?.filter(|level| *level != Level::STRICT);
+            }
+            let _checking = check.observer.enter(Phase::Isolation);
+            transactions::judge(catalog, check, test.as_ref(), &history, source)
+        }
+        Input::Events(events, source) => {
+            judge_objects(catalog, check, test.as_ref(), initial, events, source)
+        }
+    }
+}
+
+/// Chooses the checkers and the initial value that the user has left open, and judges the objects.
+fn judge_objects(
+    catalog: &Catalog,
+    check: &mut Check,
+    test: Option<&Test>,
+    initial: Option<&Value>,
+    events: PackedEvents,
+    mut source: Source,
+) -> Result<Checked, Failure> {
+    let is_guessed = check.model.is_none() && check.checkers.is_empty() && !any_initial::is_asked(check);
+    let packed = if is_guessed && !recognition::is_of_registers(&events) {
+        input::unpack(check, &events, &mut source)?;
+        drop(events);
+        check.checkers.extend(recognition::checker(catalog, &mut source, test));
+        None
+    } else {
+        Some(events)
+    };
+    if let Some(test) = test {
+        test.configure_bank(check, &mut source);
+    }
+
+    // A given initial value comes first, then that of the test's directory, then that of the file's format.
+    let mut implied = None;
+    if check.initial.is_none() {
+        if let Some(test) = test
+            && check.checkers.is_empty()
+        {
+            implied = test.initial(packed.as_ref(), &mut source);
+        }
+        if implied.is_none() {
+            implied = input::implied_initial(check, &mut source);
+        }
+    }
+    objects::judge(catalog, check, test, initial.or(implied.as_ref()), is_guessed, packed, source)
+}

@@ -1,0 +1,159 @@
+//! Judges a history of transactions.
+
+use crate::check::Source;
+use std::io::Write;
+use std::path::Path;
+use std::time::Instant;
+
+use crate::{Catalog, Failure};
+use ordalia_checker::transactions::{Analysis, Isolation, Level, Order, Transactions};
+use ordalia_checker::{Judgement, TestVerdict, Verdict};
+use ordalia_history::verdict::text::many;
+use ordalia_history::{EventType, Format, Value};
+
+use super::jepsen::Test;
+use super::proof::{write_event, written};
+use super::renumber::renumber;
+use super::{Checked, Subject, errors, input, report};
+use crate::check::Check;
+
+/// The isolation level to check. In formats that have only sessions, a level includes the order of sessions.
+pub fn level_in(check: &Check, format: Format) -> Level {
+    let given = check.level.unwrap_or(Level::STRICT);
+    let effective = if format.has_only_sessions() { given.with_sessions() } else { given };
+    if effective != given {
+        check.note(&format!("for the tools of this format, {given} includes the order of sessions; here that is called {effective}"));
+    }
+    effective
+}
+
+/// Checks the isolation level, and writes the requested files.
+pub fn judge(
+    catalog: &Catalog,
+    check: &Check,
+    test: Option<&Test>,
+    history: &Transactions,
+    mut source: Source,
+) -> Result<Checked, Failure> {
+    if check.model.is_none() {
+        check.note(&format!(
+            "using the model {}, because of the micro-operations of its transactions",
+            history.model()
+        ));
+    }
+    let level = level_in(check, source.format);
+    let begun = Instant::now();
+    if level.1 == Order::Session || level.1 == Order::RealTime && !history.has_invocations {
+        input::require_plain_sessions(&source)?;
+    }
+    let analysis = Analysis::new(history, level, &check.budget());
+    let mut judgement = analysis.judgement();
+    judgement.detail("seconds", begun.elapsed().as_secs_f64());
+    if level.1 == Order::RealTime && !history.has_invocations {
+        without_real_time(check, analysis.level, &mut judgement);
+    }
+    if check.initial.is_none()
+        && history.model() == "rw-register"
+        && judgement.kinds().contains(&"garbage-read")
+    {
+        check.note("hint: if all keys have a value at first, name it, as in --initial 0");
+    }
+    note_timestamps(check, history, &source);
+    let number = |name: &str| judgement.details.get(name).and_then(Value::as_u64).unwrap_or(0);
+    if judgement.valid == Verdict::Unknown && number("committed") <= number("transactions") / 2 {
+        errors::note_in_file(check);
+    }
+    renumber(&mut judgement, &source.numbering);
+    write_files(check, check.html.as_deref().filter(|_| test.is_none()), &analysis, &judgement)?;
+    let mut verdict = TestVerdict::compose([(Isolation::NAME.to_owned(), judgement)].into());
+    if let Some(test) = test.filter(|test| check.html.is_some() || test.demands.availability.is_some()) {
+        // The events were not kept, because most checks do not need them.
+        let mut again = check.reader().read(&check.file)?;
+        let events = input::history(check, &mut again, None)?;
+        test.demands.judge((&events.operations).into(), &mut verdict);
+        report::write(catalog, check, Some(test), (events, &source), &verdict)?;
+    }
+    if let Some(test) = &test {
+        test.compare(verdict.valid, &mut source);
+    }
+    let subject = Subject::Transactions {
+        has_invocations: history.has_invocations,
+        has_sessions: history.has_sessions,
+    };
+    Ok(Checked { verdict, subject, source: source.recorded })
+}
+
+/// Says that only a weaker level was analysed. That is not enough if the user has asked for real time.
+fn without_real_time(check: &Check, analysed: Level, judgement: &mut Judgement) {
+    let why = format!("there are no invocations, so real time cannot be judged, only {analysed}");
+    let Some(asked) = check.level else {
+        check.note(&why);
+        return;
+    };
+    judgement.unknown("unsupported-level", why);
+    // A violation is one of the level that was analysed, but what stays unknown is the level that was asked for.
+    if judgement.valid == Verdict::Unknown {
+        judgement.detail("level", asked.to_string());
+    }
+}
+
+/// Says which commit timestamps are missing, or could be used.
+fn note_timestamps(check: &Check, history: &Transactions, source: &Source) {
+    let is_timestamp = |name: &&String| {
+        let name = name.to_lowercase();
+        let rest = name.replacen("committed", "", 1).replacen("commit", "", 1);
+        let rest = rest.trim_matches(|letter: char| !letter.is_alphanumeric());
+        let words = ["ts", "time", "order", "version", "seq", "index", "lsn", "rev"];
+        name.contains("commit")
+            && (["", "at", "id", "no"].contains(&rest) || words.iter().any(|word| rest.contains(word)))
+    };
+    match (history.writers_without_timestamp(), source.reading.ignored.iter().find(is_timestamp)) {
+        (Some(count @ 1..), _) => check.note(&format!(
+            "there is no commit timestamp for {}; their writes may come in any order",
+            many(count, "committed writer")
+        )),
+        (None, Some(name)) => check.note(&format!(
+            "hint: if the field {name} orders the writes of each key, use --map commit={name}"
+        )),
+        _ => {}
+    }
+}
+
+fn write_files(
+    check: &Check,
+    html: Option<&Path>,
+    analysis: &Analysis<'_>,
+    judgement: &Judgement,
+) -> anyhow::Result<()> {
+    let unwritten = |path: &Path| {
+        check.note(&format!("{} was not written: the verdict is {}", path.display(), judgement.valid))
+    };
+    if let Some(path) = html {
+        written(path, |out| {
+            out.write_all(
+                ordalia_report::isolation_page(&check.file.display().to_string(), judgement).as_bytes(),
+            )
+        })?;
+    }
+    match check
+        .certificate
+        .as_ref()
+        .map(|path| (path, analysis.certificate().filter(|_| judgement.valid != Verdict::Unknown)))
+    {
+        Some((path, Some(certificate))) => {
+            written(path, |out| Ok(serde_json::to_writer(out, &certificate)?))?
+        }
+        Some((path, None)) => unwritten(path),
+        None => {}
+    }
+    match check.minimal.as_ref().map(|path| (path, analysis.minimal())) {
+        Some((path, Some(events))) => {
+            written(path, |out| events.iter().try_for_each(|event| write_event(path, out, event)))?;
+            let count = events.iter().filter(|event| event.kind != EventType::Invoke).count();
+            check.note(&format!("{} has the anomaly in {}", path.display(), many(count, "transaction")));
+        }
+        Some((path, None)) => unwritten(path),
+        None => {}
+    }
+    Ok(())
+}
