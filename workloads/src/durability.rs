@@ -8,11 +8,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_checker::wording::{OfKey, at, by_key, describe, events, of_key, wrong};
 use ordalia_checker::{
-    Budget, Checker, CheckerInfo, Findings, Judgement, Measured, Metric, Stats, Unit, View, message,
+    Budget, Checker, CheckerInfo, Findings, Judgement, Measured, Metric, Unit, View, message,
 };
 use ordalia_generator::generators::{self, ClientGenerator};
 use ordalia_generator::{Completion, Generator, Op, Reply, Thread, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, Operation, Outcome, Value};
+use ordalia_judge::Stats;
 use ordalia_node::Body;
 use ordalia_vocabulary::kv::{CRITICAL, Guarantee, KvRequest, Qualified};
 use serde_json::json;

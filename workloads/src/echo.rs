@@ -1,9 +1,10 @@
 //! `echo`, as defined by Maelstrom: every answer equals its request.
 
 use ordalia_checker::wording::{expected, found};
-use ordalia_checker::{Budget, Checker, CheckerInfo, Judgement, Stats, Verdict, View, message, wording};
+use ordalia_checker::{Budget, Checker, CheckerInfo, Judgement, Verdict, View, message, wording};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::{Outcome, Value};
+use ordalia_judge::Stats;
 use ordalia_node::Body;
 use serde::{Deserialize, Serialize};
 

@@ -10,11 +10,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_checker::wording::listed;
 use ordalia_checker::{
-    Budget, Checker, CheckerInfo, Judgement, Measured, Metric, Stats, Unit, Verdict, View, message, models,
-    wording,
+    Budget, Checker, CheckerInfo, Judgement, Measured, Metric, Unit, Verdict, View, message, models, wording,
 };
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::{Operation, Outcome, Value};
+use ordalia_judge::Stats;
 use ordalia_node::{Body, ErrorCode};
 use ordalia_vocabulary::leader::{LeaderAnswer, LeaderRequest};
 use serde_json::json;

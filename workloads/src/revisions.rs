@@ -9,11 +9,12 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use ordalia_checker::Checker;
 use ordalia_checker::properties::Watch;
-use ordalia_checker::{Checker, Stats};
 use ordalia_generator::generators::{self, ClientGenerator};
 use ordalia_generator::{Completion, Generator, Op, Reply, Thread, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, Value};
+use ordalia_judge::Stats;
 use ordalia_node::{Body, Key};
 use ordalia_vocabulary::revisions::{Action, RevisionAnswer, RevisionRequest, WatchRequest};
 use rand::RngExt;

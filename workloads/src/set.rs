@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 
 use ordalia_checker::wording::{at, by_key, describe, expected, of_key, wrong};
 use ordalia_checker::{
-    Budget, Checker, CheckerInfo, Judgement, Measured, Message, Metric, Stats, Unit, Verdict, View, message,
+    Budget, Checker, CheckerInfo, Judgement, Measured, Message, Metric, Unit, Verdict, View, message,
 };
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::verdict::text::{count, many, time};
 use ordalia_history::{Event, EventType, FaultWindow, Operation, Outcome, Value, fault_windows};
+use ordalia_judge::Stats;
 use ordalia_node::Body;
 
 use crate::register::Register;

@@ -7,10 +7,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use ordalia_checker::{Checker, Stats, models};
+use ordalia_checker::{Checker, models};
 use ordalia_generator::generators::ClientGenerator;
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, Operation, Value};
+use ordalia_judge::Stats;
 use ordalia_node::{Body, ErrorCode, NodeId};
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 use rand::RngExt;

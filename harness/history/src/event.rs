@@ -22,6 +22,17 @@ pub enum EventType {
     Info,
 }
 
+impl std::fmt::Display for EventType {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(match self {
+            Self::Invoke => "invoke",
+            Self::Ok => "ok",
+            Self::Fail => "fail",
+            Self::Info => "info",
+        })
+    }
+}
+
 /// Why an operation failed, or why its outcome is unknown.
 ///
 /// In JSON this is a string (only the kind), or a list of kind and text, as Jepsen writes

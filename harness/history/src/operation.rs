@@ -67,7 +67,7 @@ impl Operation {
 
     /// The steps of a transaction, each of the form `[verb, key, value]`: with their results if it is ok, and otherwise as
     /// they were invoked.
-    pub(crate) fn steps(&self) -> &[Value] {
+    pub fn steps(&self) -> &[Value] {
         let steps = if self.outcome == Outcome::Ok { &self.output } else { &self.input };
         steps.as_array().map_or(&[], Vec::as_slice)
     }

@@ -71,6 +71,8 @@ pub use ordalia_external::programs;
 pub use ordalia_generator as generator;
 /// Recorded histories.
 pub use ordalia_history as history;
+/// The rules of a pass.
+pub use ordalia_judge as judge;
 /// The interface of nodes.
 pub use ordalia_node as node;
 /// The HTML reports of runs, campaigns and comparisons.

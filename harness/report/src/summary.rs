@@ -2,11 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_history::verdict::{TestVerdict, WriteCounts};
-use ordalia_store::record::{
-    CLIENTS, ConfinedPath, EXCEPTIONS, LEFT_OUT, NEVER_FIRED, NOT_COMPARED, RunInfo, SPARED, STATUS,
-    UNOPTIMISED_NOTE,
-};
+use ordalia_history::verdict::TestVerdict;
+use ordalia_judge::WriteCounts;
+use ordalia_judge::{CLIENTS, EXCEPTIONS, LEFT_OUT, NEVER_FIRED, NOT_COMPARED, SPARED, STATUS};
+use ordalia_store::record::{ConfinedPath, RunInfo, UNOPTIMISED_NOTE};
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -260,7 +259,7 @@ pub(crate) fn recoveries(verdict: &TestVerdict) -> Vec<Recovery> {
     let judgement = verdict.checkers.get("recovery");
     let listed =
         judgement.and_then(|judgement| judgement.details.get("recoveries")).and_then(Value::as_array);
-    let liveness = verdict.checkers.get(ordalia_store::record::LIVENESS);
+    let liveness = verdict.checkers.get(ordalia_judge::LIVENESS);
     let failing = liveness.and_then(|judgement| judgement.details.get("failing_kinds")?.as_array());
     let read = |value: &Value| {
         let mut unconfirmed = value.get("unconfirmed").and_then(Value::as_array).into_iter().flatten();

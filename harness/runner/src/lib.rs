@@ -1,6 +1,6 @@
 //! One test against real processes: set-up, load, faults, heal, final phase.
 //!
-//! [`run_test`] runs a test and records it in a directory. Then [`judge_directory`](ordalia_store::record::judge_directory) reaches a
+//! [`run_test`] runs a test and records it in a directory. Then `ordalia_judge::judge_directory` reaches a
 //! verdict from that directory alone. The system under test is a [`Target`](crate::target::Target), the operations come
 //! from a [`Workload`](ordalia_generator::Workload). This crate depends on no particular target or workload.
 //!

@@ -19,7 +19,7 @@
 //!
 //! # The simulator and the runner share their decisions
 //! There is only one implementation of the phases (`ordalia-driver`), of the choice of a node by clients (`generator::Routing`), of finding the leader (in
-//! `nemesis`), and of what a run proves (`record::judge`).
+//! `nemesis`), and of what a run proves (the crate `judge`).
 
 mod choices;
 mod clock;

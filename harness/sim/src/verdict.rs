@@ -3,7 +3,7 @@
 use ordalia_generator::Workload;
 use ordalia_history::PairError;
 use ordalia_history::verdict::{Budget, History, TestVerdict};
-use ordalia_store::record::{Recorded, judge};
+use ordalia_judge::{Recorded, judge};
 
 use crate::{SimRun, SimSettings};
 

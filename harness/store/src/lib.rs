@@ -3,7 +3,7 @@
 //! | module | has |
 //! |---|---|
 //! | [`plan`] | all settings of a test, and the command that repeats it |
-//! | [`record`] | the files of a run, and the verdict that follows from them |
+//! | [`record`] | the files of a run |
 //! | [`metrics`] | the metrics of a run, and statistics over several runs |
 //!
 //! # The files of a run are in their own crate, `store`

@@ -1,9 +1,10 @@
 //! Counters: each increment returns the new value, and none is lost or applied twice.
 
-use ordalia_checker::{Checker, Stats, models, properties};
+use ordalia_checker::{Checker, models, properties};
 use ordalia_generator::generators::{self, ClientGenerator};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::Event;
+use ordalia_judge::Stats;
 use ordalia_node::Body;
 use ordalia_vocabulary::recipes::{RecipeAnswer, RecipeRequest};
 

@@ -1,9 +1,10 @@
 //! Queues: elements are dequeued in the order in which they were enqueued, each once, and none is left at the end.
 
-use ordalia_checker::{Checker, Stats, models, properties};
+use ordalia_checker::{Checker, models, properties};
 use ordalia_generator::generators::{self, ClientGenerator};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, OpError, Value};
+use ordalia_judge::Stats;
 use ordalia_node::{Body, ErrorCode, Refusal};
 use ordalia_vocabulary::recipes::{RecipeAnswer, RecipeRequest};
 

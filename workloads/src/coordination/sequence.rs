@@ -5,10 +5,11 @@
 
 use std::collections::HashSet;
 
-use ordalia_checker::{Checker, Stats, models};
+use ordalia_checker::{Checker, models};
 use ordalia_generator::generators::ClientGenerator;
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, Operation, Outcome, Value};
+use ordalia_judge::Stats;
 use ordalia_node::{Body, ErrorCode};
 use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, CreateMode};
 

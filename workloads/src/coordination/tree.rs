@@ -7,10 +7,11 @@
 use std::collections::{BTreeMap, HashMap};
 
 use ordalia_checker::wording::{describe, expected, found, show, wrong};
-use ordalia_checker::{Budget, Checker, Judgement, Stats, Verdict, View, message};
+use ordalia_checker::{Budget, Checker, Judgement, Verdict, View, message};
 use ordalia_generator::generators::{self, ClientGenerator};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, Operation, Outcome, Value};
+use ordalia_judge::Stats;
 use ordalia_node::Body;
 use ordalia_vocabulary::coordination::{
     CoordinationRequest as Ask, CreateMode, SessionNumber, WatchMode, WriteOp,

@@ -6,10 +6,11 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_checker::{Checker, Stats, models};
+use ordalia_checker::{Checker, models};
 use ordalia_generator::generators::ClientGenerator;
 use ordalia_generator::{Completion, Generator, LoadShape, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, Value};
+use ordalia_judge::Stats;
 use ordalia_node::{Body, ErrorCode};
 use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, WriteOp};
 use serde_json::json;

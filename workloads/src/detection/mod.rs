@@ -8,9 +8,10 @@ mod completeness;
 mod quality;
 mod queries;
 
-use ordalia_checker::{Checker, CheckerInfo, Stats};
+use ordalia_checker::{Checker, CheckerInfo};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::Value;
+use ordalia_judge::Stats;
 use ordalia_node::{Body, Key};
 use ordalia_vocabulary::detection::{DetectionRequest, NODES, Trusted};
 use serde_json::json;

@@ -4,10 +4,11 @@ mod checker;
 
 use std::collections::VecDeque;
 
-use ordalia_checker::{Checker, CheckerInfo, Stats};
+use ordalia_checker::{Checker, CheckerInfo};
 use ordalia_generator::generators::{self, ClientGenerator};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, Value};
+use ordalia_judge::Stats;
 use ordalia_node::Body;
 use ordalia_vocabulary::lease::{LeaseAnswer, LeaseRequest};
 use rand::RngExt;

@@ -6,8 +6,9 @@
 mod minimal_movement;
 mod no_lost_key;
 
-use ordalia_checker::{Checker, CheckerInfo, Stats};
+use ordalia_checker::{Checker, CheckerInfo};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
+use ordalia_judge::Stats;
 use ordalia_node::Body;
 use ordalia_vocabulary::lookup::{Located, LookupRequest, REPAIR_MS};
 use rand::RngExt;

@@ -7,9 +7,10 @@ mod atomic;
 mod balance;
 
 use anomalies::Promised;
-use ordalia_checker::{Checker, CheckerInfo, Stats};
+use ordalia_checker::{Checker, CheckerInfo};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, generators};
 use ordalia_history::Value;
+use ordalia_judge::Stats;
 use ordalia_node::{Body, ErrorCode};
 use ordalia_vocabulary::kv::{Guarantee, KvAnswer, Qualified};
 use serde_json::json;

@@ -7,9 +7,10 @@
 mod plan;
 mod variants;
 
-use ordalia_checker::{Checker, Stats, models};
+use ordalia_checker::{Checker, models};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::Value;
+use ordalia_judge::Stats;
 use ordalia_node::{Body, ErrorCode};
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 use plan::Plan;

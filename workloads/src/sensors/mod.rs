@@ -14,9 +14,10 @@ pub(crate) mod rounds;
 use std::time::Duration;
 
 use load::Load;
-use ordalia_checker::{Checker, Stats};
+use ordalia_checker::Checker;
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::nanos;
+use ordalia_judge::Stats;
 use ordalia_node::{Body, ErrorCode, Status};
 use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest};
 use polling::UntilCounterGrows;

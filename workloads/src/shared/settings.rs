@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use ordalia_checker::{Availability, Checker, Recovery, Stats};
+use ordalia_checker::{Availability, Checker, Recovery};
 use ordalia_generator::{Generator, Op, generators};
 use ordalia_history::{Event, Operation, Value};
+use ordalia_judge::Stats;
 use ordalia_node::{ErrorCode, Key};
 
 /// The operation's key as text.

@@ -7,9 +7,10 @@ use std::collections::BTreeMap;
 
 pub(crate) use bank::Bank;
 use ordalia_checker::transactions::{Isolation, Level};
-use ordalia_checker::{Checker, CheckerInfo, Stats, WRITING_TXN};
+use ordalia_checker::{Checker, CheckerInfo, WRITING_TXN};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::{Operation, Value};
+use ordalia_judge::Stats;
 use ordalia_node::Body;
 use ordalia_vocabulary::txn::{ISOLATION, LEVEL, MicroOp, Txn, TxnOk};
 use plan::{Plan, read};

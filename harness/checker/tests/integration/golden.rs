@@ -5,8 +5,9 @@
 use std::collections::BTreeSet;
 
 use ordalia_checker::properties::PROPERTIES;
-use ordalia_checker::{Availability, Checker, Recovery, Scope, Stats, linearizability_checker};
+use ordalia_checker::{Availability, Checker, Recovery, Scope, linearizability_checker};
 use ordalia_history::{Event, EventType, Process};
+use ordalia_judge::Stats;
 use serde_json::Value;
 
 use crate::histories::{Golden, assert_judged, files, judge, parse};

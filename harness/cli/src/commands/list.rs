@@ -110,7 +110,7 @@ fn rows<'a>(entries: impl Iterator<Item = (&'a str, &'a str)>) -> Vec<(String, S
 fn checkers(catalog: &Catalog) -> Vec<(String, String)> {
     let [linearizable, of_runs @ ..] = ordalia_checker::CHECKERS;
     let properties = catalog.checkers().map(|checker| (checker.name, checker.about));
-    let of_runs = of_runs.into_iter().chain(ordalia_store::record::JUDGEMENTS);
+    let of_runs = of_runs.into_iter().chain(ordalia_judge::JUDGEMENTS);
     let of_runs = of_runs.map(|(name, about)| (name.to_owned(), format!("only in runs: {about}")));
     rows(std::iter::once(linearizable).chain(properties))
         .into_iter()

@@ -1,11 +1,12 @@
 //! How to test your own node: `cargo run --features cli -- run`, `sim --seeds 0..100`, `mutants`, `compare 'ids' 'ids --bug …'`.
 
 use ordalia::Catalog;
+use ordalia::checker::Checker;
 use ordalia::checker::properties::UniqueIds;
-use ordalia::checker::{Checker, Stats};
 use ordalia::generator::{
     Completion, Generator, Op, Reply, Workload, WorkloadInfo, WorkloadSettings, generators,
 };
+use ordalia::judge::Stats;
 use ordalia::node::{Body, Value};
 use own_node::ids::{Answer, Ids, Request};
 

@@ -83,7 +83,7 @@ impl Workload for Judged {
     /// A program that cannot even start is noticed before the test, and not after it.
     fn prepare(&self) -> Result<(), String> {
         let mut names = Vec::from_iter(self.checkers().iter().map(|checker| checker.name().to_owned()));
-        names.extend(ordalia_store::record::JUDGEMENTS.map(|(name, _)| name.to_owned()));
+        names.extend(ordalia_judge::JUDGEMENTS.map(|(name, _)| name.to_owned()));
         for (name, program) in &self.programs.checkers {
             if names.iter().filter(|other| *other == name).count() > 1 {
                 return Err(format!("[checkers.{name}]: the verdict has this name already; choose another"));

@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_checker::{Budget, Checker, Judgement, Stats, Verdict, View};
-use ordalia_history::verdict::judge_opaque_keys;
+use ordalia_checker::{Budget, Checker, Judgement, Verdict, View};
+use ordalia_judge::Stats;
+use ordalia_judge::judge_opaque_keys;
 
 /// A kind of operation that was invoked less often, such as a final read, cannot reach the usual number of answers.
 const FEW: usize = 30;

@@ -101,7 +101,7 @@ impl Hub {
         let required = self.settings.availability;
         let reason =
             format!("{served} of {all} requests were served; expected at least {} %", required * 100.0);
-        let finding = Finding::violation(ordalia_store::record::REQUIRED_AVAILABILITY, "unavailable", reason);
+        let finding = Finding::violation(ordalia_judge::REQUIRED_AVAILABILITY, "unavailable", reason);
         ((served as f64) < required * all as f64).then_some(finding)
     }
 

@@ -5,6 +5,7 @@ use std::io;
 use std::time::{Duration, Instant};
 
 use ordalia_generator::Reply;
+use ordalia_history::EventType;
 use ordalia_history::OpError;
 use ordalia_node::{Body, NodeId, Value};
 use ordalia_runner::target::NodePlace;
@@ -212,15 +213,15 @@ impl Switch {
 
     /// Notes the end of a request. The answer to a topology says which one the node has really got.
     pub fn end(&mut self, thread: usize, call: u64, reply: Reply) -> Reply {
-        let (text, replied) = match &reply {
-            Reply::Answer(_) => ("Ok".to_owned(), true),
-            Reply::Refused(refusal) => {
-                (format!("{}: {refusal}", if refusal.code.is_definite() { "Fail" } else { "Info" }), true)
-            }
-            Reply::NotSent(error) => (format!("Fail: {}", error.kind), false),
-            Reply::Lost(error) => (format!("Info: {}", error.kind), false),
+        let (outcome, text) = match &reply {
+            Reply::Answer(_) => (EventType::Ok, "null".to_owned()),
+            Reply::Refused(refusal) if refusal.code.is_definite() => (EventType::Fail, refusal.to_string()),
+            Reply::Refused(refusal) => (EventType::Info, refusal.to_string()),
+            Reply::NotSent(error) => (EventType::Fail, error.kind.clone()),
+            Reply::Lost(error) => (EventType::Info, error.kind.clone()),
         };
-        self.trace.add(|| Happened::Ended { thread, call, text, replied });
+        let replied = matches!(reply, Reply::Answer(_) | Reply::Refused(_));
+        self.trace.add(|| Happened::Ended { thread, call, outcome, text, replied });
         self.calls.note_end(&reply);
         match (&reply, &self.topology) {
             (Reply::Answer(answer), Some(told)) if answer.kind() == "topology_ok" => {

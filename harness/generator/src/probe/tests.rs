@@ -1,5 +1,6 @@
 use ordalia_history::Value;
-use ordalia_history::verdict::{Checker, Stats};
+use ordalia_history::verdict::Checker;
+use ordalia_judge::Stats;
 use ordalia_node::Body;
 
 use super::*;

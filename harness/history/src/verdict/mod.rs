@@ -2,7 +2,8 @@
 //!
 //! A [`Checker`] checks a [`History`] and returns a [`Judgement`]: a [`Verdict`] of the lattice valid <
 //! unknown < invalid, with its [`Finding`]s. A [`LinearizabilityChecker`] also gives detailed results, and proves
-//! them with a [`Certificate`]. The checkers in this crate measure how a system answered. The checkers of
+//! them with a [`Certificate`]. The checkers in this crate measure outages and recoveries. The rules of a pass are in
+//! the crate `ordalia-judge`. The checkers of
 //! consistency are in the crate `ordalia-checker`, which takes long to compile, and beside the workloads that
 //! need them. [`Findings`] and [`wording`] help to write one.
 
@@ -15,21 +16,16 @@ mod examination;
 mod finding;
 mod history;
 mod judgement;
-mod key_evidence;
 mod kind;
-mod late_evidence;
 mod lattice;
 mod linearizability;
 mod metric;
 mod online;
-mod opaque_keys;
 mod probed;
 mod progress;
 mod quantile;
 mod recovery;
-mod shape_evidence;
 mod source;
-mod stats;
 pub mod text;
 mod unit;
 mod visualization;
@@ -48,13 +44,11 @@ pub use lattice::Verdict;
 pub use linearizability::LinearizabilityChecker;
 pub use metric::{Better, Measured, MessageCounts, Metric};
 pub use online::{OnlineChecker, OnlineStatus, Reread};
-pub use opaque_keys::judge_opaque_keys;
 pub use probed::{Attempts, Probed, ProbedNode};
 pub use progress::Progress;
 pub use quantile::quantile;
 pub use recovery::{Answers, FaultRecovery, Recovery, recoveries};
 pub use source::OperationSource;
-pub use stats::{Stats, WriteCounts};
 pub use unit::Unit;
 pub use visualization::{KeyVisualization, Visualization};
 

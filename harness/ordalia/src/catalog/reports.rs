@@ -27,7 +27,7 @@ impl Catalog {
         let checkers = self.checkers().map(|info| (info.name, info.about));
         let promises = checkers
             .chain(ordalia_checker::CHECKERS)
-            .chain(ordalia_store::record::JUDGEMENTS)
+            .chain(ordalia_judge::JUDGEMENTS)
             .chain(invariants)
             .collect();
         let mut commands = Vec::new();

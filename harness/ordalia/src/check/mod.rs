@@ -34,7 +34,6 @@ mod levels;
 mod loaded;
 mod model;
 mod objects;
-mod observation;
 mod observer;
 mod proof;
 mod properties;

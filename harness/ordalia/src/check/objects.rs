@@ -20,7 +20,7 @@ use super::renumber::renumber;
 use super::ties::Order;
 use super::{
     Checked, Outcomes, Phase, Subject, alternatives, any_initial, choice, errors, flags, hints, input,
-    model::make, observation, properties, report, results, timeline, writes,
+    model::make, properties, report, results, timeline, writes,
 };
 use crate::check::Check;
 
@@ -114,7 +114,11 @@ pub fn judge(
                     );
                 }
             }
-            observation::require(history.operations(), history.operations().len() - recorded, verdict)
+            ordalia_judge::require_observation(
+                history.operations(),
+                history.operations().len() - recorded,
+                verdict,
+            )
         }
     };
     hints::add_to_properties(check, guessed_from, &history, &mut verdict);

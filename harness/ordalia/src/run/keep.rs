@@ -3,9 +3,10 @@
 use std::path::Path;
 
 use ordalia_checker::{Budget, TestVerdict};
+use ordalia_judge::judge_directory;
 use ordalia_sim::Watch;
 use ordalia_store::plan::Command;
-use ordalia_store::record::{RunDirectory, judge_directory};
+use ordalia_store::record::RunDirectory;
 
 use super::SimTest;
 use crate::Catalog;

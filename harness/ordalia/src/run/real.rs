@@ -5,12 +5,13 @@ use std::path::Path;
 use anyhow::Context;
 use ordalia_checker::{Budget, Checker, TestVerdict};
 use ordalia_generator::Workload;
+use ordalia_judge::judge_directory;
 use ordalia_nemesis::{Profile, ProfileError, Schedule, Scope, Subject};
 use ordalia_node::{Group, NodeId};
 use ordalia_runner::target::{Target, Transport};
 use ordalia_runner::{BuiltIn, Observer, TestSettings, check_test, run_test};
 use ordalia_store::plan::{Command, Concurrency, TestPlan, span};
-use ordalia_store::record::{JudgeError, RunDirectory, judge_directory};
+use ordalia_store::record::{JudgeError, RunDirectory};
 use tokio::runtime::Runtime;
 use tokio::sync::watch;
 

@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use ordalia_campaign::not_valid;
 use ordalia_campaign::shard::TestResult;
 use ordalia_checker::{TestVerdict, Verdict};
+use ordalia_judge::{LEFT_OUT, NEVER_FIRED, STATUS};
 use ordalia_nemesis::Schedule;
-use ordalia_store::record::{LEFT_OUT, NEVER_FIRED, STATUS};
 use serde::{Deserialize, Serialize};
 
 /// One test of a search.

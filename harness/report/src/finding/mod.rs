@@ -75,7 +75,7 @@ impl<'a> Explanation<'a> {
         let failed = checkers.iter().filter(|(_, judgement)| judgement.valid == Verdict::Invalid);
         let (checker, judgement) = failed.min_by_key(|(name, judgement)| {
             let has_operations = judgement.main_finding().is_some_and(|one| !one.facts.operations.is_empty());
-            (*name != "run", *name == ordalia_store::record::LIVENESS, inside(name), !has_operations)
+            (*name != "run", *name == ordalia_judge::LIVENESS, inside(name), !has_operations)
         })?;
         let finding = judgement.main_finding()?;
         let core = core(loaded, finding);

@@ -5,8 +5,9 @@ use ordalia_checker::properties::{SetFull, TotalQueue, UniqueIds};
 use ordalia_checker::transactions::Level;
 use ordalia_checker::{Budget, Checker, History, Linearizable};
 use ordalia_history::{Event, EventType, FaultPhase, Process, fault_event_value};
+use ordalia_judge::{Recorded, judge};
 use ordalia_nemesis::Schedule;
-use ordalia_store::record::{ConfinedPath, Recorded, RunInfo, StoredHistory, judge, write_history};
+use ordalia_store::record::{ConfinedPath, RunInfo, StoredHistory, write_history};
 use proptest::prelude::*;
 use serde_json::json;
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use ordalia_history::EventType;
 use ordalia_history::Process;
 use serde::Serialize;
 
@@ -285,10 +286,9 @@ impl Calls {
             columns.arrived.push(position(call.arrived, shown));
             columns.replied.push(position(call.replied, shown));
             columns.completed.push(position(call.completed, shown));
-            let kind = call.result.split(':').next().unwrap_or_default().to_lowercase();
-            columns.outcome.push(match kind.as_str() {
-                "ok" => 0,
-                "fail" => 1,
+            columns.outcome.push(match call.outcome {
+                Some(EventType::Ok) => 0,
+                Some(EventType::Fail) => 1,
                 _ => 2,
             });
             columns.text.push(texts.number(call.text.as_str()));

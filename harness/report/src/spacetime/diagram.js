@@ -180,10 +180,19 @@ class Diagram extends Lanes {
 
   /** The operation with its result: `read → 5`. */
   callText(call) {
-    const { calls } = this.data, name = this.text(calls.text[call]).replace(/ null$/, ""), result = this.text(calls.result[call]);
-    const [, kind = "", value = ""] = /^(\w+): ?([^]*)$/.exec(result) ?? [];
-    if (kind === "Ok") return value && value !== "null" && !name.endsWith(` ${value}`) ? `${name} → ${value}` : name;
-    return result ? `${name} → ${kind.toLowerCase()}: ${value}` : `${name} → never completed`;
+    const { calls } = this.data;
+    const name = this.text(calls.text[call]).replace(/ null$/, "");
+    if (calls.outcome[call] !== 0) return `${name} → ${this.result(call)}`;
+    // A result that only repeats the argument is left out.
+    const value = this.text(calls.result[call]);
+    return value && value !== "null" && !name.endsWith(` ${value}`) ? `${name} → ${value}` : name;
+  }
+
+  /** The outcome of an operation with its result or error: `fail: timeout`. */
+  result(call) {
+    const { calls } = this.data;
+    if (calls.result[call] < 0) return "never completed";
+    return `${["ok", "fail", "info"][calls.outcome[call]]}: ${this.text(calls.result[call])}`;
   }
 
   /** Draws the request to the node, and the reply. */

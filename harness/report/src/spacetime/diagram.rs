@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use ordalia_history::EventType;
 use ordalia_node::NodeId;
 use ordalia_store::record::{Happened, TraceEvent};
 
@@ -153,7 +154,9 @@ pub(super) struct Call {
     pub replied: Option<usize>,
     pub completed: Option<usize>,
     pub text: String,
-    /// The result as text, such as `Ok: 5`; empty if the operation never completed.
+    /// The type of the completion, if there is one.
+    pub outcome: Option<EventType>,
+    /// The error or the result as text; empty if the operation never completed.
     pub result: String,
 }
 
@@ -239,8 +242,8 @@ impl Builder {
                     call.replied.get_or_insert(replied);
                 }
             }
-            Happened::Ended { thread, call, text, replied } => {
-                self.completed(at, *thread, *call, text, *replied)
+            Happened::Ended { thread, call, outcome, text, replied } => {
+                self.completed(at, *thread, *call, *outcome, text, *replied)
             }
             Happened::Up { node } => self.alone(*node, at, Mark::Up, ""),
             Happened::Down { node, why } => self.alone(*node, at, Mark::Down, why),
@@ -335,12 +338,23 @@ impl Builder {
         self.diagram.calls.push(Call { node, client, thread, start: at, invoked, text, ..Call::default() });
     }
 
-    fn completed(&mut self, at: i64, thread: usize, number: u64, text: &str, replied: bool) {
+    fn completed(
+        &mut self,
+        at: i64,
+        thread: usize,
+        number: u64,
+        outcome: EventType,
+        text: &str,
+        replied: bool,
+    ) {
         let lane = self.diagram.lanes.thread(thread);
         let step = Step { lane, sends: None, receives: replied.then_some(Signal::Reply(number)) };
-        let completed =
-            self.note(Event { at, mark: Mark::Completed, text: text.to_owned(), became: None }, step);
+        let completed = self.note(
+            Event { at, mark: Mark::Completed, text: format!("{outcome}: {text}"), became: None },
+            step,
+        );
         if let Some(call) = self.call(number) {
+            call.outcome = Some(outcome);
             call.end = Some(at);
             call.completed = Some(completed);
             text.clone_into(&mut call.result);
@@ -428,7 +442,7 @@ mod tests {
                 json!({"at": 1, "what": "asked", "node": "n1", "thread": 3, "call": number, "text": "read"}),
                 json!({"at": 2, "what": "heard", "node": "n1", "call": number}),
                 json!({"at": 3, "what": "replied", "node": "n1", "call": number, "text": "Ok(5)"}),
-                json!({"at": 4, "what": "ended", "thread": 3, "call": number, "text": "Ok: 5", "replied": replied}),
+                json!({"at": 4, "what": "ended", "thread": 3, "call": number, "outcome": "ok", "text": "5", "replied": replied}),
             ]
         };
         let diagram = diagram(json!([call(7, true), call(8, false)].concat()));
@@ -444,7 +458,7 @@ mod tests {
     fn a_truncated_trace_is_drawn_as_far_as_it_goes() {
         let diagram = diagram(json!([
             received(200, 1),
-            {"at": 201, "what": "ended", "thread": 0, "call": 9, "text": "Ok: 1"},
+            {"at": 201, "what": "ended", "thread": 0, "call": 9, "outcome": "ok", "text": "1"},
             {"at": 202, "what": "replied", "node": "n1", "call": 9, "text": ""},
             {"at": 203, "what": "fault", "fault": 0, "text": "kill n1: Start"}
         ]));

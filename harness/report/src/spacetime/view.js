@@ -21,7 +21,7 @@ function describeEvent(diagram, i) {
     invoked: () => `${lane} invokes ${operation}${call < 0 ? "" : ` on ${data.lanes[calls.node[call]]}`}`,
     arrived: () => `${lane} receives ${operation}${call < 0 ? "" : ` from ${data.lanes[calls.client[call]]}`}`,
     replied: () => `${lane} replies to ${operation}: ${text}`,
-    completed: () => `${lane} completes ${operation}: ${call < 0 ? "" : diagram.text(calls.result[call])}`,
+    completed: () => `${lane} completes ${operation}: ${call < 0 ? "" : diagram.result(call)}`,
   }[MARKS[m.mark[i]]]();
 }
 
@@ -42,7 +42,7 @@ function describe(diagram, thing) {
     const i = thing.call, length = calls.length[i];
     const facts = [["client", data.lanes[calls.client[i]]], ["node", data.lanes[calls.node[i]]], ["invoked", at(diagram.invokedAt[i])]];
     if (length >= 0) facts.push(["completed", `${at(diagram.invokedAt[i] + length)}, after ${time(length)}`]);
-    facts.push(["result", diagram.text(calls.result[i]) || "never completed"]);
+    facts.push(["result", diagram.result(i)]);
     if (calls.arrived[i] < 0) facts.push(["request", "not received in the part shown"]);
     if (i === data.stuck) facts.push(["verdict", "cannot be linearized"]);
     if (i === data.setter) facts.push(["verdict", "the failing operation should have seen its effect"]);

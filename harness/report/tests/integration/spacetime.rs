@@ -64,7 +64,7 @@ fn trace(rounds: u64, text: impl Fn(u64) -> String) -> Vec<Value> {
             trace.push(
                 json!({"at": at + 140, "what": "replied", "node": "n1", "call": call, "text": text(round)}),
             );
-            trace.push(json!({"at": at + 150, "what": "ended", "thread": 0, "call": call, "text": "Ok: 1", "replied": true}));
+            trace.push(json!({"at": at + 150, "what": "ended", "thread": 0, "call": call, "outcome": "ok", "text": "1", "replied": true}));
         }
     }
     trace

@@ -3,7 +3,7 @@
 //! # A finding about time needs a harness that worked
 //! A missing answer looks the same whether the node hangs, the client gave up, or the controller did not run. So the runner
 //! records its own stalls, and repeats requests that timed out with more time, after the history has ended.
-//! `record::judge::blame` then replaces the findings about time that this explains by one unknown finding. It is a separate
+//! The judge then replaces the findings about time that this explains by one unknown finding. It is a separate
 //! step, so that a checker needs to know nothing about the harness, and it never touches safety.
 
 pub(crate) mod audit;

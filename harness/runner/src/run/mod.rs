@@ -60,7 +60,7 @@ struct Test<'a> {
 }
 
 /// Runs one test against real processes and records it. For the verdict, call
-/// [`judge_directory`](ordalia_store::record::judge_directory).
+/// `ordalia_judge::judge_directory`.
 ///
 /// If the nodes get network namespaces, the calling thread stays in their network, so it should be a thread of its own.
 ///

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use ordalia_generator::Workload;
 use ordalia_history::verdict::Budget;
+use ordalia_judge::judge_directory;
 use ordalia_nemesis::Schedule;
 use ordalia_node::{
     Body, Effects, Env, Input, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError, Status, Topology,
@@ -12,7 +13,7 @@ use ordalia_node::{
 use ordalia_runner::placement::LaunchSpec;
 use ordalia_runner::target::{Async, Client, NodePlace, NodeReport, Target, TargetInfo, Wiring};
 use ordalia_runner::{BuiltIn, TestSettings};
-use ordalia_store::record::{RunInfo, TargetSettings, judge_directory, read_json};
+use ordalia_store::record::{RunInfo, TargetSettings, read_json};
 
 use super::{Writes, run, settings};
 

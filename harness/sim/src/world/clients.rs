@@ -237,9 +237,10 @@ impl World<'_> {
         self.tracer.note(self.now_ns, || Happened::Ended {
             thread,
             call: number,
+            outcome: completion.kind,
             text: match &completion.error {
-                Some(error) => format!("{:?}: {error}", completion.kind),
-                None => format!("{:?}: {}", completion.kind, completion.value),
+                Some(error) => error.to_string(),
+                None => completion.value.to_string(),
             },
             replied,
         });

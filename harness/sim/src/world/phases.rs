@@ -2,8 +2,9 @@
 
 use ordalia_driver::Driver;
 use ordalia_history::verdict::{Message, MessageCounts, wording};
+use ordalia_judge::LIVENESS;
 use ordalia_node::NodeId;
-use ordalia_store::record::{DiskTotals, Finding, HealInfo, LIVENESS, LinkTotals};
+use ordalia_store::record::{DiskTotals, Finding, HealInfo, LinkTotals};
 
 use super::World;
 use super::engine::SimEngine;

@@ -8,12 +8,13 @@ use std::time::Duration;
 
 use ordalia_generator::Workload;
 use ordalia_history::verdict::{Budget, TestVerdict, Verdict};
+use ordalia_judge::judge_directory;
 use ordalia_nemesis::{Kill, Pause, Profile, Schedule, Targets, TimedFault, generate_for};
 use ordalia_node::{
     Body, Effects, Env, FaultModel, Input, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError, Status,
 };
 use ordalia_sim::{SimSettings, Watch, simulate};
-use ordalia_store::record::{RunDirectory, TargetSettings, judge_directory};
+use ordalia_store::record::{RunDirectory, TargetSettings};
 
 use crate::toy;
 use crate::toy::{Message, Toy, Writes};

@@ -6,8 +6,10 @@ use ordalia_history::verdict::{Message, wording};
 use ordalia_node::assertion::{AssertionLine, FILES};
 use ordalia_node::{Assertions, NodeId};
 
-use crate::record::judge::ASSERTIONS;
 use crate::record::{ConfinedPath, Finding, RecordError, RunDirectory};
+
+/// The property that the assertions of nodes hold. Only runs whose nodes assert something have its judgement.
+pub const ASSERTIONS: &str = "assertions";
 
 /// How much of a file is read, in bytes. The SDK writes a few lines for each assertion.
 const MAX_BYTES: u64 = 64 << 20;

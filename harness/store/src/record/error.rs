@@ -4,6 +4,7 @@ use std::io;
 use std::path::PathBuf;
 
 use ordalia_history::jsonl;
+use ordalia_history::{PairError, ReadError};
 use thiserror::Error;
 
 use crate::record::ConfinedPath;
@@ -81,4 +82,26 @@ impl RecordError {
     pub fn at(path: &ConfinedPath) -> impl Fn(io::Error) -> Self + Copy {
         move |source| Self::Io { path: path.path().to_owned(), source }
     }
+}
+
+/// Why a stored run could not be judged or measured.
+#[derive(Debug, Error)]
+pub enum JudgeError {
+    /// A file of the run could not be read or written.
+    #[error(transparent)]
+    Record(#[from] RecordError),
+    /// The history could not be read.
+    #[error(transparent)]
+    History(#[from] ReadError),
+    /// The history is not well formed.
+    #[error("{location}: {source}")]
+    Pairing {
+        /// The path of the history, and the line of the event if it is known.
+        location: String,
+        /// The event that cannot be paired, and why.
+        source: PairError,
+    },
+    /// A checker could not do its work. The run has no verdict, but all its other files.
+    #[error("{0}")]
+    Checker(String),
 }

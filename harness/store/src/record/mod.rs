@@ -21,7 +21,7 @@
 //! | `report/space-time.html`, `report/shiviz.log` | only simulated runs: the space–time diagram, and its data for ShiViz |
 //! | `run.lock`, `report.lock` | empty; locked by the process that writes to the directory: [`DirectoryLock`] |
 //!
-//! Runners write these files, reports and comparisons read them, and [`judge`] computes the verdict from them. This
+//! Runners write these files, reports and comparisons read them, and the crate `judge` computes the verdict from them. This
 //! crate does not run anything. A stored run is not trusted, so its files are opened only through [`ConfinedPath`].
 //!
 //! # Stored files are not trusted
@@ -36,7 +36,6 @@ mod compress;
 mod confined;
 mod directory;
 mod error;
-mod evidence;
 mod executable;
 mod experiment;
 mod fault_records;
@@ -44,7 +43,6 @@ mod fits;
 mod history;
 mod info;
 mod journal;
-mod judge;
 mod latest;
 mod lock;
 mod node_events;
@@ -59,15 +57,14 @@ mod stored_history;
 mod trace;
 mod traffic;
 
-pub use assertions::read_assertions;
+pub use assertions::{ASSERTIONS, read_assertions};
 pub use compress::{Saved, append_line, plain_or_compressed};
 pub use confined::ConfinedPath;
 pub use directory::{
     RunDirectory, create_directory, directories, inside, write_history, write_json, write_json_lines,
     write_whole,
 };
-pub use error::RecordError;
-pub use evidence::{NEVER_FIRED, SPARED, judge_faults};
+pub use error::{JudgeError, RecordError};
 pub use executable::{UNOPTIMISED_NOTE, binary_checksum, is_optimised};
 pub use experiment::{Control, Experiment, Repeats};
 pub use fault_records::read_fault_records;
@@ -78,10 +75,6 @@ pub use fits::{
 pub use history::{history_file, read_history};
 pub use info::{HealInfo, NodeDeath, Phase, Placed, PlacementKind, RunFormat, RunInfo, TargetSettings};
 pub use journal::Journal;
-pub use judge::{
-    ASSERTIONS, CLIENTS, EXCEPTIONS, JUDGEMENTS, JudgeError, LEFT_OUT, LIVENESS, NOT_COMPARED,
-    REQUIRED_AVAILABILITY, Recorded, STATUS, judge, judge_directory,
-};
 pub use latest::link_latest;
 pub use lock::DirectoryLock;
 pub use node_events::{Actor, MergedNodeEvents, NodeEventsInfo, Slots, StoredEvent, merge_node_events};

@@ -1,5 +1,6 @@
 //! The format of `trace.jsonl`, the events of a simulated run.
 
+use ordalia_history::EventType;
 use ordalia_node::NodeId;
 use serde::{Deserialize, Serialize};
 
@@ -146,7 +147,9 @@ pub enum Happened {
         thread: usize,
         /// The number that identifies the request in the trace.
         call: u64,
-        /// The outcome `Ok`, `Fail` or `Info`, and the error.
+        /// The type of the completion.
+        outcome: EventType,
+        /// The error, or else the result.
         text: String,
         /// Whether the reply of the node ended the operation. After a timeout or a broken connection the client does not
         /// know what the node did.

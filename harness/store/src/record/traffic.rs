@@ -28,7 +28,7 @@ impl Traffic {
     }
 
     /// The messages per operation, without and with those of clients. Empty without operations.
-    pub(crate) fn metrics(&self) -> Vec<Metric> {
+    pub fn metrics(&self) -> Vec<Metric> {
         let Some((servers, clients)) = self.of_servers_per_op().zip(self.per_op(self.with_clients)) else {
             return Vec::new();
         };

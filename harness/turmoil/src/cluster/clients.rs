@@ -120,12 +120,7 @@ impl Cluster<'_> {
             let result =
                 completion.error.as_ref().map_or_else(|| completion.value.to_string(), ToString::to_string);
             // The trace does not see inside of a node, so it has no event for the reply.
-            Happened::Ended {
-                thread,
-                call: number,
-                text: format!("{:?}: {result}", completion.kind),
-                replied: false,
-            }
+            Happened::Ended { thread, call: number, outcome: completion.kind, text: result, replied: false }
         });
         if let Some(event) = self.clients.interpreter.complete(now_ns, thread, completion) {
             self.log.record(Event { node: Some(node.to_string().into()), ..event });

@@ -8,10 +8,11 @@ mod checker;
 mod ephemeral;
 mod membership;
 
-use ordalia_checker::{Checker, CheckerInfo, Stats};
+use ordalia_checker::{Checker, CheckerInfo};
 use ordalia_generator::generators::{self, ClientGenerator};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, Value};
+use ordalia_judge::Stats;
 use ordalia_node::Body;
 use ordalia_vocabulary::recipes::{RecipeAnswer, RecipeRequest};
 use rand::RngExt;

@@ -8,10 +8,11 @@
 
 mod checker;
 
-use ordalia_checker::{Checker, CheckerInfo, Stats};
+use ordalia_checker::{Checker, CheckerInfo};
 use ordalia_generator::generators::{self, ClientGenerator};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, Value};
+use ordalia_judge::Stats;
 use ordalia_node::{Body, ErrorCode};
 use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest};
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};

@@ -6,11 +6,12 @@
 
 mod checker;
 
-use ordalia_checker::{Budget, Checker, CheckerInfo, Findings, Judgement, Scope, Stats, View};
+use ordalia_checker::{Budget, Checker, CheckerInfo, Findings, Judgement, Scope, View};
 use ordalia_generator::generators::{self, ClientGenerator};
 use ordalia_generator::{Completion, Generator, Op, Reply, Thread, Workload, WorkloadSettings};
 use ordalia_history::Event;
 use ordalia_history::verdict::Finding;
+use ordalia_judge::Stats;
 use ordalia_node::Body;
 use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest};
 use ordalia_vocabulary::recipes::{RecipeAnswer, RecipeRequest};

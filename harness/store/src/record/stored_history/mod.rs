@@ -152,7 +152,7 @@ impl StoredHistory {
 
     /// Reads the file again, and visits each event with what it has done to the operations. Returns the operations without a
     /// completion, each with its position.
-    pub(crate) fn replay(&self, visit: &mut dyn FnMut(Event, Paired<'_>)) -> Vec<(usize, Operation)> {
+    pub fn replay(&self, visit: &mut dyn FnMut(Event, Paired<'_>)) -> Vec<(usize, Operation)> {
         let mut pairing = Pairing::default();
         let mut visited = 0;
         let read = stream_history(&self.file, &mut |block| {

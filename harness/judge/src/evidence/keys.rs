@@ -1,0 +1,248 @@
+//! One key that works is no evidence for the others. A store passes only if most of its keys took writes and showed them.
+
+use foldhash::HashMap;
+
+use ordalia_history::verdict::wording::values;
+use ordalia_history::verdict::{Judgement, message};
+use ordalia_history::{FaultWindow, Operation, Outcome, Value};
+
+/// The fewest writes from which a key is judged. With fewer writes, a key can miss a commit by chance.
+pub(super) const ENOUGH_WRITES: usize = 5;
+/// Fewer keys without evidence can be chance too.
+const ENOUGH_KEYS: usize = 3;
+
+/// Returns true if so many keys lack evidence that the others do not justify a pass.
+pub(super) fn are_most_keys(without_evidence: usize, with_evidence: usize) -> bool {
+    without_evidence >= ENOUGH_KEYS && without_evidence > with_evidence
+}
+
+/// How to recognize writes, and reads that show one, among the operations with a key.
+#[derive(Clone, Copy)]
+pub(crate) struct Accesses {
+    pub writes: &'static [&'static str],
+    pub shows_write: fn(&Operation) -> bool,
+}
+
+/// What happened to one key.
+#[derive(Default)]
+struct Key {
+    /// The number of writes that were not served while no fault was active. They are counted only until one commits.
+    rejected: usize,
+    /// The number of commits on all keys before the first of these writes.
+    commits_before: u64,
+    /// Whether a write of another key committed between two of these writes.
+    others_committed: bool,
+    /// The first completion of a write.
+    committed: Option<u64>,
+    is_read_later: bool,
+    is_seen: bool,
+}
+
+impl Key {
+    /// `commits` is the number of earlier operations that wrote any key and committed.
+    fn write(&mut self, one: &Operation, commits: u64, is_rejected: impl FnOnce() -> bool) {
+        if one.outcome == Outcome::Ok {
+            self.committed = self.committed.into_iter().chain(one.complete_index).min();
+        } else if self.committed.is_none() && is_rejected() {
+            if self.rejected == 0 {
+                self.commits_before = commits;
+            }
+            self.others_committed = commits > self.commits_before;
+            self.rejected += 1;
+        }
+    }
+
+    fn read(&mut self, one: &Operation, shows_write: bool) {
+        self.is_read_later |= self.committed.is_some_and(|at| at < one.invoke_index);
+        self.is_seen |= shows_write;
+    }
+
+    /// Whether the key rejected many writes and accepted none, while other keys accepted some.
+    fn is_starved(&self) -> bool {
+        self.committed.is_none() && self.rejected >= ENOUGH_WRITES && self.others_committed
+    }
+}
+
+/// What happened to each key.
+pub(crate) struct KeyEvidence {
+    accesses: Accesses,
+    faults: Vec<FaultWindow>,
+    keys: HashMap<Value, Key>,
+    /// The number of operations so far that wrote and committed.
+    commits: u64,
+}
+
+impl KeyEvidence {
+    pub fn new(accesses: Accesses, faults: Vec<FaultWindow>) -> Self {
+        Self { accesses, faults, keys: HashMap::default(), commits: 0 }
+    }
+
+    /// Adds the next operation of a client, in order of invocation.
+    pub fn add(&mut self, one: &Operation) {
+        let writes = match &one.key {
+            _ if one.f == "txn" => self.add_transaction(one),
+            Some(name) => self.add_single(one, name),
+            None => false,
+        };
+        self.commits += u64::from(writes && one.outcome == Outcome::Ok);
+    }
+
+    /// Returns whether the transaction writes.
+    fn add_transaction(&mut self, one: &Operation) -> bool {
+        let mut own: Vec<&Value> = Vec::new();
+        for step in one.steps() {
+            let name = &step[1];
+            let is_own = own.contains(&&step[1]);
+            if step[0] != "r" && !is_own {
+                own.push(name);
+                update(&mut self.keys, name, |key| {
+                    key.write(one, self.commits, || is_calm(one, &self.faults))
+                });
+            } else if one.outcome == Outcome::Ok && !is_own {
+                let is_blank = step[2].is_null() || step[2].as_array().is_some_and(Vec::is_empty);
+                update(&mut self.keys, name, |key| key.read(one, !is_blank));
+            }
+        }
+        !own.is_empty()
+    }
+
+    /// Returns whether the operation writes.
+    fn add_single(&mut self, one: &Operation, name: &Value) -> bool {
+        let is_ok = one.outcome == Outcome::Ok;
+        let shows_write = is_ok && (self.accesses.shows_write)(one);
+        let writes = self.accesses.writes.contains(&one.f.as_str());
+        update(&mut self.keys, name, |key| {
+            if writes {
+                key.write(one, self.commits, || !one.is_answered() && is_calm(one, &self.faults));
+            }
+            if shows_write || is_ok && one.f == "read" {
+                key.read(one, shows_write);
+            }
+        });
+        writes
+    }
+
+    /// Makes the verdict unknown if most keys rejected all writes, or if no read ever showed the writes of most keys.
+    pub fn judge(&self, judgement: &mut Judgement) {
+        let starved = self.names(Key::is_starved);
+        let working = self.count(|key| key.committed.is_some());
+        if are_most_keys(starved.len(), working) {
+            let count = starved.len();
+            let names = values(starved);
+            let why = message!(
+                "{count} keys rejected every write while no fault was active, and only {working} took one: {}",
+                names
+            );
+            judgement.unknown("keys-not-written", why);
+        }
+        let unseen = self.names(|key| key.is_read_later && !key.is_seen);
+        let seen = self.count(|key| key.is_seen);
+        if are_most_keys(unseen.len(), seen) {
+            let count = unseen.len();
+            let names = values(unseen);
+            let why = message!(
+                "later reads never showed the committed writes of {count} keys, and only those of {seen}: {}",
+                names
+            );
+            judgement.unknown("keys-not-observed", why);
+        }
+    }
+
+    fn names(&self, is_chosen: fn(&Key) -> bool) -> Vec<&Value> {
+        let mut names =
+            Vec::from_iter(self.keys.iter().filter(|(_, key)| is_chosen(key)).map(|(name, _)| name));
+        names.sort_by_cached_key(|name| name.to_string());
+        names
+    }
+
+    fn count(&self, is_chosen: fn(&Key) -> bool) -> usize {
+        self.keys.values().filter(|key| is_chosen(key)).count()
+    }
+}
+
+/// Changes the entry of a key, and copies the key only if it is new.
+pub(super) fn update<T: Default>(keys: &mut HashMap<Value, T>, name: &Value, change: impl FnOnce(&mut T)) {
+    match keys.get_mut(name) {
+        Some(key) => change(key),
+        None => change(keys.entry(name.clone()).or_default()),
+    }
+}
+
+/// Whether no fault was active during the operation.
+pub(super) fn is_calm(one: &Operation, faults: &[FaultWindow]) -> bool {
+    !faults.iter().any(|fault| fault.overlaps(one.invoked_ns, one.completed_ns.unwrap_or(u64::MAX)))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use ordalia_history::Process;
+    use ordalia_history::verdict::Verdict;
+
+    /// The kinds of the findings about transactions that follow each other. Each commits or is aborted.
+    fn judged(txns: impl Iterator<Item = (Value, bool)>, faults: &[FaultWindow]) -> Vec<String> {
+        let operation = |((steps, commits), at): ((Value, bool), u64)| Operation {
+            process: Process::Client(0),
+            f: "txn".into(),
+            key: None,
+            input: steps.clone(),
+            output: steps,
+            outcome: if commits { Outcome::Ok } else { Outcome::Fail },
+            error: None,
+            node: None,
+            invoked_ns: 2 * at,
+            intended_ns: None,
+            completed_ns: Some(2 * at + 1),
+            invoke_index: 2 * at,
+            complete_index: Some(2 * at + 1),
+        };
+        let mut evidence =
+            KeyEvidence::new(Accesses { writes: &[], shows_write: |_| false }, faults.to_vec());
+        for one in txns.zip(0..).map(operation) {
+            evidence.add(&one);
+        }
+        let mut judgement = Judgement::new(Verdict::Valid);
+        evidence.judge(&mut judgement);
+        judgement.findings.into_iter().map(|finding| finding.kind).collect()
+    }
+
+    #[test]
+    fn a_store_in_which_one_key_takes_writes_is_unknown_unless_a_fault_explains_it() {
+        let writes =
+            |working: u64| (0..50).map(move |at| (json!([["append", at % 5, at]]), at % 5 < working));
+        assert_eq!(judged(writes(1), &[]), ["keys-not-written"]);
+        assert_eq!(judged(writes(3), &[]), [""; 0]);
+        let kind = "partition".to_owned();
+        let label = String::new();
+        let fault = FaultWindow {
+            fault: 0,
+            effects: Vec::new(),
+            kind,
+            label,
+            nodes: Vec::new(),
+            start_ns: 0,
+            end_ns: Some(200),
+        };
+        assert_eq!(judged(writes(1), &[fault]), [""; 0]);
+    }
+
+    #[test]
+    fn keys_that_reject_writes_while_all_others_do_too_are_not_starved() {
+        let writes = (0..50).map(|at| (json!([["append", at % 5, at]]), at == 0));
+        assert_eq!(judged(writes, &[]), [""; 0]);
+    }
+
+    #[test]
+    fn a_store_that_shows_the_writes_of_one_key_is_unknown() {
+        let txns = |kept: u64| {
+            let read = move |key| json!([["r", key, if key < kept { json!([1]) } else { Value::Null }]]);
+            (0..5).flat_map(move |key| {
+                [(json!([["append", key, 1], ["r", key, [1]]]), true), (read(key), true)]
+            })
+        };
+        assert_eq!(judged(txns(1), &[]), ["keys-not-observed"]);
+        assert_eq!(judged(txns(3), &[]), [""; 0]);
+    }
+}

@@ -1,0 +1,385 @@
+//! Writes that were seen early in a run are no evidence for the later ones.
+//!
+//! Weak models allow any read to be stale, so a store that begins to drop its writes breaks none of them.
+
+mod tails;
+
+use std::collections::BTreeMap;
+
+use foldhash::{HashMap, HashSet};
+pub(crate) use tails::LateEvidence;
+
+use ordalia_history::verdict::wording::{at, describe, node};
+use ordalia_history::verdict::{Judgement, WRITING_TXN, message, operation_kind};
+use ordalia_history::{Operation, Outcome, Value};
+
+/// Fewer writes in a row can be missed because replication lags.
+const ENOUGH_MISSED: usize = 10;
+
+/// A key with a value that an operation wrote or read.
+struct Access<'a> {
+    operation: &'a Operation,
+    key: &'a Value,
+    value: &'a Value,
+}
+
+impl Access<'_> {
+    /// The index of the completion. An operation with an unknown outcome never ends.
+    fn end(&self) -> u64 {
+        self.operation.complete_index.filter(|_| self.operation.outcome == Outcome::Ok).unwrap_or(u64::MAX)
+    }
+}
+
+/// What an access does to its key.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Mode {
+    Read,
+    Write,
+    /// A compare-and-set. It can hide a write from the next read, but is no evidence that plain writes are stored.
+    Replace,
+    Delete,
+}
+
+/// Visits the updates of a client's operation that may have taken effect, and its reads if it succeeded.
+fn each_access<'a>(operation: &'a Operation, mut visit: impl FnMut(Mode, Access<'a>)) {
+    match (operation.f.as_str(), &operation.key) {
+        _ if operation.outcome == Outcome::Fail => {}
+        ("txn", _) => each_access_of_transaction(operation, visit),
+        ("write", Some(key)) => visit(Mode::Write, Access { operation, key, value: &operation.input }),
+        ("cas", Some(key)) => visit(Mode::Replace, Access { operation, key, value: &operation.input[1] }),
+        ("delete", Some(key)) => visit(Mode::Delete, Access { operation, key, value: &Value::Null }),
+        ("read", Some(key)) if operation.outcome == Outcome::Ok => {
+            // Some reads return a version or a guarantee after the value.
+            let value = operation.output.get(0).unwrap_or(&operation.output);
+            visit(Mode::Read, Access { operation, key, value });
+        }
+        _ => {}
+    }
+}
+
+/// Visits the reads that cannot show a write of the same transaction, and then the last write of each key.
+fn each_access_of_transaction<'a>(operation: &'a Operation, mut visit: impl FnMut(Mode, Access<'a>)) {
+    let is_ok = operation.outcome == Outcome::Ok;
+    let mut own = Vec::<Access<'a>>::new();
+    for step in operation.steps() {
+        let access = Access { operation, key: &step[1], value: &step[2] };
+        if step[0] != "r" {
+            own.retain(|write| write.key != access.key);
+            own.push(access);
+        } else if is_ok && own.iter().all(|write| write.key != access.key) {
+            visit(Mode::Read, access);
+        }
+    }
+    for write in own {
+        visit(Mode::Write, write);
+    }
+}
+
+/// The written values that the result of a read shows: the elements of a list, or else the result itself.
+fn shown(result: &Value) -> &[Value] {
+    result.as_array().map_or(std::slice::from_ref(result), Vec::as_slice)
+}
+
+fn is_read_only(one: &Operation) -> bool {
+    operation_kind(&one.f, &one.input) != WRITING_TXN
+}
+
+/// The writes that may have taken effect and the reads that succeeded, in the order of their invocations.
+#[derive(Default)]
+struct Accesses<'a> {
+    writes: Vec<Access<'a>>,
+    reads: Vec<Access<'a>>,
+    replacements: Vec<Access<'a>>,
+    /// For each key, the invocation of each delete, and when it and all earlier ones had ended.
+    deletes: HashMap<&'a Value, Vec<(u64, u64)>>,
+}
+
+impl<'a> Accesses<'a> {
+    fn new(operations: &'a [Operation]) -> Self {
+        let mut all = Self::default();
+        for operation in operations {
+            each_access(operation, |mode, access| match mode {
+                Mode::Read => all.reads.push(access),
+                Mode::Write => all.writes.push(access),
+                Mode::Replace => all.replacements.push(access),
+                Mode::Delete => {
+                    let deletes = all.deletes.entry(access.key).or_default();
+                    let earlier = deletes.last().map_or(0, |(_, end)| *end);
+                    deletes.push((operation.invoke_index, access.end().max(earlier)));
+                }
+            });
+        }
+        all
+    }
+
+    /// When the deletes that a read of an absent key may show ended at the latest; 0 if there are none.
+    fn deleted(&self, read: &Access<'a>) -> u64 {
+        let deletes =
+            self.deletes.get(read.key).filter(|_| read.value.is_null()).map_or(&[][..], Vec::as_slice);
+        deletes[..deletes.partition_point(|(invoked, _)| *invoked < read.end())]
+            .last()
+            .map_or(0, |(_, end)| *end)
+    }
+
+    /// The writes that began after another write of their key had committed.
+    fn overwrites(&self) -> Vec<&Access<'a>> {
+        let mut first_ends = HashMap::default();
+        let is_overwrite = |write: &&Access<'a>| {
+            let first_end = first_ends.entry(write.key).or_insert(u64::MAX);
+            *first_end = write.end().min(*first_end);
+            *first_end < write.operation.invoke_index
+        };
+        self.writes.iter().filter(is_overwrite).collect()
+    }
+}
+
+/// A key, and the node that was asked for it.
+type Replica<'a> = (&'a Value, Option<&'a str>);
+
+/// What the reads say about the writes.
+struct Observations<'a> {
+    seen: HashSet<(&'a Value, &'a Value)>,
+    /// For each key and node, the invocation of each read, and when the update that it shows ended at the latest.
+    reads: HashMap<Replica<'a>, Vec<(u64, u64)>>,
+}
+
+impl<'a> Observations<'a> {
+    /// Uses only the reads of the operations that `counts` accepts.
+    fn new(accesses: &Accesses<'a>, counts: fn(&Operation) -> bool) -> Self {
+        let mut ends = HashMap::default();
+        for write in accesses.writes.iter().chain(&accesses.replacements) {
+            let end = ends.entry((write.key, write.value)).or_insert(0);
+            *end = write.end().max(*end);
+        }
+        let mut all = Self { seen: HashSet::default(), reads: HashMap::default() };
+        for read in accesses.reads.iter().filter(|read| counts(read.operation)) {
+            let Access { operation, key, value } = read;
+            all.seen.extend(shown(value).iter().map(|element| (*key, element)));
+            // A list has no single write: it keeps each element, whatever is appended later.
+            let written = ends.get(&(*key, *value)).copied().unwrap_or(0).max(accesses.deleted(read));
+            all.reads
+                .entry((key, operation.node.as_deref()))
+                .or_default()
+                .push((operation.invoke_index, written));
+        }
+        all
+    }
+
+    fn shows(&self, write: &Access<'a>) -> bool {
+        self.seen.contains(&(write.key, write.value))
+    }
+
+    /// Whether the next read of the key, at the node that acknowledged the write, showed a state from before it.
+    fn missed(&self, write: &Access<'a>) -> bool {
+        let reads =
+            self.reads.get(&(write.key, write.operation.node.as_deref())).map_or(&[][..], Vec::as_slice);
+        let next = reads.get(reads.partition_point(|(invoked, _)| *invoked < write.end()));
+        next.is_some_and(|(_, written)| *written <= write.operation.invoke_index)
+    }
+
+    /// The first of the writes after the last visible one that a read missed, and their number, if it is no accident.
+    fn missed_tail<'w>(&self, writes: &[&'w Access<'a>]) -> Option<(&'w Operation, usize)> {
+        let tail = writes.iter().rev().take_while(|write| !self.shows(write));
+        let missed: Vec<_> = tail.filter(|write| self.missed(write)).collect();
+        missed.last().filter(|_| missed.len() >= ENOUGH_MISSED).map(|first| (first.operation, missed.len()))
+    }
+}
+
+/// Makes the verdict unknown if, from some time on, no read showed the writes that the cluster or one node acknowledged.
+///
+/// `operations` are those of clients. They may leave out what [`LateEvidence`] has shown not to matter.
+fn judge_late_writes(operations: &[Operation], judgement: &mut Judgement) {
+    let accesses = Accesses::new(operations);
+    let observations = Observations::new(&accesses, |_| true);
+    // Then reads and writes have values of different forms, or another rule has already said that nothing was seen.
+    if !accesses.writes.iter().any(|write| observations.shows(write)) {
+        return;
+    }
+    let all = Vec::from_iter(&accesses.writes);
+    let mut by_node: BTreeMap<&str, Vec<_>> = BTreeMap::new();
+    for write in &accesses.writes {
+        if let Some(name) = write.operation.node.as_deref() {
+            by_node.entry(name).or_default().push(write);
+        }
+    }
+    let has_other_reads = !accesses.reads.iter().all(|read| is_read_only(read.operation));
+    let read_only = has_other_reads.then(|| Observations::new(&accesses, is_read_only));
+    let mut cases = vec![(message!("no read showed any write that committed"), &observations, all.clone())];
+    cases.extend(by_node.into_iter().map(|(name, writes)| {
+        (message!("no read showed any write that committed at {}", node(name)), &observations, writes)
+    }));
+    cases.push((
+        message!("no read showed any write to a key that had a value already"),
+        &observations,
+        accesses.overwrites(),
+    ));
+    cases.extend(
+        read_only.as_ref().map(|seen| (message!("no read-only transaction showed any write"), seen, all)),
+    );
+    let tail = cases
+        .into_iter()
+        .find_map(|(what, observations, writes)| Some((what, observations.missed_tail(&writes)?)));
+    if let Some((what, (first, count))) = tail {
+        let why = message!(
+            "from {} on, {}, although {count} of them were read back; the first is {}",
+            at(first.invoked_ns),
+            what,
+            describe(first)
+        );
+        judgement.unknown("late-writes-not-observed", why);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use ordalia_history::Process;
+    use ordalia_history::verdict::{History, Verdict};
+
+    /// The findings about 60 writes of one key at two nodes in turn. Each is read back, and is stored only if `keeps` it.
+    fn findings(verb: &str, keeps: fn(u64) -> bool) -> Vec<(String, Vec<String>)> {
+        let mut operations = Vec::new();
+        let mut state = Vec::new();
+        for number in 0..60_u64 {
+            state.extend(keeps(number).then_some(number));
+            let shown = if verb == "w" { json!(state.last()) } else { json!(state) };
+            for steps in [json!([[verb, 0, number]]), json!([["r", 0, shown]])] {
+                let index = 2 * operations.len() as u64;
+                operations.push(Operation {
+                    process: Process::Client(0),
+                    f: "txn".into(),
+                    key: None,
+                    input: steps.clone(),
+                    output: steps,
+                    outcome: Outcome::Ok,
+                    error: None,
+                    node: Some(format!("n{}", 1 + number % 2).into()),
+                    invoked_ns: index,
+                    intended_ns: None,
+                    completed_ns: Some(index + 1),
+                    invoke_index: index,
+                    complete_index: Some(index + 1),
+                });
+            }
+        }
+        let findings = in_passes(operations).findings;
+        findings.into_iter().map(|finding| (finding.kind, finding.facts.nodes)).collect()
+    }
+
+    fn in_passes(operations: Vec<Operation>) -> Judgement {
+        let mut evidence = LateEvidence::default();
+        let mut judgement = Judgement::new(Verdict::Valid);
+        for one in &operations {
+            evidence.add(one);
+        }
+        evidence.judge(&History { events: Vec::new(), operations }, &mut judgement);
+        judgement
+    }
+
+    /// Overlapping transactions on keys that are replaced over time. From some time on the store drops all writes, those at
+    /// one node, or those to keys with a value, or it hides the writes from read-only transactions.
+    fn random_history(seed: u64) -> Vec<Operation> {
+        let mut state = seed;
+        let mut below = move |end: u64| {
+            state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+            (state >> 33) % end
+        };
+        let bug = below(5);
+        let from = below(200);
+        let mut store = BTreeMap::new();
+        let mut snapshot = BTreeMap::new();
+        let operation = |at: u64| {
+            let node = below(2);
+            let writes = below(2) == 0;
+            let [read, written] = [below(3), below(3)].map(|key| key + at / 70);
+            let visible = if bug == 3 && !writes { &snapshot } else { &store };
+            let mut steps = vec![json!(["r", read, visible.get(&read)])];
+            steps.extend(writes.then(|| json!(["w", written, at])));
+            let drops = [true, node == 1, store.contains_key(&written), false, false][bug as usize];
+            store.extend((writes && !(drops && at >= from)).then_some((written, at)));
+            snapshot.extend((writes && at < from).then_some((written, at)));
+            Operation {
+                process: Process::Client(at),
+                f: "txn".into(),
+                key: None,
+                input: steps.clone().into(),
+                output: steps.into(),
+                outcome: if below(10) == 0 { Outcome::Info } else { Outcome::Ok },
+                error: None,
+                node: Some(format!("n{node}").into()),
+                invoked_ns: at,
+                intended_ns: None,
+                completed_ns: Some(at),
+                invoke_index: 2 * at,
+                complete_index: Some(2 * (at + below(3)) + 1),
+            }
+        };
+        (0..200).map(operation).collect()
+    }
+
+    #[test]
+    fn the_operations_that_are_left_out_do_not_change_the_judgement() {
+        let mut unknown = 0;
+        for seed in 0..150 {
+            let operations = random_history(seed);
+            let mut of_all = Judgement::new(Verdict::Valid);
+            judge_late_writes(&operations, &mut of_all);
+            assert_eq!(in_passes(operations), of_all, "seed {seed}");
+            unknown += usize::from(of_all.valid == Verdict::Unknown);
+        }
+        assert!((40..120).contains(&unknown), "{unknown}");
+    }
+
+    #[test]
+    fn a_store_that_begins_to_drop_writes_is_unknown() {
+        for verb in ["w", "append"] {
+            assert_eq!(findings(verb, |_| true), []);
+            assert_eq!(findings(verb, |number| number < 55), [], "replication may lag");
+            assert_eq!(findings(verb, |number| !(20..50).contains(&number)), [], "it works again");
+            assert_eq!(findings(verb, |number| number < 30)[0].0, "late-writes-not-observed");
+        }
+    }
+
+    #[test]
+    fn a_write_that_is_deleted_or_replaced_before_the_next_read_was_not_missed() {
+        let verdict = |round: [&str; 3]| {
+            let first = [("write", json!(0)), ("read", json!(0))];
+            let value = |f, number: i64| match f {
+                "write" => json!(number),
+                "cas" => json!([number, -number]),
+                "read" if round.contains(&"cas") => json!(-number),
+                _ => Value::Null,
+            };
+            let later = (1..30).flat_map(|number| round.map(|f| (f, value(f, number))));
+            let operation = |((f, value), at): ((&str, Value), u64)| Operation {
+                process: Process::Client(0),
+                f: f.into(),
+                key: Some(json!("k")),
+                input: value.clone(),
+                output: value,
+                outcome: Outcome::Ok,
+                error: None,
+                node: None,
+                invoked_ns: 2 * at,
+                intended_ns: None,
+                completed_ns: Some(2 * at + 1),
+                invoke_index: 2 * at,
+                complete_index: Some(2 * at + 1),
+            };
+            in_passes(first.into_iter().chain(later).zip(0..).map(operation).collect()).valid
+        };
+        assert_eq!(verdict(["write", "delete", "read"]), Verdict::Valid);
+        assert_eq!(verdict(["delete", "write", "read"]), Verdict::Unknown);
+        assert_eq!(verdict(["write", "cas", "read"]), Verdict::Valid);
+        assert_eq!(verdict(["cas", "write", "read"]), Verdict::Unknown);
+    }
+
+    #[test]
+    fn a_single_node_that_drops_writes_is_named() {
+        for verb in ["w", "append"] {
+            assert_eq!(findings(verb, |number| number < 30 || number % 2 == 0)[0].1, ["n2"]);
+        }
+    }
+}

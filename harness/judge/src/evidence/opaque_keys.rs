@@ -1,0 +1,156 @@
+//! The evidence for each key of a workload whose operations have no known meaning.
+//!
+//! As for the built-in workloads, one key that works is no evidence for the others, and data that nobody asks for after a restart
+//! may be lost. But here it is not known which operations write, so each kind is judged alike.
+
+use std::collections::BTreeMap;
+
+use foldhash::{HashMap, HashSet};
+
+use crate::evidence::keys::{ENOUGH_WRITES, are_most_keys, is_calm};
+use ordalia_history::verdict::wording::values;
+use ordalia_history::verdict::{Judgement, OperationSource, View, message};
+use ordalia_history::{FaultEffect, FaultWindow, Operation, Value};
+
+/// What the operations of one kind got on one key.
+#[derive(Default)]
+struct Attempts {
+    is_answered: bool,
+    /// The operations without an answer while no fault was active.
+    rejected: usize,
+}
+
+/// Makes the verdict unknown if most keys never served a kind of operation that `is_required` accepts, or if most keys were not
+/// used again after the last restart.
+pub fn judge_opaque_keys(seen: &View<'_>, is_required: &dyn Fn(&str) -> bool, judgement: &mut Judgement) {
+    let faults = seen.faults();
+    let mut by_kind: BTreeMap<&str, HashMap<&Value, Attempts>> = BTreeMap::new();
+    for one in seen.operations.iter() {
+        let Some(key) = one.key.as_ref().filter(|_| is_required(&one.f)) else { continue };
+        let attempts = by_kind.entry(&one.f).or_default().entry(key).or_default();
+        attempts.is_answered |= one.is_answered();
+        attempts.rejected += usize::from(!one.is_answered() && is_calm(one, &faults));
+    }
+    for (f, keys) in &by_kind {
+        judge_kind(f, keys, judgement);
+    }
+    judge_revisits(&seen.operations, &faults, judgement);
+}
+
+fn judge_kind(f: &str, keys: &HashMap<&Value, Attempts>, judgement: &mut Judgement) {
+    let working = keys.values().filter(|attempts| attempts.is_answered).count();
+    let mut starved = Vec::new();
+    for (key, attempts) in keys {
+        if !attempts.is_answered && attempts.rejected >= ENOUGH_WRITES {
+            starved.push(*key);
+        }
+    }
+    let count = starved.len();
+    if are_most_keys(count, working) {
+        let why = message!(
+            "{count} keys rejected every {f} while no fault was active, and only {working} served one: {}",
+            values(sorted(starved))
+        );
+        judgement.unknown("keys-not-served", why);
+    }
+}
+
+fn judge_revisits(operations: &[Operation], faults: &[FaultWindow], judgement: &mut Judgement) {
+    let restarts = faults
+        .iter()
+        .filter(|fault| fault.has(FaultEffect::EndsProcess) && fault.end_ns != Some(fault.start_ns));
+    let Some(restart_ns) = restarts.map(|fault| fault.start_ns).max() else { return };
+    let mut before = HashSet::default();
+    let mut after = HashSet::default();
+    for one in operations.iter().filter(|one| one.is_answered()) {
+        match &one.key {
+            Some(key) if one.invoked_ns < restart_ns => _ = before.insert(key),
+            Some(key) => _ = after.insert(key),
+            // Such an operation may show all keys.
+            None if one.invoked_ns >= restart_ns => return,
+            None => {}
+        }
+    }
+    let forgotten = Vec::from_iter(before.difference(&after).copied());
+    let count = forgotten.len();
+    if are_most_keys(count, before.len() - count) {
+        let why = message!(
+            "{count} keys served no operation after the last kill, so their data may be lost; the final operations of the \
+             workload must read them: {}",
+            values(sorted(forgotten))
+        );
+        judgement.unknown("keys-not-revisited", why);
+    }
+}
+
+fn sorted(mut keys: Vec<&Value>) -> Vec<&Value> {
+    keys.sort_by_cached_key(|key| key.to_string());
+    keys
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use ordalia_history::verdict::Verdict;
+    use ordalia_history::{Outcome, Process};
+
+    /// Operations that follow each other, each with its key and whether it is served.
+    fn operations(steps: impl Iterator<Item = (u64, bool)>) -> Vec<Operation> {
+        let operation = |(at, (key, is_served)): (u64, (u64, bool))| Operation {
+            process: Process::Client(0),
+            f: "store".into(),
+            key: Some(key.into()),
+            input: Value::Null,
+            output: Value::Null,
+            outcome: if is_served { Outcome::Ok } else { Outcome::Fail },
+            error: None,
+            node: None,
+            invoked_ns: 2 * at,
+            intended_ns: None,
+            completed_ns: Some(2 * at + 1),
+            invoke_index: 2 * at,
+            complete_index: Some(2 * at + 1),
+        };
+        (0..).zip(steps).map(operation).collect()
+    }
+
+    #[test]
+    fn a_store_in_which_one_key_works_is_unknown() {
+        let verdict = |working: u64| {
+            let operations = operations((0..50).map(|at| (at / 10, at / 10 < working)));
+            let mut judgement = Judgement::new(Verdict::Valid);
+            judge_opaque_keys(
+                &View { events: &[], operations: operations.into() },
+                &|_| true,
+                &mut judgement,
+            );
+            judgement.valid
+        };
+        assert_eq!(verdict(1), Verdict::Unknown);
+        assert_eq!(verdict(3), Verdict::Valid);
+    }
+
+    #[test]
+    fn keys_from_before_a_kill_must_be_used_after_it() {
+        let kill = FaultWindow {
+            fault: 0,
+            effects: vec![FaultEffect::EndsProcess, FaultEffect::KeepsDown],
+            kind: "kill".to_owned(),
+            label: String::new(),
+            nodes: Vec::new(),
+            start_ns: 10,
+            end_ns: Some(11),
+        };
+        let verdict = |keys: u64| {
+            let mut judgement = Judgement::new(Verdict::Valid);
+            judge_revisits(
+                &operations((0..10).map(|at| (at % keys, true))),
+                std::slice::from_ref(&kill),
+                &mut judgement,
+            );
+            judgement.valid
+        };
+        assert_eq!(verdict(10), Verdict::Unknown);
+        assert_eq!(verdict(5), Verdict::Valid);
+    }
+}

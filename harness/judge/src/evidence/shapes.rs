@@ -1,0 +1,185 @@
+//! Simple transactions that commit are no evidence for the others: most anomalies need several steps.
+
+use ordalia_history::verdict::Judgement;
+use ordalia_history::verdict::text::count;
+use ordalia_history::{OpError, Operation, Outcome, Value};
+
+/// The number of expected commits from which it is no accident that there was none. The other transactions give the expectation.
+const ENOUGH_EXPECTED_COMMITS: u64 = 10;
+
+/// The same number for the time after the last commit of a shape. It is higher, because contention makes long transactions fail in rows.
+const ENOUGH_EXPECTED_LATE_COMMITS: u64 = 40;
+
+/// What some transactions do, and how to recognize them by their steps.
+type Shape = (&'static str, fn(&[Value]) -> bool);
+
+/// The more general shapes come first, because only one is reported.
+const SHAPES: [Shape; 6] = [
+    ("write and have several steps", |steps| steps.len() > 1 && !steps.iter().all(is_read)),
+    ("both read and write", |steps| steps.iter().any(is_read) && !steps.iter().all(is_read)),
+    ("write several keys", |steps| has_several_keys(steps.iter().filter(|step| !is_read(step)))),
+    ("read several keys", |steps| has_several_keys(steps.iter().filter(|step| is_read(step)))),
+    ("write and have three steps or more", |steps| steps.len() > 2 && !steps.iter().all(is_read)),
+    ("write and have four steps or more", |steps| steps.len() > 3 && !steps.iter().all(is_read)),
+];
+
+fn is_read(step: &Value) -> bool {
+    step[0] == "r"
+}
+
+fn has_several_keys<'a>(mut steps: impl Iterator<Item = &'a Value>) -> bool {
+    steps.next().is_some_and(|first| steps.any(|step| step[1] != first[1]))
+}
+
+#[derive(Clone, Copy, Default)]
+struct Tally {
+    invoked: u64,
+    committed: u64,
+}
+
+/// The transactions since the last commit of one shape.
+#[derive(Clone, Copy, Default)]
+struct SinceCommit {
+    shaped: Tally,
+    others: Tally,
+    has_committed: bool,
+    /// Whether the last of the other transactions was answered, so that the system was not down.
+    is_serving: bool,
+}
+
+/// What happened to the transactions of each shape.
+#[derive(Default)]
+pub(crate) struct ShapeEvidence([SinceCommit; SHAPES.len()]);
+
+impl ShapeEvidence {
+    /// Adds the next operation of a client, in order of invocation.
+    pub fn add(&mut self, one: &Operation) {
+        // A node that is down has not seen the shape of a transaction.
+        if one.f != "txn" || one.error.as_ref().is_some_and(OpError::is_unreachable) {
+            return;
+        }
+        for (since, (_, has_shape)) in self.0.iter_mut().zip(SHAPES) {
+            let is_shaped = one.input.as_array().is_some_and(|steps| has_shape(steps));
+            if !is_shaped {
+                since.is_serving = one.is_answered();
+            } else if since.has_committed && !since.is_serving && !one.is_answered() {
+                // A load may end in an outage. That the final reads commit afterwards says nothing about the shape.
+                continue;
+            }
+            let tally = if is_shaped { &mut since.shaped } else { &mut since.others };
+            tally.invoked += 1;
+            tally.committed += u64::from(one.outcome == Outcome::Ok);
+            if since.shaped.committed > 0 {
+                *since = SinceCommit { has_committed: true, ..SinceCommit::default() };
+            }
+        }
+    }
+
+    /// Makes the verdict unknown if all transactions of one shape failed, or all from some time on, while others committed.
+    pub fn judge(&self, judgement: &mut Judgement) {
+        for (SinceCommit { shaped, others, has_committed, .. }, (what, _)) in self.0.into_iter().zip(SHAPES) {
+            let expected = (shaped.invoked * others.committed).checked_div(others.invoked).unwrap_or(0);
+            let (enough, last) = if has_committed {
+                (ENOUGH_EXPECTED_LATE_COMMITS, "last ")
+            } else {
+                (ENOUGH_EXPECTED_COMMITS, "")
+            };
+            if expected >= enough {
+                let tried = count(shaped.invoked);
+                let committed = count(others.committed);
+                let why = format!(
+                    "none of the {last}{tried} transactions that {what} committed, but {committed} others did"
+                );
+                return judgement.unknown("shape-not-committed", why);
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use ordalia_history::Process;
+    use ordalia_history::verdict::Verdict;
+
+    /// The reasons about rounds of four transactions, of which those commit whose position in the run `commits` accepts.
+    fn reasons(rounds: u64, commits: fn(u64) -> bool) -> Vec<String> {
+        reasons_with(None, 0..4 * rounds, commits)
+    }
+
+    /// The same for the transactions at these positions, with this kind of error for those that fail.
+    fn reasons_with(
+        error: Option<&str>,
+        positions: impl Iterator<Item = u64>,
+        commits: fn(u64) -> bool,
+    ) -> Vec<String> {
+        let round = [
+            json!([["r", 0, null], ["r", 1, null]]),
+            json!([["w", 0, 1]]),
+            json!([["r", 0, null], ["w", 0, 1]]),
+            json!([["w", 0, 1], ["w", 1, 1]]),
+        ];
+        let operation = |at: u64| Operation {
+            process: Process::Client(0),
+            f: "txn".into(),
+            key: None,
+            input: round[at as usize % 4].clone(),
+            output: Value::Null,
+            outcome: if commits(at) { Outcome::Ok } else { Outcome::Fail },
+            error: error.filter(|_| !commits(at)).map(OpError::new),
+            node: None,
+            invoked_ns: at,
+            intended_ns: None,
+            completed_ns: Some(at),
+            invoke_index: 2 * at,
+            complete_index: Some(2 * at + 1),
+        };
+        let mut judgement = Judgement::new(Verdict::Valid);
+        let mut evidence = ShapeEvidence::default();
+        for at in positions {
+            evidence.add(&operation(at));
+        }
+        evidence.judge(&mut judgement);
+        judgement.reasons()
+    }
+
+    #[test]
+    fn each_shape_of_transaction_must_commit() {
+        assert_eq!(
+            reasons(10, |at| at % 4 < 2),
+            ["none of the 20 transactions that write and have several steps committed, but 20 others did"]
+        );
+        assert!(reasons(10, |at| at % 4 != 2)[0].contains("both read and write"));
+        assert!(reasons(10, |at| at % 4 != 3)[0].contains("write several keys"));
+        assert!(reasons(10, |at| at % 4 != 0)[0].contains("read several keys"));
+    }
+
+    #[test]
+    fn early_commits_are_no_evidence_for_the_rest_of_the_run() {
+        assert!(reasons(40, |at| at % 4 < 2 || at < 20)[0].starts_with("none of the last 70 transactions"));
+    }
+
+    #[test]
+    fn a_cluster_that_is_down_when_the_load_ends_has_aborted_nothing() {
+        let counts = ["conflict", "connection-refused"]
+            .map(|kind| reasons_with(Some(kind), 0..160, |at| at % 4 < 2 || at < 20).len());
+        assert_eq!(counts, [1, 0]);
+    }
+
+    #[test]
+    fn silence_counts_against_a_shape_only_while_others_are_answered() {
+        let final_reads = (400..1200).step_by(4);
+        let outage =
+            reasons_with(Some("timeout"), (0..400).chain(final_reads), |at| !(20..400).contains(&at));
+        assert_eq!(outage, [""; 0]);
+        assert_eq!(reasons_with(Some("timeout"), 0..160, |at| at % 4 < 2 || at < 20).len(), 1);
+    }
+
+    #[test]
+    fn a_few_aborts_are_chance() {
+        assert_eq!(reasons(4, |at| at % 4 < 2), [""; 0]);
+        assert_eq!(reasons(30, |at| at % 4 < 2 || at > 115), [""; 0]);
+    }
+}

@@ -1,0 +1,293 @@
+//! The causes of missing answers that lie outside of the system, and the evidence for each.
+
+use std::cell::OnceCell;
+use std::collections::BTreeSet;
+
+use ordalia_history::verdict::text::many;
+use ordalia_history::verdict::wording::{listed, node, span};
+use ordalia_history::verdict::{Facts, Finding, Interval, Message, OperationSource, Verdict, message};
+use ordalia_history::{Name, Operation};
+
+use ordalia_nemesis::{Fault, Schedule, TimedFault};
+
+use ordalia_store::record::{CLIENT_ENDED, Retry, RunInfo};
+
+const MS: u64 = 1_000_000;
+/// A stall explains what went wrong in a time span of up to so many times its length.
+const STALL_REACH: u64 = 4;
+/// Nodes are expected to meet their own deadlines despite shorter stalls, which any busy machine has.
+const LONG_STALL_NS: u64 = 1_000 * MS;
+
+/// Why the system is not to blame.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Cause {
+    /// The controller was stopped or overloaded.
+    Stall,
+    /// The client program ended before it answered.
+    ClientEnded,
+    /// The clients did not wait long enough, or nothing shows that they did.
+    ShortTimeout,
+    /// A server outlived the kill of its command, so its restart started a second one.
+    Survivor,
+    /// A node has damaged data, with which it need not serve.
+    Damage,
+    /// A node may still wait for a deadline that it has computed while its wall clock was far ahead.
+    Clock,
+    /// A link between two nodes that are up has stayed cut, in a network that is not ours.
+    Unhealed,
+}
+
+/// The causes that a single operation can have. Of equally common ones, the last counts.
+const OF_OPERATIONS: [Cause; 3] = [Cause::ClientEnded, Cause::ShortTimeout, Cause::Stall];
+
+/// Some operations of clients that got no answer.
+#[derive(Default)]
+pub(super) struct Unanswered {
+    pub count: usize,
+    pub timed_out: usize,
+    /// The number of operations with each of [`OF_OPERATIONS`].
+    explained: [usize; OF_OPERATIONS.len()],
+}
+
+impl Unanswered {
+    /// The most common cause, if most of the operations have one.
+    pub fn usual_cause(&self) -> Option<Cause> {
+        let (cause, _) = OF_OPERATIONS.into_iter().zip(self.explained).max_by_key(|(_, count)| *count)?;
+        (2 * self.explained.iter().sum::<usize>() > self.count).then_some(cause)
+    }
+}
+
+/// What the record of a run shows about these causes. The history is read only if a finding needs it.
+pub(super) struct Evidence<'a> {
+    info: &'a RunInfo,
+    history: &'a dyn OperationSource,
+    schedule: &'a Schedule,
+    answered_kinds: OnceCell<BTreeSet<Name>>,
+}
+
+impl<'a> Evidence<'a> {
+    pub fn new(info: &'a RunInfo, schedule: &'a Schedule, history: &'a dyn OperationSource) -> Self {
+        Self { info, schedule, history, answered_kinds: OnceCell::new() }
+    }
+
+    /// The unanswered operations from some time on that a finding is about: those at its nodes and of the kinds that it cites,
+    /// if it names any.
+    pub fn unanswered(&self, facts: &Facts, from_ns: u64) -> Unanswered {
+        let kinds = self.kinds(|op| !op.is_answered() && facts.operations.contains(&op.invoke_index));
+        let is_at_node = |op: &Operation| facts.nodes.iter().any(|node| op.node.as_deref() == Some(node));
+        let mut all = Unanswered::default();
+        self.history.each_of_clients(&mut |op| {
+            let is_meant =
+                (facts.nodes.is_empty() || is_at_node(op)) && (kinds.is_empty() || kinds.contains(&op.f));
+            if is_meant && !op.is_answered() && op.invoked_ns >= from_ns {
+                let cause = self.explain(op);
+                all.count += 1;
+                all.timed_out += usize::from(self.timed_out(op));
+                for (count, known) in all.explained.iter_mut().zip(OF_OPERATIONS) {
+                    *count += usize::from(cause == Some(known));
+                }
+            }
+        });
+        all
+    }
+
+    /// The names of the chosen operations of clients.
+    fn kinds(&self, is_chosen: impl Fn(&Operation) -> bool) -> BTreeSet<Name> {
+        let mut kinds = BTreeSet::new();
+        self.history.each_of_clients(&mut |op| kinds.extend(is_chosen(op).then(|| op.f.clone())));
+        kinds
+    }
+
+    fn was_answered(&self, f: &str) -> bool {
+        self.answered_kinds.get_or_init(|| self.kinds(Operation::is_answered)).contains(f)
+    }
+
+    /// The end of the last phase, in nanoseconds since the start of the load.
+    pub fn end_ns(&self) -> u64 {
+        self.info.phases.last().map_or(0, |phase| phase.end_ns)
+    }
+
+    pub fn timeout_ns(&self) -> u64 {
+        self.info.client_timeout_ms().saturating_mul(MS)
+    }
+
+    fn timed_out(&self, op: &Operation) -> bool {
+        op.latency_ns().is_some_and(|latency_ns| latency_ns >= self.timeout_ns())
+    }
+
+    /// Whether the controller missed a considerable part of a time span.
+    pub fn stalled_much(&self, window: Interval) -> bool {
+        let stalled_ns = self.stalled_ns(window);
+        stalled_ns > 0
+            && stalled_ns.saturating_mul(STALL_REACH) >= window.end_ns.saturating_sub(window.start_ns)
+    }
+
+    /// Whether the controller missed a considerable part of the probe, whose requests follow the history.
+    pub fn stalled_in_probe(&self) -> bool {
+        self.probe().is_some_and(|probe| self.stalled_ns(probe) >= LONG_STALL_NS && self.stalled_much(probe))
+    }
+
+    fn probe(&self) -> Option<Interval> {
+        let start_ns = self.end_ns();
+        let took_ns = self.info.probe.as_ref()?.took_ns;
+        Some(Interval { start_ns, end_ns: start_ns.saturating_add(took_ns) })
+    }
+
+    /// Whether the nodes had too little undisturbed time before that moment.
+    pub fn stalled_shortly_before(&self, end_ns: u64) -> bool {
+        let mut stalled_ns = 0_u64;
+        self.info.stalls.iter().rev().filter(|stall| stall.start_ns < end_ns).any(|stall| {
+            stalled_ns = stalled_ns.saturating_add(stall.end_ns.min(end_ns).saturating_sub(stall.start_ns));
+            stalled_ns >= LONG_STALL_NS && stalled_ns.saturating_mul(STALL_REACH) >= end_ns - stall.start_ns
+        })
+    }
+
+    /// Why the cluster or its links were not ready after the heal, or with `is_late` why they were ready only late.
+    pub fn explain_heal(&self, is_late: bool) -> Option<Cause> {
+        let phase = self.info.phases.iter().find(|phase| phase.name == "heal")?;
+        let window = Interval { start_ns: phase.start_ns, end_ns: phase.end_ns };
+        let own_ms = self.info.heal.as_ref()?.took_ms.saturating_sub(self.stalled_ns(window) / MS);
+        let was_in_time = is_late && own_ms <= self.info.liveness_ms();
+        if was_in_time || self.stalled_much(window) {
+            return Some(Cause::Stall);
+        }
+        (!self.info.survivors.is_empty()).then_some(Cause::Survivor).or(self.lasting_fault())
+    }
+
+    /// A cause of any missing answer after the heal. The node that it concerns may be a leader, or be needed for a quorum.
+    pub fn lasting_fault(&self) -> Option<Cause> {
+        let limit_ms = self.info.liveness_ms();
+        let is_far = |timed: &TimedFault| matches!(&timed.fault, Fault::Clock(clock) if u64::try_from(clock.jump_ms).is_ok_and(|ms| ms >= limit_ms));
+        let clock = self.schedule.faults.iter().any(is_far).then_some(Cause::Clock);
+        // A proxy is also silent if the system sends nothing.
+        let is_tested = self.info.placed.is_some() && !self.info.proxied;
+        let is_cut =
+            is_tested && self.info.heal.as_ref().is_some_and(|heal| !heal.network_problems.is_empty());
+        is_cut
+            .then_some(Cause::Unhealed)
+            .or((!self.info.damaged.is_empty()).then_some(Cause::Damage))
+            .or(clock)
+    }
+
+    fn explain(&self, op: &Operation) -> Option<Cause> {
+        if has_client_ended(op) {
+            return Some(Cause::ClientEnded);
+        }
+        let end_ns = op.completed_ns.filter(|_| self.timed_out(op))?;
+        if self.stalled_much(Interval { start_ns: op.invoked_ns, end_ns }) {
+            return Some(Cause::Stall);
+        }
+        let at_node = || self.info.retries.iter().filter(|retry| op.node.as_deref() == Some(&retry.node));
+        let retry = at_node().find(|retry| op.f == retry.f)?;
+        let is_slow =
+            self.is_late_answer(retry) || at_node().any(|retry| retry.early && self.is_late_answer(retry));
+        // Requests that time out pile up in a slow server, so its retry may time out too. Only an earlier answer shows that
+        // the timeout was ever long enough.
+        (is_slow || !self.was_answered(&op.f)).then_some(Cause::ShortTimeout)
+    }
+
+    /// Whether each of these nodes, of which there is at least one, answered a retry late.
+    pub fn are_slow(&self, nodes: &[String]) -> bool {
+        let is_slow = |node: &String| {
+            self.info.retries.iter().any(|retry| retry.node == *node && self.is_late_answer(retry))
+        };
+        !nodes.is_empty() && nodes.iter().all(is_slow)
+    }
+
+    fn is_late_answer(&self, retry: &Retry) -> bool {
+        retry.answered && retry.waited_ms >= self.info.client_timeout_ms()
+    }
+
+    fn stalled_ns(&self, window: Interval) -> u64 {
+        let stalls = &self.info.stalls;
+        let later = &stalls[stalls.partition_point(|stall| stall.end_ns <= window.start_ns)..];
+        let overlap = |stall: &Interval| {
+            stall.end_ns.min(window.end_ns).saturating_sub(stall.start_ns.max(window.start_ns))
+        };
+        later
+            .iter()
+            .take_while(|stall| stall.start_ns < window.end_ns)
+            .map(overlap)
+            .fold(0, u64::saturating_add)
+    }
+
+    /// The finding that names a cause. It is the same for all judgements, so that it is shown once.
+    pub fn finding(&self, cause: Cause) -> Finding {
+        let (kind, message) = match cause {
+            Cause::Stall => {
+                let end_ns = self.probe().map_or(self.end_ns(), |probe| probe.end_ns);
+                let stalled = span(self.stalled_ns(Interval { start_ns: 0, end_ns }));
+                let all = span(end_ns);
+                let advice = "so the timing of the system cannot be judged; use an idle machine, fewer nodes or a lower rate";
+                (
+                    "controller-stalled",
+                    message!("the controller was stopped or overloaded for {} of {}, {advice}", stalled, all),
+                )
+            }
+            Cause::ClientEnded => {
+                let mut ended = 0_u64;
+                self.history.each_of_clients(&mut |op| ended += u64::from(has_client_ended(op)));
+                let requests = many(ended, "request");
+                (
+                    CLIENT_ENDED,
+                    message!("the client program ended during {requests}; see nodes/*/clients.log"),
+                )
+            }
+            Cause::ShortTimeout => ("client-timeout", self.describe_timeout()),
+            Cause::Clock => (
+                "clock-ahead",
+                message!(
+                    "not all requests were served, but a wait that began while a clock was far ahead can still last"
+                ),
+            ),
+            Cause::Unhealed => {
+                let problems = listed(self.info.heal.iter().flat_map(|heal| &heal.network_problems));
+                (
+                    super::NETWORK_NOT_HEALED,
+                    message!("the heal has failed, so the system need not recover: {}", problems),
+                )
+            }
+            Cause::Damage => {
+                let nodes = listed(self.info.damaged.iter().map(|name| node(name)));
+                (
+                    "damaged-data",
+                    message!("not all requests were served, which is right on the damaged data of {}", nodes),
+                )
+            }
+            Cause::Survivor => {
+                let nodes = listed(self.info.survivors.iter().map(|name| node(name)));
+                (
+                    "kill-survived",
+                    message!("{} outlived a kill, so the restart of its command proves nothing", nodes),
+                )
+            }
+        };
+        Finding::new(Verdict::Unknown, kind, message)
+    }
+
+    fn describe_timeout(&self) -> Message {
+        let timeout = span(self.timeout_ns());
+        let retries = self.info.retries.iter();
+        match retries.clone().filter(|retry| self.is_late_answer(retry)).max_by_key(|retry| retry.waited_ms) {
+            Some(Retry { node: name, f, waited_ms, .. }) => message!(
+                "{} needed {} to answer a {f}, but clients give up after {}; raise --client-timeout",
+                node(name),
+                span(waited_ms.saturating_mul(MS)),
+                timeout
+            ),
+            None => {
+                let kinds = retries.map(|retry| retry.f.as_str()).filter(|f| !self.was_answered(f));
+                let kinds = listed(kinds.collect::<BTreeSet<_>>());
+                message!(
+                    "no {} was ever answered within {}; if the system is slow, raise --client-timeout",
+                    kinds,
+                    timeout
+                )
+            }
+        }
+    }
+}
+
+fn has_client_ended(op: &Operation) -> bool {
+    op.has_error(CLIENT_ENDED)
+}

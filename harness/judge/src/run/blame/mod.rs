@@ -1,0 +1,117 @@
+//! Withdraws findings about time that are not the system's fault.
+//!
+//! A missing answer looks the same whether the node hangs, the client gave up too early, the client crashed, or the controller
+//! did not run. The judgements of time cannot tell these apart, but the record of the run can. If it explains a finding, that
+//! finding is replaced by an unknown one that names the cause. Findings about safety are never touched.
+
+mod cause;
+#[cfg(test)]
+mod tests;
+
+use cause::{Cause, Evidence, Unanswered};
+use ordalia_history::verdict::wording::span;
+use ordalia_history::verdict::{Checker, Finding, Interval, Judgement, TestVerdict, Verdict, message};
+
+use super::completion::NETWORK_NOT_HEALED;
+use super::liveness::{NOT_SETTLED, SETTLED_LATE};
+use super::names::{LIVENESS, REQUIRED_AVAILABILITY};
+use super::recorded::Replayed;
+
+/// What a finding about time rests on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Basis {
+    /// The probes of the controller after the faults were healed.
+    Heal,
+    /// Missing answers from this time on, in nanoseconds since the start of the load.
+    Answers { from_ns: u64 },
+    /// Something that the nodes did not do in time.
+    Deadline,
+}
+
+/// Replaces each finding about time that the record explains. A simulated run has no stalls, and only that of an async service has retries.
+pub(super) fn withdraw_explained(
+    run: &Replayed<'_>,
+    checkers: &[Box<dyn Checker>],
+    verdict: &mut TestVerdict,
+) {
+    if run.info.simulated && run.info.retries.is_empty() {
+        return;
+    }
+    let evidence = Evidence::new(run.info, run.schedule, run.history);
+    let load_end_ns = run.info.phases.first().map_or(0, |load| load.end_ns);
+    for (name, judgement) in &mut verdict.checkers {
+        let checker = checkers.iter().find(|checker| checker.name() == name);
+        let basis = |finding: &Finding| match (name.as_str(), finding.kind.as_str()) {
+            (LIVENESS, NOT_SETTLED | SETTLED_LATE) | ("run", NETWORK_NOT_HEALED) => Some(Basis::Heal),
+            (LIVENESS | "recovery", _) => Some(Basis::Answers { from_ns: load_end_ns }),
+            ("stats" | "availability" | REQUIRED_AVAILABILITY, _) => Some(Basis::Answers { from_ns: 0 }),
+            _ => checker.is_some_and(|checker| checker.is_about_time(finding)).then_some(Basis::Deadline),
+        };
+        review(name, judgement, &evidence, basis);
+    }
+    verdict.valid = verdict.checkers.values().map(|judgement| judgement.valid).max().unwrap_or(verdict.valid);
+}
+
+fn review(
+    name: &str,
+    judgement: &mut Judgement,
+    evidence: &Evidence<'_>,
+    basis: impl Fn(&Finding) -> Option<Basis>,
+) {
+    let mut causes = Vec::new();
+    let mut has_hint = false;
+    judgement.findings.retain_mut(|finding| {
+        let Some(basis) = basis(finding) else { return true };
+        let (cause, clients_gave_up) = explain(finding, basis, evidence);
+        causes.extend(cause.filter(|cause| !causes.contains(cause)));
+        if clients_gave_up && !has_hint {
+            let hint = message!("; clients gave up after {} (--client-timeout)", span(evidence.timeout_ns()));
+            finding.message.extend(hint.parts);
+            has_hint = true;
+        }
+        cause.is_none()
+    });
+    if !causes.is_empty() {
+        judgement.valid =
+            judgement.findings.iter().map(|finding| finding.valid).max().unwrap_or(Verdict::Unknown);
+        for cause in causes {
+            judgement.add(Finding { property: name.to_owned(), ..evidence.finding(cause) });
+        }
+    }
+}
+
+/// The cause of a finding outside of the system. If there is none, also whether most of its clients gave up.
+fn explain(finding: &Finding, basis: Basis, evidence: &Evidence<'_>) -> (Option<Cause>, bool) {
+    match basis {
+        Basis::Heal => (evidence.explain_heal(finding.kind == SETTLED_LATE), false),
+        Basis::Deadline => {
+            let evident_ns = finding.facts.interval.map_or(evidence.end_ns(), |interval| interval.end_ns);
+            (evidence.stalled_shortly_before(evident_ns).then_some(Cause::Stall), false)
+        }
+        Basis::Answers { from_ns } => {
+            let window = window(finding, from_ns, evidence);
+            let is_in_probe = finding.property == LIVENESS && evidence.stalled_in_probe();
+            if is_in_probe || evidence.stalled_much(window) {
+                return (Some(Cause::Stall), false);
+            }
+            let unanswered = evidence.unanswered(&finding.facts, window.start_ns);
+            let cause = unanswered
+                .usual_cause()
+                .or_else(|| explain_by_retries(finding, &unanswered, evidence))
+                .or(evidence.lasting_fault());
+            (cause, cause.is_none() && 2 * unanswered.timed_out > unanswered.count)
+        }
+    }
+}
+
+/// The requests of the probe are not in the history, so only retries can explain what it found.
+fn explain_by_retries(finding: &Finding, unanswered: &Unanswered, evidence: &Evidence<'_>) -> Option<Cause> {
+    let has_no_proof = finding.valid == Verdict::Unknown || unanswered.count == 0;
+    (has_no_proof && evidence.are_slow(&finding.facts.nodes)).then_some(Cause::ShortTimeout)
+}
+
+/// From the beginning of a finding, but not later than `from_ns`, to the end of the run.
+fn window(finding: &Finding, from_ns: u64, evidence: &Evidence<'_>) -> Interval {
+    let start_ns = finding.facts.interval.map_or(from_ns, |interval| interval.start_ns.min(from_ns));
+    Interval { start_ns, end_ns: evidence.end_ns() }
+}

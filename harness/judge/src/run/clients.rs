@@ -1,0 +1,201 @@
+//! `clients`: the assertions and the unexpected exceptions of a client program.
+//!
+//! A built-in client reports an answer that it cannot read as malformed. In a client of the user, such an answer becomes an
+//! exception, whose outcome is unknown. A checker excuses every unknown outcome, so these exceptions are judged here.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+use ordalia_history::verdict::text::{many, one_line, shorten};
+use ordalia_history::verdict::wording::{describe, of_key, wrong};
+use ordalia_history::verdict::{Judgement, OperationSource, Verdict, message};
+use ordalia_history::{Name, Operation, Process};
+
+use super::probe::ERROR_LENGTH;
+use ordalia_store::record::{CLIENT_ASSERTION, CLIENT_CONNECTION, CLIENT_EXCEPTION};
+
+/// The detail that counts the exceptions by their type.
+pub const EXCEPTIONS: &str = "exceptions";
+
+/// So many exceptions may lack an explanation. A cluster can change its leader once more after a fault has ended.
+const MAX_UNEXPLAINED: usize = 2;
+
+/// The most types of exceptions that are counted apart.
+const MAX_TYPES: usize = 20;
+
+/// The errors that the client programs of a run have reported.
+#[derive(Default)]
+pub(super) struct ClientErrors {
+    has_any: bool,
+    by_type: BTreeMap<String, u64>,
+}
+
+impl ClientErrors {
+    /// Adds the next operation, in order of invocation.
+    pub fn add(&mut self, op: &Operation) {
+        self.has_any |= op.has_error(CLIENT_ASSERTION);
+        if op.has_error(CLIENT_EXCEPTION) || op.has_error(CLIENT_CONNECTION) {
+            self.has_any = true;
+            // The text is `TYPE: MESSAGE`.
+            let text = error_text(op);
+            let mut name = text.split(':').next().unwrap_or_default();
+            if self.by_type.len() >= MAX_TYPES && !self.by_type.contains_key(name) {
+                name = "others";
+            }
+            *self.by_type.entry(name.to_owned()).or_default() += 1;
+        }
+    }
+
+    /// Judges the errors by the other operations of the history. Returns `None` if there were no such errors.
+    pub fn judge(&self, history: &dyn OperationSource, concurrency: u64) -> Option<Judgement> {
+        if !self.has_any {
+            return None;
+        }
+        let mut judgement = Judgement::new(Verdict::Valid);
+        judge_assertions(history, &mut judgement);
+        judge_exceptions(history, concurrency, &mut judgement);
+        if !self.by_type.is_empty() {
+            judgement.detail(EXCEPTIONS, &self.by_type);
+        }
+        Some(judgement)
+    }
+}
+
+/// A failed assertion is a violation, unless no operation of its kind has ever passed it. Then the assertion may be wrong.
+fn judge_assertions(history: &dyn OperationSource, judgement: &mut Judgement) {
+    let mut answered: BTreeSet<Name> = BTreeSet::new();
+    let mut failures: BTreeMap<Name, (Operation, usize)> = BTreeMap::new();
+    history.each_of_clients(&mut |op| {
+        if op.is_answered() {
+            answered.insert(op.f.clone());
+        } else if op.has_error(CLIENT_ASSERTION) {
+            failures.entry(op.f.clone()).or_insert_with(|| (op.clone(), 0)).1 += 1;
+        }
+    });
+    for (f, (first, count)) in failures {
+        let why = error_text(&first);
+        let times = many(count, "time");
+        let failure = message!(
+            "{}{} failed an assertion of the client: {why}",
+            of_key(first.key.as_ref()),
+            wrong(&first)
+        );
+        if answered.contains(&f) {
+            judgement.broken(CLIENT_ASSERTION, message!("{}; that happened {times}", failure));
+        } else {
+            judgement.unknown(
+                "assertion-never-held",
+                message!("{}; no {f} has passed it, so it may be wrong", failure),
+            );
+        }
+    }
+}
+
+/// An exception is unexplained if the same client had an answer from the same node after the last fault had ended. An older
+/// connection may have been broken by that fault.
+fn judge_exceptions(history: &dyn OperationSource, concurrency: u64, judgement: &mut Judgement) {
+    let faults = history.faults();
+    // For each client and node, when its last answered operation was invoked.
+    let mut last_answers = HashMap::new();
+    let mut first = None;
+    let mut count = 0;
+    history.each_of_clients(&mut |op| {
+        let Process::Client(process) = op.process else { return };
+        let connection = (process % concurrency.max(1), op.node.clone());
+        if op.is_answered() {
+            last_answers.insert(connection, op.invoked_ns);
+        } else if op.has_error(CLIENT_EXCEPTION)
+            && let Some(&answered_ns) = last_answers.get(&connection)
+            && !faults
+                .iter()
+                .any(|fault| fault.overlaps(answered_ns, op.completed_ns.unwrap_or(op.invoked_ns)))
+        {
+            first.get_or_insert_with(|| op.clone());
+            count += 1;
+        }
+    });
+    let Some(first) = first.filter(|_| count > MAX_UNEXPLAINED) else { return };
+    let exceptions = many(count, "exception");
+    let why = error_text(&first);
+    judgement.unknown(
+        "unexplained-exceptions",
+        message!(
+            "the client raised {exceptions} that no fault explains, so answers may be corrupt; the first was in {}: {why}. \
+             If the system may answer like that, report it as a definite or an indefinite error; if not, assert against it",
+            describe(&first)
+        ),
+    );
+}
+
+fn error_text(op: &Operation) -> String {
+    let text = op.error.as_ref().and_then(|error| error.text.as_deref()).unwrap_or_default();
+    shorten(&one_line(text), ERROR_LENGTH)
+}
+
+#[cfg(test)]
+mod tests {
+    use ordalia_history::verdict::History;
+    use ordalia_history::{FaultPhase, fault_event_value};
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    /// Judges reads of one client. Each step is `ok`, the kind of an error, or `kill` for a fault between two reads.
+    fn judged(steps: &[&str]) -> Option<Judgement> {
+        let mut events = Vec::new();
+        let mut add = |mut event: Value| {
+            event["index"] = events.len().into();
+            event["time"] = events.len().into();
+            events.push(serde_json::from_value(event).unwrap());
+        };
+        for (number, step) in steps.iter().enumerate() {
+            if *step == "kill" {
+                for phase in [FaultPhase::Start, FaultPhase::Healed] {
+                    let value = fault_event_value(number as u64, phase, "kill n1");
+                    add(json!({"process": "nemesis", "type": "info", "f": "kill", "value": value}));
+                }
+                continue;
+            }
+            add(json!({"process": number, "type": "invoke", "f": "read", "value": null}));
+            if *step == "ok" {
+                add(json!({"process": number, "type": "ok", "f": "read", "value": 1}));
+            } else {
+                let error = json!([step, "ValueError: garbage"]);
+                add(json!({"process": number, "type": "info", "f": "read", "value": null, "error": error}));
+            }
+        }
+        let history = History::new(events).unwrap();
+        let mut errors = ClientErrors::default();
+        history.each(&mut |op| errors.add(op));
+        errors.judge(&history, 1)
+    }
+
+    fn verdict(steps: &[&str]) -> Verdict {
+        judged(steps).unwrap().valid
+    }
+
+    #[test]
+    fn a_failed_assertion_is_a_violation_if_it_has_ever_held() {
+        assert_eq!(verdict(&[CLIENT_ASSERTION, "ok"]), Verdict::Invalid);
+        assert_eq!(verdict(&[CLIENT_ASSERTION, CLIENT_ASSERTION]), Verdict::Unknown);
+    }
+
+    #[test]
+    fn exceptions_without_a_fault_prevent_a_pass() {
+        assert_eq!(verdict(&["ok", CLIENT_EXCEPTION, CLIENT_EXCEPTION, CLIENT_EXCEPTION]), Verdict::Unknown);
+    }
+
+    #[test]
+    fn a_fault_explains_the_exceptions_until_the_next_answer() {
+        assert_eq!(
+            verdict(&["ok", "kill", CLIENT_EXCEPTION, CLIENT_EXCEPTION, CLIENT_EXCEPTION, "ok"]),
+            Verdict::Valid
+        );
+    }
+
+    #[test]
+    fn exceptions_of_the_connection_are_only_counted() {
+        let judgement = judged(&["ok", CLIENT_CONNECTION, CLIENT_CONNECTION, CLIENT_CONNECTION]).unwrap();
+        assert_eq!(judgement.valid, Verdict::Valid);
+        assert_eq!(judgement.details[EXCEPTIONS], json!({"ValueError": 3}));
+    }
+}

@@ -1,0 +1,64 @@
+//! Whether the run itself went as planned.
+
+use ordalia_history::verdict::wording::{at, listed, node};
+use ordalia_history::verdict::{Judgement, Verdict, message};
+
+use ordalia_store::record::{NodeLog, RunInfo};
+
+/// The kind of finding for links of the harness that did not work again.
+pub(super) const NETWORK_NOT_HEALED: &str = "network-not-healed";
+
+/// Judges whether the nodes ever came to life. They may hang, or wait for another protocol than their description names, so
+/// the verdict is never invalid.
+pub(super) fn judge_start(info: &RunInfo) -> Judgement {
+    let mut judgement = Judgement::new(Verdict::Valid);
+    if !info.unresponsive.is_empty() {
+        let some = if info.unresponsive.len() < usize::from(info.nodes) { "some of " } else { "" };
+        let nodes = listed(info.unresponsive.iter().map(|log| node(&log.node)));
+        judgement.unknown("unresponsive", message!("{some}{}: {}", NodeLog::UNRESPONSIVE, nodes));
+    }
+    judgement
+}
+
+/// Judges the run itself. `is_torn`: the last line of its history is cut off.
+pub(super) fn judge_run(info: &RunInfo, is_torn: bool) -> Judgement {
+    let mut judgement = judge_start(info);
+    // A second instance of a server that has outlived its kill must be expected to end.
+    for death in info.deaths.iter().filter(|death| !info.survivors.contains(&death.node)) {
+        let reason = message!("{} ended by itself: {}", node(&death.node), &death.how).with([at(death.time)]);
+        match info.damaged.contains(&death.node) {
+            true => {
+                judgement.unknown("damaged-data", message!("{}; its damaged data may be the cause", reason))
+            }
+            false => judgement.broken(&death.how.kind(), reason),
+        }
+    }
+    if !info.restarts.is_empty() {
+        judgement.detail("restarted_by_watchdog", info.restarts.len());
+    }
+    if let Some(why) = &info.ended_early {
+        judgement.unknown("ended-early", format!("the run ended early: {why}"));
+    }
+    if is_torn {
+        judgement.unknown("torn-history", "the last line of the history is torn: its writer was killed");
+    }
+    match &info.heal {
+        Some(heal) => {
+            // Problems of the cluster are findings of the judgement of liveness.
+            if !heal.network_problems.is_empty() {
+                let problems = listed(&heal.network_problems);
+                judgement.unknown(NETWORK_NOT_HEALED, message!("after everything was healed: {}", problems));
+            }
+            judgement.detail("heal_ms", heal.took_ms);
+        }
+        None if info.has_failed_fast() => judgement.detail("failed_fast", true),
+        None if info.ended_early.is_none() => {
+            judgement.unknown(
+                "no-end",
+                "the run has no end: its controller was killed before the faults were healed",
+            );
+        }
+        None => {}
+    }
+    judgement
+}

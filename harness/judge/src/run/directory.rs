@@ -1,0 +1,196 @@
+//! The verdict on a stored run.
+//!
+//! The verdict depends on the recorded files only. So a run whose controller was killed can still be judged, and
+//! judging a run again gives the same verdict.
+
+use std::collections::BTreeMap;
+use std::io::Write;
+
+use ordalia_history::verdict::{Budget, Checker, EvidenceFile, Judgement, OperationSource, TestVerdict};
+use ordalia_nemesis::Schedule;
+use ordalia_store::record::JudgeError;
+
+use super::online::follow;
+use super::recorded::Replayed;
+use super::status::StatusJudge;
+use super::{STATUS, conclude};
+use ordalia_store::record::write_whole;
+use ordalia_store::record::{
+    RecordError, RunDirectory, RunInfo, StoredHistory, each_json_line, merge_node_events, read_fault_records,
+    read_json, write_json,
+};
+
+/// Judges a stored run with the checkers of its workload. Writes `verdict.json`, and the evidence files of the checkers.
+///
+/// A long history is loaded only if a checker needs all of it at once.
+///
+/// # Errors
+/// Fails if the run is still under way, or if one of its files is missing or damaged, or if a checker fails.
+pub fn judge_directory(
+    directory: &RunDirectory,
+    checkers: &[Box<dyn Checker>],
+    budget: &Budget,
+) -> Result<TestVerdict, JudgeError> {
+    let directory = &directory.locked()?;
+    let info = RunInfo::read(&directory.run_json())?;
+    let schedule: Schedule = read_json(&directory.schedule(), "a fault schedule")?;
+    let faults = read_fault_records(&directory.faults())?;
+    // The runner has done this already, unless it was killed.
+    let merged = merge_node_events(directory, &info.deaths)?.unwrap_or_default();
+    let history = StoredHistory::open(&directory.history())?;
+    let is_torn = history.is_torn() || merged.torn_history;
+    let run = Replayed { info: &info, schedule: &schedule, faults: &faults, history: &history, is_torn };
+
+    let mut judgements = BTreeMap::new();
+    let mut evidence = Vec::new();
+    for checker in checkers {
+        let (judgement, files) = check(checker.as_ref(), &history, budget);
+        if let Some(why) = checker.failure() {
+            return Err(JudgeError::Checker(why));
+        }
+        judgements.insert(checker.name().to_owned(), judgement);
+        evidence.extend(files);
+    }
+    // A run whose nodes never came up has no samples.
+    if !info.reported.is_empty() && directory.status().exists() {
+        let mut judge = StatusJudge::new(&info, history.faults());
+        each_json_line(&directory.status(), "the status of a node", |sample| judge.add(sample))?;
+        judgements.insert(STATUS.to_owned(), judge.finish().of_property(STATUS));
+    }
+    let verdict = conclude(&run, history.in_memory(), checkers, judgements);
+    history.confirm_passes()?;
+    keep(directory, evidence)?;
+    write_json(&directory.verdict(), &verdict)?;
+    Ok(verdict)
+}
+
+/// Checks a history without loading it, if it is not in memory yet and the checker can do that.
+fn check(checker: &dyn Checker, history: &StoredHistory, budget: &Budget) -> (Judgement, Vec<EvidenceFile>) {
+    if history.in_memory().is_none() {
+        if let Some(judgement) = checker.judge_in_passes(history) {
+            return (judgement, Vec::new());
+        }
+        if let Some(online) = checker.online(budget) {
+            return follow(online, checker.scope(), history);
+        }
+    }
+    checker.check_with_evidence(history.whole(), budget)
+}
+
+/// Writes the evidence of the checkers, and removes the evidence of an earlier verdict. If two checkers write a file of the
+/// same name, the last one that has content is kept.
+fn keep(directory: &RunDirectory, files: Vec<EvidenceFile>) -> Result<(), RecordError> {
+    let mut by_name: BTreeMap<&str, Option<Vec<u8>>> = BTreeMap::new();
+    for file in files {
+        let kept = by_name.entry(file.name).or_default();
+        *kept = file.content.or(kept.take());
+    }
+    by_name.into_iter().try_for_each(|(name, content)| match content {
+        Some(content) => write_whole(&directory.file(name), |writer| writer.write_all(&content)),
+        None => directory.file(name).remove().map_err(RecordError::at(&directory.file(name))),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::Stats;
+    use ordalia_history::verdict::{
+        Availability, OnlineChecker, OnlineStatus, Recovery, Reread, Verdict, View,
+    };
+    use ordalia_history::{Event, Operation};
+    use serde_json::json;
+
+    use super::*;
+    use ordalia_store::record::{ConfinedPath, write_history};
+
+    /// A write of `a` during a fault, a read of `b`, an event of a node, and a read of `a` without a completion.
+    fn stored(directory: &tempfile::TempDir, most_loaded: usize) -> StoredHistory {
+        let fault = |phase| json!({"process": "nemesis", "type": "info", "f": "kill", "value": {"fault": 0, "phase": phase}});
+        let lines = [
+            json!({"process": 0, "type": "invoke", "f": "write", "key": "a", "value": 1}),
+            fault("start"),
+            json!({"process": 1, "type": "invoke", "f": "read", "key": "b"}),
+            json!({"process": "node:0", "type": "invoke", "f": "lead"}),
+            json!({"process": 1, "type": "ok", "f": "read", "key": "b"}),
+            fault("healed"),
+            json!({"process": 0, "type": "ok", "f": "write"}),
+            json!({"process": 1, "type": "invoke", "f": "read", "key": "a"}),
+        ];
+        let event = |(index, mut line): (u64, serde_json::Value)| -> Event {
+            (line["index"], line["time"]) = (index.into(), (index * 1_000_000_000).into());
+            serde_json::from_value(line).unwrap()
+        };
+        let file = ConfinedPath::new(directory.path()).join("history.jsonl");
+        write_history(&file, &Vec::from_iter((0..).zip(lines).map(event))).unwrap();
+        StoredHistory::open_with_limit(&file, most_loaded).unwrap()
+    }
+
+    #[test]
+    fn the_general_checkers_judge_a_long_history_as_a_short_one_without_loading_it() {
+        let directory = tempfile::tempdir().unwrap();
+        let short = stored(&directory, 8);
+        let long = stored(&directory, 7);
+        let stats = Stats::default().observing(&["write"], |_| true);
+        for checker in [&stats as &dyn Checker, &Availability::default(), &Recovery::default()] {
+            let judged = |history| check(checker, history, &Budget::default()).0.of_property(checker.name());
+            assert_eq!(judged(&long), judged(&short));
+        }
+        assert!(short.in_memory().is_some() && long.in_memory().is_none());
+    }
+
+    /// Notes the indices of the operations that it is told of, and of the events that it reads again.
+    #[derive(Default)]
+    struct Notes {
+        is_online: bool,
+        told: Vec<String>,
+    }
+
+    impl Checker for Notes {
+        fn name(&self) -> &str {
+            "notes"
+        }
+
+        fn judge(&self, _: &View<'_>, _: &Budget) -> Judgement {
+            Judgement::new(Verdict::Valid)
+        }
+
+        fn online(&self, _: &Budget) -> Option<Box<dyn OnlineChecker + '_>> {
+            self.is_online.then(|| Box::new(Self::default()) as _)
+        }
+    }
+
+    impl OnlineChecker for Notes {
+        fn invoked(&mut self, operation: &Operation) {
+            self.told.push(format!("+{}", operation.invoke_index));
+        }
+
+        fn completed(&mut self, operation: &Operation) {
+            self.told.push(format!("-{}", operation.invoke_index));
+        }
+
+        fn status(&mut self) -> OnlineStatus {
+            OnlineStatus::default()
+        }
+
+        fn finish(self: Box<Self>, reread: &Reread<'_>) -> (Judgement, Vec<EvidenceFile>) {
+            let mut judgement = Judgement::new(Verdict::Valid);
+            let events = reread(&[Some("a".into())]).unwrap().events;
+            judgement.detail("told", self.told.join(" "));
+            judgement.detail("reread", Vec::from_iter(events.iter().map(|event| event.index)));
+            (judgement, Vec::new())
+        }
+    }
+
+    #[test]
+    fn a_long_history_is_loaded_only_for_a_checker_that_is_not_online() {
+        let directory = tempfile::tempdir().unwrap();
+        let history = stored(&directory, 0);
+        let budget = Budget::default();
+        let (judgement, _) = check(&Notes { is_online: true, ..Notes::default() }, &history, &budget);
+        assert_eq!(judgement.details["told"], "+0 +2 -2 -0 +7 -7");
+        assert_eq!(judgement.details["reread"], json!([0, 1, 5, 6, 7]));
+        assert!(history.in_memory().is_none());
+        check(&Notes::default(), &history, &budget);
+        assert!(history.in_memory().is_some());
+    }
+}

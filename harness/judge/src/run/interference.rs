@@ -1,0 +1,55 @@
+//! A node that its supervisor has treated as no real machine does is not blamed for what follows.
+//!
+//! # What a supervisor cannot avoid, it reports
+//! A signal can end a call with `EINTR` before the supervisor has received it, and some timers follow only the true clock.
+//! The runner records that as `interference`, and `record::judge` then makes each violation unknown. Unlike `blame`, this
+//! includes safety, because a failed write can be a lost one.
+
+use ordalia_history::verdict::wording::node;
+use ordalia_history::verdict::{TestVerdict, Verdict, message};
+
+use ordalia_store::record::RunInfo;
+
+/// Turns each violation into an unknown finding that names the interference. Any of them may be its consequence: a node can
+/// end, hang, or lose a write. A run without violations keeps its verdict.
+pub(super) fn doubt_violations(info: &RunInfo, verdict: &mut TestVerdict) {
+    let Some((name, why)) = info.interference.first_key_value() else { return };
+    let doubt = message!("; the harness may have caused this on {}: {why}", node(name));
+    for judgement in verdict.checkers.values_mut() {
+        for violation in judgement.findings.iter_mut().filter(|finding| finding.valid == Verdict::Invalid) {
+            violation.valid = Verdict::Unknown;
+            violation.message.extend(doubt.parts.iter().cloned());
+        }
+        judgement.valid = judgement.valid.min(Verdict::Unknown);
+    }
+    verdict.valid = verdict.valid.min(Verdict::Unknown);
+}
+
+#[cfg(test)]
+mod tests {
+    use ordalia_history::verdict::Judgement;
+
+    use super::*;
+
+    fn after_interference(judgement: Judgement) -> TestVerdict {
+        let interference = [("n1".to_owned(), "a call has failed".to_owned())].into();
+        let mut verdict = TestVerdict::compose([("set".to_owned(), judgement)].into());
+        doubt_violations(&RunInfo { interference, ..RunInfo::default() }, &mut verdict);
+        verdict
+    }
+
+    #[test]
+    fn a_violation_becomes_unknown_and_names_the_interference() {
+        let mut judgement = Judgement::new(Verdict::Valid);
+        judgement.broken("lost", "a write was lost");
+        let verdict = after_interference(judgement);
+        assert_eq!(verdict.valid, Verdict::Unknown);
+        let expected = "a write was lost; the harness may have caused this on n1: a call has failed";
+        assert_eq!(verdict.checkers["set"].reasons(), [expected]);
+    }
+
+    #[test]
+    fn a_valid_run_stays_valid() {
+        assert_eq!(after_interference(Judgement::new(Verdict::Valid)).valid, Verdict::Valid);
+    }
+}

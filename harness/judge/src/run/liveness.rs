@@ -1,0 +1,181 @@
+//! Liveness: after all faults are healed, the cluster must make progress again.
+
+use ordalia_history::Operation;
+use ordalia_history::verdict::text::{many, one_line, shorten};
+use ordalia_history::verdict::wording::{describe, listed, of_key, span};
+use ordalia_history::verdict::{Judgement, Message, OperationSource, Verdict, message};
+use ordalia_node::ErrorCode;
+
+use super::final_phase::FinalPhase;
+use super::names::LIVENESS;
+use super::probe::{ERROR_LENGTH, judge_probe};
+use ordalia_store::record::{CLIENT_ASSERTION, CLIENT_EXCEPTION, HealInfo, Phase, Programs, RunInfo};
+
+/// The kind of finding for a cluster that was not ready after the heal.
+pub(super) const NOT_SETTLED: &str = "not-settled";
+/// The kind of finding for a cluster that was ready only after the time limit.
+pub(super) const SETTLED_LATE: &str = "settled-late";
+
+/// Judges whether the cluster recovered within the time limit after the last heal.
+pub(super) fn judge_liveness(
+    info: &RunInfo,
+    final_phase: &FinalPhase,
+    history: &dyn OperationSource,
+) -> Judgement {
+    let limit_ms = info.liveness_ms();
+    let mut judgement = Judgement::new(Verdict::Valid);
+    judgement.detail("limit_ms", limit_ms);
+    if info.findings.iter().any(|finding| finding.property == LIVENESS) {
+        // The run ended with this finding, so there is no recovery time.
+        return judgement;
+    }
+    let Some(heal) = &info.heal else {
+        judgement.unknown("ended-early", "the run ended before the faults were healed");
+        return judgement;
+    };
+    judgement.detail("settled_ms", heal.took_ms);
+    judge_heal(heal, limit_ms, &mut judgement);
+    if heal.problems.is_empty() {
+        judge_answers(info, limit_ms, final_phase, &mut judgement);
+        if judgement.valid == Verdict::Valid {
+            judge_final_reads(final_phase, &mut judgement);
+        }
+    }
+    if let Some(probed) = &info.probe {
+        judge_probe(probed, history, &mut judgement);
+    }
+    if heal.problems.is_empty() && may_be_mistake_of_client(info, final_phase) {
+        let missing = judgement.findings.iter_mut().filter(|finding| finding.kind != SETTLED_LATE);
+        for finding in missing {
+            finding.valid = Verdict::Unknown;
+        }
+        judgement.valid =
+            judgement.findings.iter().map(|finding| finding.valid).max().unwrap_or(Verdict::Valid);
+    }
+    judgement
+}
+
+/// Whether the answers are missing because of errors that a client of the user has reported for the user's own operations. Any
+/// exception in it becomes such an error, so only a timeout shows that the nodes are the cause.
+fn may_be_mistake_of_client(info: &RunInfo, final_phase: &FinalPhase) -> bool {
+    let is_final_reported =
+        final_phase.last_unanswered.as_ref().is_some_and(|last| !last.has_error("timeout"));
+    let attempts = info.probe.iter().flat_map(|probed| &probed.nodes).flat_map(|node| node.attempts.values());
+    let mut errors =
+        attempts.filter(|attempts| attempts.ok == 0).filter_map(|attempts| attempts.last_error.as_ref());
+    let of_client = [ErrorCode::Crash.name(), CLIENT_ASSERTION, CLIENT_EXCEPTION];
+    info.workload == Programs::WORKLOAD
+        && (is_final_reported || errors.any(|error| of_client.contains(&error.kind.as_str())))
+}
+
+/// Checks that the nodes were up in time, and agreed on a leader if they have one.
+fn judge_heal(heal: &HealInfo, limit_ms: u64, judgement: &mut Judgement) {
+    let [took, limit] = [heal.took_ms, limit_ms].map(|ms| span(ms.saturating_mul(1_000_000)));
+    if !heal.problems.is_empty() {
+        judgement.broken(
+            NOT_SETTLED,
+            message!("{} after all faults were healed: {}", took, listed(&heal.problems)),
+        );
+    } else if heal.took_ms > limit_ms {
+        let why = message!(
+            "the cluster was ready only {} after all faults were healed; at most {} are allowed",
+            took,
+            limit
+        );
+        judgement.broken(SETTLED_LATE, why);
+    }
+}
+
+/// Checks that no final read failed every time that it was tried. What it would have shown is then unknown, even if other
+/// keys work.
+fn judge_final_reads(final_phase: &FinalPhase, judgement: &mut Judgement) {
+    let Some((last, times)) = final_phase.failed_read() else { return };
+    let key = of_key(last.key.as_ref());
+    let times = many(*times, "attempt");
+    let error = last.error.as_ref().map_or("no answer", |error| &error.kind);
+    let why = message!(
+        "{}a final read failed in {times}, so the data may be lost; the last was {}: {error}",
+        key,
+        describe(last)
+    );
+    judgement.unknown("final-read-failed", why);
+}
+
+/// Checks that operations of the final phase, in which there are no faults, were answered in time.
+fn judge_answers(info: &RunInfo, limit_ms: u64, final_phase: &FinalPhase, judgement: &mut Judgement) {
+    let Some(phase) = info.phases.iter().find(|phase| phase.name == Phase::FINAL) else {
+        return judgement.unknown("ended-early", "the run ended before its final phase");
+    };
+    // A workload may wait before its first operation. That is not the cluster's time.
+    let Some(asked_ns) = final_phase.asked_ns else { return };
+    let limit_ns = limit_ms.saturating_mul(1_000_000);
+    let took_ns = final_phase.answered_ns.map(|at_ns| at_ns.saturating_sub(asked_ns));
+    judgement.detail("answered_ms", took_ns.map(|ns| ns / 1_000_000));
+    let waited_ns = phase.end_ns.saturating_sub(phase.start_ns);
+    let waited_ms = waited_ns / 1_000_000;
+    match took_ns {
+        Some(took_ns) if took_ns <= limit_ns => {}
+        Some(took_ns) => judgement.broken(
+            "answered-late",
+            format!(
+                "with all nodes up and no fault in force, the first answer came after {} ms; at most {limit_ms} ms are allowed",
+                took_ns / 1_000_000
+            ),
+        ),
+        None if waited_ns < limit_ns => {
+            let why = format!("the final phase ended after {waited_ms} ms without an answer");
+            judgement.unknown("too-short", format!("{why}; the limit is {limit_ms} ms"));
+        }
+        None => {
+            let last = final_phase.last_unanswered.as_ref().filter(|_| !info.simulated);
+            judgement.broken("not-answered", not_answered(waited_ms, last));
+        }
+    }
+}
+
+fn not_answered(waited_ms: u64, last: Option<&Operation>) -> Message {
+    let mut why =
+        message!("with all nodes up and no fault in force, no operation was answered for {waited_ms} ms");
+    // The error of another program often has the cause, such as a status of HTTP.
+    if let Some((last, error)) = last.and_then(|last| Some((last, last.error.as_ref()?))) {
+        let error = shorten(&one_line(&error.to_string()), ERROR_LENGTH);
+        why.push(message!("; the last was {} ({error})", describe(last)));
+    }
+    why
+}
+
+#[cfg(test)]
+mod tests {
+    use ordalia_history::verdict::History;
+    use serde_json::{Value, json};
+
+    use super::*;
+    use ordalia_store::record::Phase;
+
+    /// The findings about reads, each with its key and its outcome. The first one is before the final phase.
+    fn findings(reads: &[(&str, &str)]) -> Vec<(Verdict, String, Option<Value>)> {
+        let steps = reads.iter().flat_map(|(key, outcome)| [(*key, "invoke"), (*key, *outcome)]);
+        let events = (0_u64..).zip(steps).map(|(index, (key, kind))| {
+            let error = (kind == "info").then_some("timeout");
+            let event = json!({
+                "index": index, "time": index, "process": index / 2, "type": kind, "f": "read", "key": key, "error": error,
+            });
+            serde_json::from_value(event).unwrap()
+        });
+        let phases = vec![Phase { name: Phase::FINAL.to_owned(), start_ns: 2, end_ns: 100 }];
+        let info = RunInfo { phases, ..RunInfo::default() };
+        let mut judgement = Judgement::new(Verdict::Valid);
+        let mut final_phase = FinalPhase::new(&info);
+        History::new(events.collect()).unwrap().each(&mut |one| final_phase.add(one));
+        judge_final_reads(&final_phase, &mut judgement);
+        judgement.findings.into_iter().map(|one| (one.valid, one.kind, one.facts.key)).collect()
+    }
+
+    #[test]
+    fn a_final_read_must_succeed_once_for_each_key() {
+        let unread = [(Verdict::Unknown, "final-read-failed".to_owned(), Some(json!("b")))];
+        assert_eq!(findings(&[("b", "ok"), ("a", "ok"), ("b", "info"), ("b", "info")]), unread);
+        assert!(findings(&[("c", "info"), ("a", "ok"), ("b", "info"), ("b", "ok")]).is_empty());
+        assert!(findings(&[("c", "info"), ("b", "ok"), ("b", "info")]).is_empty());
+    }
+}

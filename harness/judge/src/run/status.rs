@@ -1,0 +1,316 @@
+//! Invariants of a replicated log that follow from the status of its nodes alone.
+//!
+//! They are those of Raft (Ongaro and Ousterhout 2014, Figures 2 and 3), and hold in the same way for the epochs of Zab and the
+//! views of Viewstamped Replication. They need no code of the system, and often fail long before a client notices.
+//!
+//! A status shows the memory of a node, which can be ahead of its disk. So a restart may set the commit index back, and a term
+//! that the node had only just reached. During a fault that may change its data, both may be anything, and its
+//! disk is not trusted afterwards.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+use ordalia_history::verdict::wording::{at, node};
+use ordalia_history::verdict::{Judgement, Message, Verdict, message};
+use ordalia_history::{FaultEffect, FaultWindow};
+use ordalia_node::{NodeId, Status};
+
+use ordalia_store::record::{Reported, RunInfo, StateHash, StatusSample};
+
+/// A term that a node has reported for so long must be on its disk, in nanoseconds.
+const DURABLE_AFTER_NS: u64 = 2_000_000_000;
+
+/// The effects after which a node may have less data than before.
+const MAY_LOSE_DATA: [FaultEffect; 4] = [
+    FaultEffect::DisturbsDisk,
+    FaultEffect::ChangesMembers,
+    FaultEffect::ChangesVersion,
+    FaultEffect::Custom,
+];
+
+/// The detail of the judgement with the reason why no states were compared. It is absent if some were, or none were to be.
+pub const NOT_COMPARED: &str = "states_not_compared";
+
+/// The detail of the judgement with the reason why a state was compared with no other, although some states were compared.
+pub const LEFT_OUT: &str = "state_left_out";
+
+/// Judges the samples of a run one by one, in order of time.
+pub(super) struct StatusJudge<'a> {
+    info: &'a RunInfo,
+    faults: Vec<FaultWindow>,
+    /// The first node that was seen to lead in each term of each replica set, and when.
+    leaders: BTreeMap<(&'a str, u64), (NodeId, u64)>,
+    nodes: BTreeMap<NodeId, Seen>,
+    /// The highest term that any node of each replica set has reported.
+    highest_terms: BTreeMap<&'a str, u64>,
+    terms: u64,
+    commit_indexes: u64,
+    judgement: Judgement,
+}
+
+/// A number that a node has reported, with the time of the first sample that has it.
+#[derive(Clone, Copy)]
+struct Since {
+    value: u64,
+    time: u64,
+}
+
+/// What is known of one node.
+#[derive(Default)]
+struct Seen {
+    /// The time of its last sample. A sample has the time at which a round of polls ended, so its answer is from between
+    /// the sample before it and itself.
+    sampled: u64,
+    /// The earliest time at which it can have given its last answer.
+    answered: u64,
+    /// The number of faults that had begun at the last sample.
+    faults: usize,
+    /// The process that gave its last answer.
+    pid: Option<i32>,
+    /// The latest end of those that may have ended its process.
+    ends_until: Option<u64>,
+    /// The latest end of those that may have changed its data.
+    changes_until: Option<u64>,
+    /// The latest end of those that have paused it.
+    paused_until: Option<u64>,
+    may_have_lost_data: bool,
+    /// It may have forgotten the terms up to this one, and lead in them.
+    forgotten_term: Option<u64>,
+    /// Whether it was seen to lead, and whether it has ever reported a term.
+    has_led: bool,
+    has_term: bool,
+    /// The highest numbers of the present process.
+    term: Option<Since>,
+    commit_index: Option<Since>,
+    /// The highest term that it must remember.
+    durable_term: Option<Since>,
+}
+
+impl<'a> StatusJudge<'a> {
+    pub(super) fn new(info: &'a RunInfo, faults: Vec<FaultWindow>) -> Self {
+        let judgement = Judgement::new(Verdict::Valid);
+        Self {
+            info,
+            faults,
+            leaders: BTreeMap::new(),
+            nodes: BTreeMap::new(),
+            highest_terms: BTreeMap::new(),
+            terms: 0,
+            commit_indexes: 0,
+            judgement,
+        }
+    }
+
+    pub(super) fn add(&mut self, StatusSample { time, node, status, pid }: StatusSample) {
+        let mut seen = self.nodes.remove(&node).unwrap_or_default();
+        self.note_faults(node, &mut seen, time);
+        // Unless a pause explains its silence, somebody else may be restarting it.
+        let is_absent = status.is_none() && seen.paused_until.is_none_or(|end| end < seen.sampled);
+        if is_absent || self.may_have_restarted(node, &seen, pid, time) {
+            seen.term = None;
+            seen.commit_index = None;
+            let highest_term = self.highest_terms.get(self.info.replica_set_of(node)).copied().unwrap_or(0);
+            seen.forgotten_term = seen.may_have_lost_data.then_some(highest_term);
+        }
+        let is_leader = status.as_ref().is_some_and(Status::is_leader);
+        seen.has_led |= is_leader;
+        seen.durable_term.take_if(|_| seen.may_have_lost_data);
+        if let Some(term) = status.as_ref().and_then(|status| status.term) {
+            self.add_term(node, &mut seen, Since { value: term, time });
+            if is_leader && Some(term) > seen.forgotten_term {
+                self.add_leader(node, term, time);
+            }
+        }
+        let has_answered = status.is_some();
+        if let Some(value) = status.and_then(|status| status.fields.get(Status::COMMIT_INDEX)?.as_u64()) {
+            self.commit_indexes += 1;
+            self.demand_rise(
+                ("commit-index-fell", "commit index"),
+                node,
+                seen.commit_index,
+                Since { value, time },
+            );
+            seen.commit_index = Some(Since { value, time });
+        }
+        if has_answered {
+            seen.answered = seen.sampled;
+            seen.pid = pid;
+        }
+        seen.sampled = time;
+        self.nodes.insert(node, seen);
+    }
+
+    fn add_term(&mut self, node: NodeId, seen: &mut Seen, now: Since) {
+        self.terms += 1;
+        let highest_term = self.highest_terms.entry(self.info.replica_set_of(node)).or_default();
+        *highest_term = now.value.max(*highest_term);
+        seen.has_term = true;
+        // A node that has not read its disk yet may say 0.
+        let before = seen.term.or(seen.durable_term.filter(|_| now.value > 0));
+        self.demand_rise(("term-fell", "term"), node, before, now);
+        let since = seen.term.filter(|term| term.value == now.value).unwrap_or(now);
+        // The node has given this answer after the previous sample.
+        if seen.sampled.saturating_sub(since.time) >= DURABLE_AFTER_NS {
+            seen.durable_term = Some(since);
+        }
+        seen.term = Some(since).filter(|_| now.value > 0);
+    }
+
+    fn add_leader(&mut self, leader: NodeId, term: u64, time: u64) {
+        let replica_set = self.info.replica_set_of(leader);
+        let (first, then) = *self.leaders.entry((replica_set, term)).or_insert((leader, time));
+        if first != leader {
+            let term =
+                if replica_set.is_empty() { term.to_string() } else { format!("{term} of {replica_set}") };
+            let one = node(&first.to_string());
+            let other = node(&leader.to_string());
+            self.broken(
+                "two-leaders",
+                message!(
+                    "term {term} has two leaders: {} said so at {}, and {} at {}",
+                    one,
+                    at(then),
+                    other,
+                    at(time)
+                ),
+            );
+        }
+    }
+
+    fn demand_rise(&mut self, (kind, what): (&str, &str), own: NodeId, before: Option<Since>, now: Since) {
+        if let Some(Since { value, time }) = before.filter(|before| before.value > now.value) {
+            let own = node(&own.to_string());
+            let lower = now.value;
+            self.broken(
+                kind,
+                message!(
+                    "the {what} of {} fell from {value} at {} to {lower} at {}",
+                    own,
+                    at(time),
+                    at(now.time)
+                ),
+            );
+        }
+    }
+
+    /// Only the first violation of a kind is kept, because each later sample repeats it.
+    fn broken(&mut self, kind: &str, message: Message) {
+        if !self.judgement.kinds().contains(&kind) {
+            self.judgement.broken(kind, message);
+        }
+    }
+
+    /// Whether a node may have a new process since its last answer. An exit is noted before the node is started again.
+    fn may_have_restarted(&self, node: NodeId, seen: &Seen, pid: Option<i32>, now_ns: u64) -> bool {
+        let mut exits = self.info.deaths.iter().chain(&self.info.restarts);
+        // A rolling restart lasts long, and leaves each of its nodes alone for most of that time.
+        let ends_until = seen.ends_until.filter(|_| pid.is_none() || pid != seen.pid);
+        ends_until.max(seen.changes_until).is_some_and(|end| end >= seen.answered)
+            || exits
+                .any(|exit| (seen.answered..=now_ns).contains(&exit.time) && exit.node == node.to_string())
+    }
+
+    /// Notes the faults of a node that have begun since its last sample.
+    fn note_faults(&self, node: NodeId, seen: &mut Seen, now_ns: u64) {
+        for fault in self.faults[seen.faults..].iter().take_while(|fault| fault.start_ns <= now_ns) {
+            seen.faults += 1;
+            if hits(fault, node) {
+                let end = |effect| fault.has(effect).then(|| fault.end_ns.unwrap_or(u64::MAX));
+                seen.ends_until = seen.ends_until.max(end(FaultEffect::EndsProcess));
+                seen.paused_until = seen.paused_until.max(end(FaultEffect::Pauses));
+                let loses_data_until = MAY_LOSE_DATA.into_iter().find_map(end);
+                // The nodes of a change of the members may be set up anew as late as the end of the run.
+                let changes_members = fault.has(FaultEffect::ChangesMembers).then_some(u64::MAX);
+                seen.changes_until = seen.changes_until.max(loses_data_until).max(changes_members);
+                seen.may_have_lost_data |= loses_data_until.is_some();
+            }
+        }
+    }
+
+    pub(super) fn finish(mut self) -> Judgement {
+        let expected = [
+            (Reported::Term, "term", self.terms),
+            (Reported::CommitIndex, "commit index", self.commit_indexes),
+        ];
+        for (_, what, _) in
+            expected.iter().filter(|(part, _, count)| self.info.reported.contains(part) && *count == 0)
+        {
+            self.judgement.unknown(
+                "not-reported",
+                format!("no status of a node had its {what}, so that was not checked"),
+            );
+        }
+        let needs_term = self.info.reported.contains(&Reported::Term) && self.terms > 0;
+        if let Some((node, _)) =
+            self.nodes.iter().find(|(_, seen)| needs_term && seen.has_led && !seen.has_term)
+        {
+            let why = format!("{node} has led, but its status never had a term, so that was not checked");
+            self.judgement.unknown("not-reported", why);
+        }
+        self.judgement.detail("terms_with_a_leader", self.leaders.len());
+        if self.info.reported.contains(&Reported::State) {
+            self.compare_states();
+        }
+        self.judgement
+    }
+
+    fn compare_states(&mut self) {
+        // The first state that a node of each replica set has given for each index.
+        let mut first = BTreeMap::<(&str, &str), &StateHash>::new();
+        let mut compared = 0;
+        for other in &self.info.states {
+            let one = *first.entry((self.info.replica_set_of(other.node), &other.index)).or_insert(other);
+            compared += u64::from(one.node != other.node);
+            if one.node != other.node && one.hash != other.hash {
+                let [a, b] = [one, other].map(|state| node(&state.node.to_string()));
+                let index = &one.index;
+                let why = message!(
+                    "at index {index} the state of {} has the hash {}, but that of {} has {}",
+                    a,
+                    &one.hash,
+                    b,
+                    &other.hash
+                );
+                self.broken("states-differ", why);
+            }
+        }
+        self.judgement.detail("states_compared", compared);
+        match (compared, first.len()) {
+            (0, 0) => self.judgement.detail(NOT_COMPARED, "no node gave the hash of its state"),
+            (0, _) => self
+                .judgement
+                .detail(NOT_COMPARED, "no two nodes gave the hash of their state at the same index"),
+            _ => {
+                if let Some(why) = self.left_out() {
+                    self.judgement.detail(LEFT_OUT, why);
+                }
+            }
+        }
+    }
+
+    /// Why the state of some node was compared with no other.
+    fn left_out(&self) -> Option<String> {
+        let states = &self.info.states;
+        let has_partner = |one: &StateHash| {
+            let is_replica = |node| {
+                node != one.node && self.info.replica_set_of(node) == self.info.replica_set_of(one.node)
+            };
+            states.iter().any(|other| is_replica(other.node) && other.index == one.index)
+        };
+        let is_compared = |node| states.iter().any(|own| own.node == node && has_partner(own));
+        let alone = states.iter().rfind(|state| !is_compared(state.node));
+        let alone = alone.map(|StateHash { node, index, .. }| {
+            format!("{node} was at index {index}, and no other node was")
+        });
+        alone.or_else(|| self.info.state_error.clone())
+    }
+}
+
+/// Whether a fault may concern a node. A change of the members also restarts nodes that it does not name.
+fn hits(fault: &FaultWindow, node: NodeId) -> bool {
+    fault.nodes.is_empty()
+        || fault.has(FaultEffect::ChangesMembers)
+        || fault.nodes.contains(&node.to_string())
+}

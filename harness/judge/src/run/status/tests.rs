@@ -1,0 +1,168 @@
+//! Each invariant of the status is broken once, and each excuse is used once.
+
+use super::*;
+use ordalia_store::record::NodeDeath;
+
+const SECOND: u64 = 1_000_000_000;
+
+/// A sample: its second, the node, and its role, term and commit index unless it did not answer.
+type Line = (u64, u16, Option<(&'static str, u64, u64)>);
+
+fn reporting(reported: &[Reported]) -> RunInfo {
+    RunInfo { reported: reported.to_vec(), ..RunInfo::default() }
+}
+
+/// A fault of n1 in the first half of a second.
+fn fault(effect: FaultEffect, second: u64) -> FaultWindow {
+    let start_ns = second * SECOND + 1;
+    let nodes = vec!["n1".to_owned()];
+    let kind = String::new();
+    let label = String::new();
+    let end_ns = Some(start_ns + SECOND / 2);
+    FaultWindow { fault: 0, kind, effects: vec![effect], label, nodes, start_ns, end_ns }
+}
+
+fn judged(info: &RunInfo, faults: &[FaultWindow], lines: &[Line]) -> Judgement {
+    judged_with_pids(info, faults, lines, |_| None)
+}
+
+/// The same if the process of each second is known.
+fn judged_with_pids(
+    info: &RunInfo,
+    faults: &[FaultWindow],
+    lines: &[Line],
+    pid: fn(u64) -> Option<i32>,
+) -> Judgement {
+    let mut judge = StatusJudge::new(info, faults.to_vec());
+    for &(second, node, status) in lines {
+        let status = status.map(|(role, term, index)| {
+            Status { term: Some(term), ..Status::new(role) }.with(Status::COMMIT_INDEX, index)
+        });
+        judge.add(StatusSample { time: second * SECOND, node: NodeId::new(node), status, pid: pid(second) });
+    }
+    judge.finish()
+}
+
+fn kinds(faults: &[FaultWindow], lines: &[Line]) -> String {
+    judged(&reporting(&[Reported::Term, Reported::CommitIndex]), faults, lines).kinds().join(" ")
+}
+
+/// Samples of the follower n1, one each second from 1 on.
+fn follower(numbers: &[(u64, u64)]) -> Vec<Line> {
+    (1..).zip(numbers).map(|(second, &(term, index))| (second, 1, Some(("follower", term, index)))).collect()
+}
+
+#[test]
+fn a_term_has_one_leader_even_at_different_times() {
+    let leads = |second, node, term| (second, node, Some(("leader", term, 0)));
+    assert_eq!(kinds(&[], &[leads(1, 1, 2), leads(2, 2, 3), leads(3, 1, 2)]), "", "a deposed leader");
+    let judgement = judged(&reporting(&[]), &[], &[leads(1, 1, 2), leads(5, 2, 2), leads(6, 2, 2)]);
+    assert_eq!(judgement.reasons(), ["term 2 has two leaders: n1 said so at 1.000 s, and n2 at 5.000 s"]);
+}
+
+#[test]
+fn a_running_node_never_goes_back() {
+    assert_eq!(kinds(&[], &follower(&[(1, 5), (1, 5), (2, 7)])), "");
+    assert_eq!(kinds(&[], &follower(&[(2, 5), (1, 5)])), "term-fell");
+    assert_eq!(kinds(&[], &follower(&[(2, 5), (2, 4)])), "commit-index-fell");
+    assert_eq!(kinds(&[fault(FaultEffect::CutsLinks, 1)], &follower(&[(2, 5), (2, 4)])), "commit-index-fell");
+}
+
+#[test]
+fn a_restart_may_lose_the_commit_index_and_a_term_that_is_new() {
+    let kill = |second| [fault(FaultEffect::EndsProcess, second)];
+    let lines = follower(&[(2, 5), (2, 5), (2, 5), (3, 5), (2, 0)]);
+    assert_eq!(kinds(&kill(4), &lines), "");
+    assert_eq!(kinds(&kill(3), &lines), "", "the answer of the fourth sample may be from before the kill");
+    assert_eq!(kinds(&kill(2), &lines), "term-fell commit-index-fell");
+    assert_eq!(
+        kinds(&[], &[lines[3], (5, 1, None), (6, 1, Some(("follower", 2, 0)))]),
+        "",
+        "somebody else has restarted it"
+    );
+    let restarts = vec![NodeDeath { node: "n1".to_owned(), time: 4 * SECOND + 1, ..NodeDeath::default() }];
+    assert_eq!(judged(&RunInfo { restarts, ..RunInfo::default() }, &[], &lines).valid, Verdict::Valid);
+}
+
+#[test]
+fn a_rolling_restart_excuses_only_the_change_of_the_process() {
+    let rolling = [FaultWindow { end_ns: Some(9 * SECOND), ..fault(FaultEffect::EndsProcess, 0) }];
+    let kinds = |numbers: [(u64, u64); 5]| {
+        let pid = |second| Some(if second < 5 { 100 } else { 101 });
+        judged_with_pids(&reporting(&[]), &rolling, &follower(&numbers), pid).kinds().join(" ")
+    };
+    assert_eq!(kinds([(3, 5), (3, 5), (3, 5), (3, 5), (3, 0)]), "");
+    assert_eq!(kinds([(3, 5), (3, 5), (3, 4), (3, 5), (3, 5)]), "commit-index-fell");
+    assert_eq!(kinds([(3, 5), (3, 5), (3, 5), (3, 5), (1, 0)]), "term-fell");
+}
+
+#[test]
+fn an_old_term_survives_a_restart_unless_the_data_may_be_gone() {
+    let lines = follower(&[(3, 5), (3, 5), (3, 5), (3, 5), (0, 0), (1, 0)]);
+    assert_eq!(kinds(&[fault(FaultEffect::EndsProcess, 4)], &lines[..5]), "");
+    assert_eq!(kinds(&[fault(FaultEffect::EndsProcess, 4)], &lines), "term-fell");
+    for effect in &MAY_LOSE_DATA {
+        assert_eq!(kinds(&[fault(*effect, 4)], &lines), "");
+    }
+}
+
+#[test]
+fn a_fault_that_may_lose_data_excuses_nothing_that_happens_long_after_it() {
+    let custom = [fault(FaultEffect::Custom, 1)];
+    assert_eq!(kinds(&custom, &follower(&[(2, 5), (1, 0), (2, 5), (2, 6), (2, 4)])), "commit-index-fell");
+    let leads = |second, node, term| (second, node, Some(("leader", term, 0)));
+    let mut lines = follower(&[(2, 0); 4]);
+    lines.insert(0, leads(1, 2, 2));
+    assert_eq!(kinds(&custom, &[&lines[..], &[leads(5, 1, 2)]].concat()), "");
+    assert_eq!(kinds(&custom, &[&lines[..], &[leads(5, 2, 3), leads(6, 1, 3)]].concat()), "two-leaders");
+}
+
+#[test]
+fn a_leader_without_a_term_is_not_blamed() {
+    let info = reporting(&[Reported::Term]);
+    let mut judge = StatusJudge::new(&info, Vec::new());
+    for (node, term) in [(1, Some(1)), (2, None)] {
+        let status = Some(Status { term, ..Status::new("leader") });
+        judge.add(StatusSample { time: SECOND, node: NodeId::new(node), status, pid: None });
+    }
+    assert_eq!(judge.finish().valid, Verdict::Unknown);
+}
+
+#[test]
+fn neither_a_pause_nor_an_exit_at_another_time_is_an_excuse() {
+    let lines = [(1, 1, Some(("follower", 2, 5))), (2, 1, None), (3, 1, Some(("follower", 2, 4)))];
+    assert_eq!(kinds(&[fault(FaultEffect::Pauses, 1)], &lines), "commit-index-fell");
+    let restarts = vec![NodeDeath { node: "n1".to_owned(), time: 4 * SECOND + 1, ..NodeDeath::default() }];
+    let lines = follower(&[(3, 5), (3, 4), (3, 5), (3, 5), (1, 0)]);
+    assert_eq!(
+        judged(&RunInfo { restarts, ..RunInfo::default() }, &[], &lines).kinds(),
+        ["commit-index-fell", "term-fell"]
+    );
+}
+
+#[test]
+fn what_was_never_reported_is_not_valid() {
+    let judgement = judged(&reporting(&[Reported::Term]), &[], &[(1, 1, None)]);
+    assert_eq!((judgement.valid, judgement.findings.len()), (Verdict::Unknown, 1));
+}
+
+#[test]
+fn states_are_compared_only_at_equal_indexes() {
+    let judged = |states: &[(u16, u64, &str)]| {
+        let state = |&(node, index, hash): &(u16, u64, &str)| StateHash {
+            node: NodeId::new(node),
+            index: index.to_string(),
+            hash: hash.to_owned(),
+        };
+        let info = RunInfo { states: states.iter().map(state).collect(), ..reporting(&[Reported::State]) };
+        let judgement = judged(&info, &[], &[]);
+        (
+            judgement.valid,
+            [NOT_COMPARED, LEFT_OUT].into_iter().find(|gap| judgement.details.contains_key(*gap)),
+        )
+    };
+    assert_eq!(judged(&[(1, 7, "a"), (2, 6, "b"), (2, 7, "a")]), (Verdict::Valid, None));
+    assert_eq!(judged(&[(1, 7, "a"), (2, 8, "b"), (3, 7, "a")]), (Verdict::Valid, Some(LEFT_OUT)));
+    assert_eq!(judged(&[(1, 7, "a"), (2, 8, "b")]), (Verdict::Valid, Some(NOT_COMPARED)));
+    assert_eq!(judged(&[(2, 8, "b"), (3, 8, "c")]), (Verdict::Invalid, None));
+}
