@@ -101,7 +101,7 @@ impl Workload for Durability {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        let stats = Stats::default().expecting(["cas"]).observing(&["cas"], reads_value).sparing(["read"]);
+        let stats = Stats::default().expecting(["cas"]).observing(&["cas"], reads_value).exempting(["read"]);
         with_general(vec![Box::new(Durable)], stats)
     }
 }

@@ -21,7 +21,7 @@ use crate::shared::settings::{lenient_stats, with_general};
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = LedgerRequest::TYPES;
 /// Operations per second, unless a rate is given. It is low because each read returns all payments so far.
-const USUAL_RATE: f64 = 30.0;
+const DEFAULT_RATE: f64 = 30.0;
 /// The time that the last payments have to be confirmed.
 const CONFIRM_NS: u64 = 9_000_000_000;
 
@@ -51,8 +51,8 @@ fn payment(pair: &Value) -> Option<(u64, u64)> {
 }
 
 impl Workload for Payments {
-    fn usual_rate(&self) -> Option<f64> {
-        Some(USUAL_RATE)
+    fn default_rate(&self) -> Option<f64> {
+        Some(DEFAULT_RATE)
     }
 
     fn load(&self) -> Box<dyn Generator> {

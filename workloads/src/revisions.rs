@@ -38,7 +38,7 @@ const KEYS: [&str; 4] = ["in/a", "in/b", "in/c", "out/a"];
 const LISTEN_MS: u64 = 250;
 
 /// Each client is told of each change, so the history grows with the rate times the number of clients.
-const USUAL_RATE: f64 = 200.0;
+const DEFAULT_RATE: f64 = 200.0;
 
 /// What the clients do beside their writes and watches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -163,8 +163,8 @@ impl ClientGenerator for Client {
 }
 
 impl Workload for Revisions {
-    fn usual_rate(&self) -> Option<f64> {
-        Some(USUAL_RATE)
+    fn default_rate(&self) -> Option<f64> {
+        Some(DEFAULT_RATE)
     }
 
     fn repeats_final_operations(&self) -> bool {

@@ -171,7 +171,7 @@ impl Workload for Store {
         let stats = Stats::default()
             .expecting(STORE_REQUIRES.iter().copied())
             .observing(&["write", "cas", "delete"], |one| one.f == "delete" || reads_value(one))
-            .sparing([TRANSFER]);
+            .exempting([TRANSFER]);
         with_general(vec![linearizable], stats)
     }
 }

@@ -22,7 +22,7 @@ pub(crate) const REQUIRES: &[&str] = CountWords::TYPES;
 /// The only operation.
 const JOB: &str = "job";
 /// Jobs per second, unless a rate is given.
-const USUAL_RATE: f64 = 20.0;
+const DEFAULT_RATE: f64 = 20.0;
 
 /// The checker of this workload.
 pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
@@ -55,8 +55,8 @@ impl Workload for WordCount {
         MIN_TIMEOUT
     }
 
-    fn usual_rate(&self) -> Option<f64> {
-        Some(USUAL_RATE)
+    fn default_rate(&self) -> Option<f64> {
+        Some(DEFAULT_RATE)
     }
 
     fn load(&self) -> Box<dyn Generator> {

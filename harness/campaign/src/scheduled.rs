@@ -14,7 +14,7 @@ pub struct Schedulers {
 /// The number of workers, and the resources of each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Workers {
-    /// The number of shards, from 1 to [`Shard::MOST`](crate::shard::Shard::MOST). Each gets one worker.
+    /// The number of shards, from 1 to [`Shard::MAX`](crate::shard::Shard::MAX). Each gets one worker.
     pub shards: u32,
     /// The most workers that run at the same time. Absent for no limit.
     pub parallel: Option<u32>,

@@ -120,10 +120,10 @@ fn defaults(file: &Description, info: &Declaration, directory: &Path) -> TestPla
     let (counted, has_rest) = file.counted();
     let is_supported = |request: &str| info.supports.iter().any(|kind| kind == request);
     let fitting = WORKLOADS.iter().find(|(request, _)| is_supported(request)).unwrap_or(&WORKLOADS[1]).1;
-    let usual_nodes = if has_rest { counted.saturating_add(1).max(3) } else { counted };
+    let default_nodes = if has_rest { counted.saturating_add(1).max(3) } else { counted };
     TestPlan {
         workload: Some(given.workload.clone().unwrap_or_else(|| fitting.to_owned())),
-        nodes: file.listed_nodes().map(|count| count as u16).or(given.nodes).or(Some(usual_nodes)),
+        nodes: file.listed_nodes().map(|count| count as u16).or(given.nodes).or(Some(default_nodes)),
         schedule: given.schedule.as_ref().map(|schedule| directory.join(schedule)),
         ..given.clone()
     }

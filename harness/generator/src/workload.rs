@@ -181,7 +181,7 @@ pub trait Workload: Send + Sync {
 
     /// The highest rate, in operations per second, of a test whose rate is not given as a number. A workload has one if
     /// its answers grow with the history, so that a long test would otherwise need too much memory.
-    fn usual_rate(&self) -> Option<f64> {
+    fn default_rate(&self) -> Option<f64> {
         None
     }
 

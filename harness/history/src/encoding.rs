@@ -20,7 +20,7 @@ pub(crate) fn utf8(bytes: &[u8], line: u64) -> Result<&str, ParseError> {
 
 /// Refuses a file that begins like UTF-16 or UTF-32, with or without a byte order mark. Windows PowerShell writes UTF-16 if
 /// output is redirected.
-pub(crate) fn demand_utf8(head: &[u8]) -> Result<(), ParseError> {
+pub(crate) fn require_utf8(head: &[u8]) -> Result<(), ParseError> {
     let is_text = |width: usize, at: usize| {
         let is_character = |unit: &[u8]| {
             (unit[at].is_ascii_graphic() || unit[at].is_ascii_whitespace())

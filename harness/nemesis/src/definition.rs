@@ -73,9 +73,9 @@ pub(crate) struct Weighted {
     /// How often the variant is drawn per round in sweeps.
     pub swept_weight: usize,
     /// The minimum duration, in milliseconds.
-    pub least_ms: u64,
+    pub min_ms: u64,
     /// The maximum duration, in milliseconds.
-    pub most_ms: u64,
+    pub max_ms: u64,
     /// Whether the durations are those for [`ELECTION_MS`](crate::presets::ELECTION_MS), and follow the election
     /// timeout of the target.
     pub by_election: bool,
@@ -86,11 +86,11 @@ pub(crate) struct Weighted {
 }
 
 /// A row of the table.
-pub(crate) const fn weighted(variant: &'static str, weight: usize, least_ms: u64, most_ms: u64) -> Weighted {
+pub(crate) const fn weighted(variant: &'static str, weight: usize, min_ms: u64, max_ms: u64) -> Weighted {
     let swept_weight = weight;
     let by_election = false;
     let trigger = None;
-    Weighted { variant, weight, swept_weight, least_ms, most_ms, by_election, trigger, aim: None }
+    Weighted { variant, weight, swept_weight, min_ms, max_ms, by_election, trigger, aim: None }
 }
 
 impl Weighted {
@@ -106,8 +106,8 @@ impl Weighted {
 }
 
 /// A row for sweeps. In other schedules it is drawn only if it is requested by name, so that they stay the same.
-pub(crate) const fn swept(variant: &'static str, weight: usize, least_ms: u64, most_ms: u64) -> Weighted {
-    Weighted { weight: 0, ..weighted(variant, weight, least_ms, most_ms) }
+pub(crate) const fn swept(variant: &'static str, weight: usize, min_ms: u64, max_ms: u64) -> Weighted {
+    Weighted { weight: 0, ..weighted(variant, weight, min_ms, max_ms) }
 }
 
 /// The properties of one fault. It affects either nodes or links.

@@ -35,7 +35,7 @@ impl FaultKind {
     }
 
     /// The names of the variants that are drawn without being named.
-    pub(crate) fn usual_variants(self) -> impl Iterator<Item = &'static str> {
+    pub(crate) fn default_variants(self) -> impl Iterator<Item = &'static str> {
         self.info().table.iter().filter(|row| row.weight > 0).map(|row| row.variant)
     }
 

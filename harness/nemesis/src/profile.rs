@@ -161,7 +161,7 @@ impl Profile {
                 return Err(ProfileError::Unknown { name: (*name).to_owned(), known });
             }
         }
-        profile.add_usual(|kind| names.contains(&kind.name()) || names.contains(&"all"), scope);
+        profile.add_defaults(|kind| names.contains(&kind.name()) || names.contains(&"all"), scope);
         for kind in profile.all_kinds() {
             scope.check(kind)?;
         }
@@ -180,16 +180,16 @@ impl Profile {
     }
 
     /// Adds what the kinds that are listed alone mean for a target.
-    fn add_usual(&mut self, is_alone: impl Fn(FaultKind) -> bool, scope: &Scope) {
+    fn add_defaults(&mut self, is_alone: impl Fn(FaultKind) -> bool, scope: &Scope) {
         for (kind, variants) in self.kinds.iter_mut().filter(|(kind, _)| is_alone(**kind)) {
-            match scope.support.usual_variants.get(kind) {
+            match scope.support.default_variants.get(kind) {
                 Some(usual) => variants.extend(usual),
                 None if *kind == FaultKind::Custom => self.custom.clone_from(&scope.support.custom),
                 None if *kind == FaultKind::Upgrade && scope.support.versions == Versions::Up => {
                     variants.insert("up");
                 }
                 None if variants.is_empty() => {}
-                None => variants.extend(kind.usual_variants()),
+                None => variants.extend(kind.default_variants()),
             }
         }
     }

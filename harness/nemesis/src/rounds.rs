@@ -109,8 +109,8 @@ impl Script<'_> {
         }
         if style.delay_ms > 0 {
             let early_ms = from_ms.saturating_sub(ELECTION_MS / 2);
-            let least_ms = self.rng.between(1, style.delay_ms / 2);
-            self.delay(early_ms, at_ms - early_ms, least_ms, style.delay_ms);
+            let min_ms = self.rng.between(1, style.delay_ms / 2);
+            self.delay(early_ms, at_ms - early_ms, min_ms, style.delay_ms);
         }
         if let Some(every_ms) = style.restart_every_ms {
             self.restarts(from_ms, at_ms, every_ms);

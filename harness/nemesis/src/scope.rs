@@ -360,9 +360,9 @@ mod tests {
     #[test]
     fn damage_hits_only_so_many_nodes_any_number_of_times() {
         for (nodes, damaged_nodes) in [(1, 1), (5, 3)] {
-            let usual_variants = [(FaultKind::Disk, vec!["flip", "truncate"])].into();
+            let default_variants = [(FaultKind::Disk, vec!["flip", "truncate"])].into();
             let scope = real().supporting(Support {
-                usual_variants,
+                default_variants,
                 damaged_nodes: Some(damaged_nodes),
                 ..Support::default()
             });

@@ -16,7 +16,7 @@ pub struct Support {
     /// The faults that it defines itself.
     pub custom: Vec<CustomKind>,
     /// For some kinds, the variants that are drawn if the kind is named alone.
-    pub usual_variants: BTreeMap<FaultKind, Vec<&'static str>>,
+    pub default_variants: BTreeMap<FaultKind, Vec<&'static str>>,
     /// How many nodes may have their data damaged, each any number of times. Without it, there are only so many such faults
     /// that a majority is never hit.
     pub damaged_nodes: Option<u16>,
@@ -65,7 +65,7 @@ impl Support {
         self.declared.retain(|kind| other.declared.contains(kind));
         self.custom.retain(|kind| other.custom.contains(kind));
         self.versions = self.versions.min(other.versions);
-        self.usual_variants.retain(|kind, variants| other.usual_variants.get(kind) == Some(variants));
+        self.default_variants.retain(|kind, variants| other.default_variants.get(kind) == Some(variants));
         self.damaged_nodes = self.damaged_nodes.min(other.damaged_nodes);
         self.is_simulated |= other.is_simulated;
         self.variants.intersect(&other.variants);

@@ -105,7 +105,7 @@ impl FaultTable {
     /// The mean duration of a fault, in milliseconds, if all kinds are equally frequent. 0 for an empty table.
     pub(crate) fn mean_ms(&self) -> u64 {
         let mean = |rows: &[Weighted]| {
-            let sum: u64 = rows.iter().map(|row| (row.least_ms + row.most_ms) / 2).sum();
+            let sum: u64 = rows.iter().map(|row| (row.min_ms + row.max_ms) / 2).sum();
             sum / (rows.len() as u64).max(1)
         };
         let sum: u64 = self.rows.iter().map(|(_, rows)| mean(&rows.all)).sum();

@@ -41,7 +41,7 @@ pub struct Sweep<'a> {
     /// Whether to run each seed twice and compare the events.
     pub check_determinism: bool,
     /// Whether the sweep is valid only if it reached every coverage point of the nodes.
-    pub demands_points: bool,
+    pub requires_points: bool,
     /// Where the sweep keeps its journal. Without a journal it cannot be resumed.
     pub resume: Option<Resume<'a>>,
 }
@@ -96,7 +96,7 @@ pub struct Swept {
     pub assertions: Assertions,
     /// Whether all coverage points must be reached.
     #[serde(skip)]
-    pub demands_points: bool,
+    pub requires_points: bool,
     /// Whether the sweep was interrupted.
     pub interrupted: bool,
     /// Why the results of a sweep that was merged from shards are incomplete.
@@ -147,7 +147,7 @@ impl Sweep<'_> {
             target: self.tests.plan().target.clone(),
             workload: self.tests.workload_names().join(","),
             seeds: [self.seeds.start, self.seeds.end],
-            demands_points: self.demands_points,
+            requires_points: self.requires_points,
             ..Swept::default()
         }
     }
@@ -371,7 +371,7 @@ impl Swept {
             (1.., ..) => Verdict::Invalid,
             (_, 1.., _) | (.., 0) => Verdict::Unknown,
             _ if self.interrupted || !self.gaps.is_empty() => Verdict::Unknown,
-            _ if self.demands_points && self.assertions.missing().next().is_some() => Verdict::Unknown,
+            _ if self.requires_points && self.assertions.missing().next().is_some() => Verdict::Unknown,
             _ => Verdict::Valid,
         }
     }

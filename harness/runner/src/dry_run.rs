@@ -89,7 +89,7 @@ fn stand_ins(target: &dyn Target, site: &Site, nodes: &[NodeId]) -> Vec<NodePlac
                 (split_host(&plan.hosts[node.index()]).1.unwrap_or(unknown), plan.port()).into()
             }
             Site::Running(plan) => plan.nodes[node.index()].address,
-            _ => SocketAddr::from((unknown, Ports::USUAL)),
+            _ => SocketAddr::from((unknown, Ports::DEFAULT)),
         }
     };
     let addresses = BTreeMap::from_iter(nodes.iter().map(|node| (*node, address(*node))));

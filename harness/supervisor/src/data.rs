@@ -52,7 +52,7 @@ impl DataDirectory {
         }
         fs::create_dir_all(&path)?;
         let data = Self(path.canonicalize()?);
-        data.demand_outside(&std::env::current_dir()?)?;
+        data.require_outside(&std::env::current_dir()?)?;
         Ok(data)
     }
 
@@ -70,7 +70,7 @@ impl DataDirectory {
     ///
     /// # Errors
     /// Fails if it is.
-    pub fn demand_outside(&self, other: &Path) -> Result<(), SupervisorError> {
+    pub fn require_outside(&self, other: &Path) -> Result<(), SupervisorError> {
         match other.canonicalize() {
             Ok(other) if self.holds(&other) => Err(SupervisorError::Shared { data: self.0.clone(), other }),
             _ => Ok(()),
@@ -184,7 +184,8 @@ mod tests {
         assert!(matches!(DataDirectory::open(Path::new("..")), Err(SupervisorError::Shared { .. })));
         let data = DataDirectory::open(&top.path().join("link/data")).unwrap();
         assert!(
-            data.demand_outside(top.path()).is_ok() && data.demand_outside(&top.path().join("data")).is_err()
+            data.require_outside(top.path()).is_ok()
+                && data.require_outside(&top.path().join("data")).is_err()
         );
     }
 }

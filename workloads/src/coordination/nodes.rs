@@ -139,7 +139,7 @@ impl Workload for Nodes {
             .observing(&["create", "remove", "replace"], |one| one.f == "remove" || reads_value(one));
         with_general(
             vec![Box::new(Translated { name: "linearizable", translate, checker })],
-            stats.sparing(["open", "close", "replace"]),
+            stats.exempting(["open", "close", "replace"]),
         )
     }
 }

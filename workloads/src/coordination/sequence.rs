@@ -128,7 +128,7 @@ impl Workload for Sequence {
         let stats = Stats::default()
             .expecting(["create", "remove", "list"])
             .observing(&["create", "remove"], |one| one.f == "remove" || has_elements(&one.output))
-            .sparing(["parent"]);
+            .exempting(["parent"]);
         with_general(
             vec![
                 Box::new(Translated {

@@ -169,7 +169,7 @@ impl Workload for Tree {
         let stats = Stats::default()
             .expecting(["read", "write"])
             .observing(&["write"], |one| one.input["type"] == "get" && !one.output["value"].is_null())
-            .sparing(["session"]);
+            .exempting(["session"]);
         with_general(vec![Box::new(OneValue)], stats)
     }
 }

@@ -23,7 +23,7 @@ pub(crate) const REQUIRES: &[&str] = DetectionRequest::TYPES;
 /// The only operation.
 const QUERY: &str = "trusted";
 /// Operations per second, unless a rate is given. It is low because each answer lists all nodes.
-const USUAL_RATE: f64 = 200.0;
+const DEFAULT_RATE: f64 = 200.0;
 /// The number of final queries of each thread, one a second. Larger clusters get more time to correct their mistakes.
 const FINAL_QUERIES: (u64, u64) = (7, 20);
 
@@ -49,8 +49,8 @@ fn queries() -> impl Generator {
 }
 
 impl Workload for Detection {
-    fn usual_rate(&self) -> Option<f64> {
-        Some(USUAL_RATE)
+    fn default_rate(&self) -> Option<f64> {
+        Some(DEFAULT_RATE)
     }
 
     fn load(&self) -> Box<dyn Generator> {

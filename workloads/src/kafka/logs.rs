@@ -14,7 +14,7 @@ const OPERATIONS_PER_KEY: u64 = 100;
 pub(super) struct Logs {
     keys: u64,
     operations_per_key: u64,
-    most_sends: u64,
+    max_sends: u64,
     operations: u64,
     sends: BTreeMap<u64, u64>,
 }
@@ -25,7 +25,7 @@ impl Logs {
             keys: shape.keys_or(KEYS),
             // About two in five operations are sends, so most logs are replaced shortly before they are full.
             operations_per_key: shape.max_writes_per_key.map_or(OPERATIONS_PER_KEY, |most| 2 * most.max(1)),
-            most_sends: shape.max_writes_per_key.unwrap_or(u64::MAX),
+            max_sends: shape.max_writes_per_key.unwrap_or(u64::MAX),
             operations: 0,
             sends: BTreeMap::new(),
         }
@@ -48,6 +48,6 @@ impl Logs {
     pub fn admit_send(&mut self, key: u64) -> bool {
         let sends = self.sends.entry(key).or_default();
         *sends += 1;
-        *sends <= self.most_sends
+        *sends <= self.max_sends
     }
 }

@@ -177,7 +177,7 @@ impl Workload for Kafka {
         let stats = lenient_stats()
             .expecting(["send", "poll", COMMIT, LIST])
             .observing(&["send"], |one| one.f == "poll" && !highest(&one.output).is_empty())
-            .sparing([COMMIT, LIST]);
+            .exempting([COMMIT, LIST]);
         with_general(vec![Box::new(properties::Kafka::default()), Box::new(CommittedOffsets)], stats)
     }
 }

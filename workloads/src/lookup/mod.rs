@@ -20,7 +20,7 @@ use crate::shared::settings::{request_key, with_general};
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = LookupRequest::TYPES;
 /// Operations per second, unless a rate is given. It is low because keys are never removed.
-const USUAL_RATE: f64 = 100.0;
+const DEFAULT_RATE: f64 = 100.0;
 /// One in this many operations is an insert.
 const INSERT_EVERY: u64 = 5;
 const REPAIR_NS: u64 = REPAIR_MS * 1_000_000;
@@ -43,8 +43,8 @@ pub(crate) static CHECKERS: &[CheckerInfo] = &[
 pub struct Lookup(pub WorkloadSettings);
 
 impl Workload for Lookup {
-    fn usual_rate(&self) -> Option<f64> {
-        Some(USUAL_RATE)
+    fn default_rate(&self) -> Option<f64> {
+        Some(DEFAULT_RATE)
     }
 
     fn load(&self) -> Box<dyn Generator> {

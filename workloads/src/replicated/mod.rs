@@ -30,7 +30,7 @@ use crate::shared::keys::rng;
 use crate::shared::settings::{has_elements, retried, with_general};
 
 /// Operations per second, unless a rate is given. It is low because each read returns all messages so far.
-const USUAL_RATE: f64 = 50.0;
+const DEFAULT_RATE: f64 = 50.0;
 
 /// How long the nodes have at the end to exchange their messages.
 const CONVERGE_NS: u64 = 5_000_000_000;
@@ -136,8 +136,8 @@ impl Workload for Replicated {
         true
     }
 
-    fn usual_rate(&self) -> Option<f64> {
-        Some(USUAL_RATE)
+    fn default_rate(&self) -> Option<f64> {
+        Some(DEFAULT_RATE)
     }
 
     fn load(&self) -> Box<dyn Generator> {
@@ -214,7 +214,7 @@ impl Workload for Replicated {
         let stats = Stats::default()
             .expecting([self.data.update(), "read"])
             .observing(&["broadcast", "add"], shows_update)
-            .sparing(["topology", "read"]);
+            .exempting(["topology", "read"]);
         with_general(checkers, stats)
     }
 }

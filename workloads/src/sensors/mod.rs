@@ -46,7 +46,7 @@ const MIN_ROUNDS: usize = 3;
 pub struct Sensors(pub WorkloadSettings);
 
 impl Workload for Sensors {
-    fn usual_rate(&self) -> Option<f64> {
+    fn default_rate(&self) -> Option<f64> {
         Some(DEFAULT_RATE)
     }
 
@@ -121,7 +121,7 @@ impl Workload for Sensors {
                 Box::new(checkers::SessionsKept::default()),
                 Box::new(checkers::Progress { bound: ROUND, min_rounds: MIN_ROUNDS }),
             ],
-            stats.expecting(["configure", "counter_read"]).sparing(["configuration_read"]),
+            stats.expecting(["configure", "counter_read"]).exempting(["configuration_read"]),
         )
     }
 }

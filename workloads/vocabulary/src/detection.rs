@@ -34,13 +34,13 @@ pub struct Trusted {
     pub nodes: Vec<NodeId>,
     /// Without other faults, a crash is detected within this number of milliseconds, and a mistake is corrected within
     /// twice as many. If absent, 4,000.
-    #[serde(default = "usual_ms")]
+    #[serde(default = "default_ms")]
     pub within_ms: u64,
     /// Whether the detector promises never to suspect a node that has not crashed, whatever the network does.
     #[serde(default)]
     pub is_perfect: bool,
 }
 
-const fn usual_ms() -> u64 {
+const fn default_ms() -> u64 {
     4_000
 }

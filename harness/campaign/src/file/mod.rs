@@ -33,7 +33,7 @@ const KEYS: [&str; 13] = [
     "real-jobs",
     "budget",
     "fail-fast",
-    "demand-points",
+    "require-points",
     "defaults",
     "matrix",
     "exclude",
@@ -144,8 +144,8 @@ impl<'i> File<'_, 'i> {
             checked.map_err(|error| one.wrong(self.reader.source, &error))?;
         }
         let cells = cells.into_iter().map(|one| one.cell).collect();
-        let demand_points = self.demand_points()?;
-        Ok(Plan { name, jobs, real_jobs, budget, fail_fast, demand_points, schedulers, cells })
+        let require_points = self.require_points()?;
+        Ok(Plan { name, jobs, real_jobs, budget, fail_fast, require_points, schedulers, cells })
     }
 
     fn schedulers(&self) -> Result<Schedulers, FileError> {
@@ -159,12 +159,12 @@ impl<'i> File<'_, 'i> {
         Ok(schedulers)
     }
 
-    fn demand_points(&self) -> Result<bool, FileError> {
-        let Some(value) = self.table.get("demand-points") else { return Ok(false) };
+    fn require_points(&self) -> Result<bool, FileError> {
+        let Some(value) = self.table.get("require-points") else { return Ok(false) };
         value
             .get_ref()
             .as_bool()
-            .ok_or_else(|| self.reader.unexpected(value, "demand-points", "true or false"))
+            .ok_or_else(|| self.reader.unexpected(value, "require-points", "true or false"))
     }
 
     fn name(&self) -> Result<String, FileError> {

@@ -69,7 +69,7 @@ impl<'a, 'i> Table<'a, 'i> {
     }
 
     fn workers(&self) -> Result<Workers, FileError> {
-        let most = u64::from(Shard::MOST);
+        let most = u64::from(Shard::MAX);
         Ok(Workers {
             shards: self.required("shards", self.number("shards", most)?)?,
             parallel: self.number("parallel", most)?,

@@ -263,8 +263,8 @@ fn common_settings(set: &ShardSet, content: &[u8]) -> Result<Settings<IgnoredAny
         ));
     }
     match parse::<Settings<IgnoredAny>>(set, content)? {
-        settings if (1..=Shard::MOST).contains(&settings.shards) => Ok(settings),
-        Settings { shards, .. } => wrong(format!("expected 1 to {} shards, found {shards}", Shard::MOST)),
+        settings if (1..=Shard::MAX).contains(&settings.shards) => Ok(settings),
+        Settings { shards, .. } => wrong(format!("expected 1 to {} shards, found {shards}", Shard::MAX)),
     }
 }
 

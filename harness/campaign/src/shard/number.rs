@@ -16,7 +16,7 @@ pub struct Shard {
 
 impl Shard {
     /// The maximum number of shards.
-    pub const MOST: u32 = 10_000;
+    pub const MAX: u32 = 10_000;
 
     /// The only shard of one, which has all tests.
     pub const WHOLE: Self = Self { number: 1, count: 1 };
@@ -26,7 +26,7 @@ impl Shard {
         self.number
     }
 
-    /// The number of all shards, from 1 to [`Shard::MOST`].
+    /// The number of all shards, from 1 to [`Shard::MAX`].
     pub fn count(self) -> u32 {
         self.count
     }
@@ -60,10 +60,10 @@ impl FromStr for Shard {
     fn from_str(text: &str) -> Result<Self, String> {
         let numbers = text.split_once('/').and_then(|(i, n)| Some((i.parse().ok()?, n.parse().ok()?)));
         match numbers {
-            Some((number @ 1.., count @ ..=Self::MOST)) if number <= count => Ok(Self { number, count }),
+            Some((number @ 1.., count @ ..=Self::MAX)) if number <= count => Ok(Self { number, count }),
             _ => Err(format!(
                 "expected I/N, such as 1/8, with I from 1 to N and N at most {}, found {text:?}",
-                Self::MOST
+                Self::MAX
             )),
         }
     }

@@ -31,7 +31,7 @@ pub struct Settings<T> {
     pub version: String,
     /// The checksum of the executable.
     pub build: String,
-    /// The number of shards, from 1 to [`Shard::MOST`].
+    /// The number of shards, from 1 to [`Shard::MAX`].
     pub shards: u32,
     /// The checksums of the files that the tests name, such as target files and schedules.
     pub inputs: Vec<String>,

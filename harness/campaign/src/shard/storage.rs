@@ -19,7 +19,7 @@ pub trait Storage: Send + Sync {
     /// Reads a whole file.
     ///
     /// # Errors
-    /// Fails if the file is absent, cannot be read, or has more than [`most_file_bytes`](ordalia_store::record::most_file_bytes).
+    /// Fails if the file is absent, cannot be read, or has more than [`max_file_bytes`](ordalia_store::record::max_file_bytes).
     fn get(&self, key: &str) -> Result<Vec<u8>, RecordError>;
 
     /// The sorted names in a directory, each with whether it is a directory itself. The empty key is the root. An absent

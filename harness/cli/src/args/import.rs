@@ -74,7 +74,7 @@ impl ImportArgs {
             fold_case: true,
             coerce: self.coerce,
             nil: self.nil.clone(),
-            most_bytes: None,
+            max_bytes: None,
         }
     }
 }

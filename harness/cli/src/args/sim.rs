@@ -33,7 +33,7 @@ pub struct SimArgs {
     pub repeat: Option<PathBuf>,
     /// Count the sweep as unknown if its runs did not reach every coverage point of the nodes
     #[arg(long, conflicts_with_all = ["seed", "repeat"], help_heading = "Seeds")]
-    pub demand_points: bool,
+    pub require_points: bool,
     /// Run each seed twice and compare all events
     #[arg(long, help_heading = "Seeds")]
     pub check_determinism: bool,

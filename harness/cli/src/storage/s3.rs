@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ordalia_campaign::shard::Storage;
-use ordalia_store::record::{RecordError, most_file_bytes};
+use ordalia_store::record::{RecordError, max_file_bytes};
 use rusty_s3::actions::ListObjectsV2;
 use rusty_s3::{Bucket, Credentials, S3Action, UrlStyle};
 use tokio_rustls::rustls::crypto::ring;
@@ -73,7 +73,7 @@ impl S3 {
         let mut pauses = PAUSES_MS.into_iter();
         loop {
             let answer = request().and_then(|mut response| {
-                let body = response.body_mut().with_config().limit(most_file_bytes()).read_to_vec()?;
+                let body = response.body_mut().with_config().limit(max_file_bytes()).read_to_vec()?;
                 Ok((response.status(), body))
             });
             let (may_pass, why) = match answer {

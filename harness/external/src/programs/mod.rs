@@ -106,8 +106,8 @@ impl Workload for Judged {
         self.workload.least_timeout()
     }
 
-    fn usual_rate(&self) -> Option<f64> {
-        self.workload.usual_rate()
+    fn default_rate(&self) -> Option<f64> {
+        self.workload.default_rate()
     }
 
     fn headline(&self, statuses: &[&Status]) -> Option<String> {

@@ -37,7 +37,8 @@ impl Checker for OwnStats {
             .iter()
             .filter(|(_, (invoked, is_answered))| has_frequent && *invoked < FEW && *is_answered);
         let rare = self.rare.iter().map(String::as_str);
-        let mut judgement = Stats::default().sparing(spared.map(|(f, _)| *f).chain(rare)).judge(seen, budget);
+        let mut judgement =
+            Stats::default().exempting(spared.map(|(f, _)| *f).chain(rare)).judge(seen, budget);
         if judgement.valid == Verdict::Valid {
             judge_opaque_keys(seen, &|f| self.requires(f), &mut judgement);
         }

@@ -71,7 +71,7 @@ pub(super) fn support(file: &Description, options: &Values) -> Support {
         custom: custom
             .map(|(name, fault)| CustomKind { name: name.clone(), selection: fault.nodes })
             .collect(),
-        usual_variants: [
+        default_variants: [
             (FaultKind::Disk, disk.collect()),
             (FaultKind::Clock, vec!["drift", "back", "strobe"]),
         ]

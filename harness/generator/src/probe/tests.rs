@@ -28,7 +28,7 @@ impl Workload for Slow {
         Completion::ok(Value::Null)
     }
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        vec![Box::new(Stats::default().sparing(["setup"]))]
+        vec![Box::new(Stats::default().exempting(["setup"]))]
     }
 }
 

@@ -40,7 +40,7 @@ impl Parser<'_> {
                 }
                 _ => return None,
             }
-            match self.usual_name() {
+            match self.standard_name() {
                 Some(field) => self.member(field, draft)?,
                 None => {
                     let Value::String(name) = self.value().ok()? else { return None };
@@ -52,7 +52,7 @@ impl Parser<'_> {
 
     /// Takes the name of one of our fields and the space after it.
     #[inline]
-    fn usual_name(&mut self) -> Option<Field> {
+    fn standard_name(&mut self) -> Option<Field> {
         Some(match () {
             () if self.take_text(b":index ") => Field::Index,
             () if self.take_text(b":time ") => Field::Time,

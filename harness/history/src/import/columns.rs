@@ -208,7 +208,7 @@ impl<'a> Columns<'a> {
         if let Some(column) = self.all.iter().find(is_key).filter(|_| has_objects) {
             return Err(column.key_error(self.all.iter().find(|column| column.used_as == Some(Field::Key))));
         }
-        self.demand_used_data(judges_values && has_objects)?;
+        self.require_used_data(judges_values && has_objects)?;
         let is_session = |column: &&Column| match column.suggests {
             Suggests::Session => column.ignored.count > 0,
             Suggests::Process => !is_used(Field::Process) && column.ignored.count > 0,
@@ -227,7 +227,7 @@ impl<'a> Columns<'a> {
     }
 
     /// Fails if an argument or a result was ignored. With `judges_names`, any field may be one if it is named so.
-    fn demand_used_data(&self, judges_names: bool) -> Result<(), ParseError> {
+    fn require_used_data(&self, judges_names: bool) -> Result<(), ParseError> {
         for column in &self.all {
             let may_matter = column.is_member || judges_names && !column.unused.is_constant(self.records);
             if may_matter

@@ -43,7 +43,7 @@ use records::Records;
 pub use settings::{Import, Keys};
 use time::Time;
 
-use crate::encoding::demand_utf8;
+use crate::encoding::require_utf8;
 use crate::sessions::{self, SessionTxn};
 use crate::source::{CHUNK_BYTES, open, with_head};
 use crate::{
@@ -102,7 +102,7 @@ impl Import {
         path: &Path,
         bytes: fn(&PackedEvents) -> u64,
     ) -> Result<(PackedEvents, Recorded), ParseError> {
-        let mut collector = Collector::new(bytes, self.most_bytes);
+        let mut collector = Collector::new(bytes, self.max_bytes);
         let mut recorded = self.scan(format, input, path, false, &mut |event, _, time, line| {
             collector.push(event, time, line)
         })?;
@@ -184,7 +184,7 @@ impl Import {
         let text = head.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&head);
         input.consume(head.len() - text.len());
         if self.format != Some(Format::Dbcop) {
-            demand_utf8(text).map_err(|error| error.in_file(path))?;
+            require_utf8(text).map_err(|error| error.in_file(path))?;
         }
         Ok((
             self.format.map_or_else(|| detect(text), Ok).map_err(|error| error.in_file(path))?,

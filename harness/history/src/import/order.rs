@@ -24,8 +24,8 @@ pub(super) struct Collector {
 }
 
 impl Collector {
-    pub fn new(bytes: fn(&PackedEvents) -> u64, most_bytes: Option<u64>) -> Self {
-        let limit = (bytes, most_bytes.unwrap_or(u64::MAX));
+    pub fn new(bytes: fn(&PackedEvents) -> u64, max_bytes: Option<u64>) -> Self {
+        let limit = (bytes, max_bytes.unwrap_or(u64::MAX));
         Self {
             events: PackedEvents::default(),
             lines: Lines::default(),

@@ -154,7 +154,7 @@ impl<'a> Records<'a> {
             self.stated_ok.push(f.clone());
         }
         let stated_by = Some(self.columns.find("type", line)?);
-        self.demand_outcome(f, &Outcome { stated_by, ..Outcome::certain(EventType::Ok, None) }, line)
+        self.require_outcome(f, &Outcome { stated_by, ..Outcome::certain(EventType::Ok, None) }, line)
     }
 
     fn record(
@@ -169,7 +169,7 @@ impl<'a> Records<'a> {
         }
         let mut fields = Fields::new(record, &mut self.columns, self.effects, line)?;
         if fields.columns.is_first_record {
-            demand_known_field(&fields)?;
+            require_known_field(&fields)?;
         }
         let times = Times::new(&mut fields, line)?;
         let is_whole = matches!(times, Times::Whole { .. });
@@ -200,7 +200,7 @@ impl<'a> Records<'a> {
         let key = fields.take_key();
         let intended = fields.take(Field::Intended).and_then(|time| time.as_u64());
         let ignored = fields.into_ignored();
-        self.demand_outcome(&f, &outcome, line)?;
+        self.require_outcome(&f, &outcome, line)?;
         if argument.as_ref().is_some_and(|argument| !argument.is_null()) {
             self.columns.note_value(&f);
         }
@@ -217,7 +217,7 @@ impl<'a> Records<'a> {
     }
 
     /// Refuses to take an operation for ok if the file says so only of others of its name.
-    fn demand_outcome(&mut self, f: &Name, outcome: &Outcome, line: u64) -> Result<(), ParseError> {
+    fn require_outcome(&mut self, f: &Name, outcome: &Outcome, line: u64) -> Result<(), ParseError> {
         let Some((at, line)) = self.silences.add(f, outcome, line) else { return Ok(()) };
         let name = &self.columns.all[at].name;
         let why = format!(
@@ -289,7 +289,7 @@ impl<'a> Records<'a> {
 }
 
 /// Refuses a file whose first record has nothing of an operation.
-fn demand_known_field(fields: &Fields<'_, '_>) -> Result<(), ParseError> {
+fn require_known_field(fields: &Fields<'_, '_>) -> Result<(), ParseError> {
     if [Field::Type, Field::F, Field::Process, Field::Call]
         .into_iter()
         .any(|field| fields.peek(field).is_some())

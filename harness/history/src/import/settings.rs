@@ -40,5 +40,5 @@ pub struct Import {
     /// The text of a value that stands for nil, such as `NotFound`.
     pub nil: Option<String>,
     /// The most memory for the events, in bytes.
-    pub most_bytes: Option<u64>,
+    pub max_bytes: Option<u64>,
 }

@@ -62,7 +62,7 @@ pub(super) fn object(reader: &mut Reader<'_>, draft: &mut Draft) -> Result<(), R
         return Ok(());
     }
     loop {
-        match usual_name(reader) {
+        match standard_name(reader) {
             Some(field) => member(field, reader, draft)?,
             None => other_member(reader, draft)?,
         }
@@ -74,7 +74,7 @@ pub(super) fn object(reader: &mut Reader<'_>, draft: &mut Draft) -> Result<(), R
 
 /// Takes the name of one of our fields and its colon, if they are written in the usual way.
 #[inline]
-fn usual_name(reader: &mut Reader<'_>) -> Option<Field> {
+fn standard_name(reader: &mut Reader<'_>) -> Option<Field> {
     reader.peek();
     let (field, name): (_, &[u8]) = match reader.rest() {
         [b'"', b'f', b'"', b':', ..] => (Field::F, b"f"),

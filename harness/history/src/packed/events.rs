@@ -260,8 +260,8 @@ impl PackedEvents {
     }
 
     /// The index of the first event with which the unpacked history takes more than this number of bytes, if there is one.
-    pub fn first_beyond(&self, most_bytes: u64) -> Option<u64> {
-        if self.unpacked_bytes <= most_bytes {
+    pub fn first_beyond(&self, max_bytes: u64) -> Option<u64> {
+        if self.unpacked_bytes <= max_bytes {
             return None;
         }
         let mut sum = 0;
@@ -269,7 +269,7 @@ impl PackedEvents {
         let beyond = self.find(&mut |event| {
             bytes.clear();
             sum += 400 + 2 * pack(event, 0, None, &mut bytes) as u64;
-            sum > most_bytes
+            sum > max_bytes
         });
         beyond.map(|event| event.index)
     }

@@ -71,7 +71,7 @@ impl Stats {
     /// Allows these kinds of operations to be rare or missing. Those that are also [expected](Self::expecting) must still
     /// succeed at the end of a run.
     #[must_use]
-    pub fn sparing<'a>(mut self, kinds: impl IntoIterator<Item = &'a str>) -> Self {
+    pub fn exempting<'a>(mut self, kinds: impl IntoIterator<Item = &'a str>) -> Self {
         self.rare.extend(kinds.into_iter().map(str::to_owned));
         self
     }
@@ -87,7 +87,7 @@ struct Count {
     errors: BTreeMap<String, u64>,
     /// Whether a minimum applies. Operations of nodes have none, unless they are expected.
     #[serde(skip)]
-    is_demanded: bool,
+    is_required: bool,
 }
 
 impl Count {
@@ -97,7 +97,7 @@ impl Count {
             Outcome::Fail => self.fail += 1,
             Outcome::Info => self.info += 1,
         }
-        self.is_demanded |= operation.is_client();
+        self.is_required |= operation.is_client();
         self.refused += u64::from(operation.is_refused());
         if let Some(error) = &operation.error {
             *self.errors.entry(error.kind.clone()).or_default() += 1;
@@ -190,7 +190,7 @@ impl WriteEvidence {
 
 impl Stats {
     fn judge_source(&self, source: &dyn OperationSource) -> Judgement {
-        let expected = |kind| (Name::from(kind), Count { is_demanded: true, ..Count::default() });
+        let expected = |kind| (Name::from(kind), Count { is_required: true, ..Count::default() });
         let mut by_kind: BTreeMap<Name, Count> = self.expected.iter().map(expected).collect();
         let mut total = Count::default();
         let mut evidence = self
@@ -209,7 +209,7 @@ impl Stats {
             judgement.unknown("nothing-invoked", "no operation was invoked");
         }
         let judged =
-            by_kind.iter().filter(|(kind, count)| count.is_demanded && !self.rare.contains(kind.as_str()));
+            by_kind.iter().filter(|(kind, count)| count.is_required && !self.rare.contains(kind.as_str()));
         for reason in judged.filter_map(|(kind, count)| self.too_few(kind, count)) {
             judgement.unknown("too-few", reason);
         }
@@ -261,7 +261,7 @@ mod tests {
         let history = History::new(vec![event(0, EventType::Invoke), event(1, EventType::Ok)]).unwrap();
         let judged = |stats: Stats| stats.check(&history, &Budget::default());
         assert_eq!(judged(Stats::default()).valid, Verdict::Unknown);
-        let spared = judged(Stats::default().sparing(["lead"]));
+        let spared = judged(Stats::default().exempting(["lead"]));
         assert_eq!(spared.valid, Verdict::Valid);
     }
 }

@@ -5,7 +5,7 @@ use ordalia_history::verdict::wording::{of_key, wrong};
 use ordalia_history::verdict::{Judgement, Message, OperationSource, Verdict, message};
 use ordalia_history::{Operation, Outcome, Value};
 
-use ordalia_store::record::{Fits, MALFORMED_ANSWER};
+use ordalia_store::record::{MALFORMED_ANSWER, MatchedAnswers};
 
 /// The malformed answers of a history.
 #[derive(Default)]
@@ -63,8 +63,8 @@ fn first_without_doubt(history: &dyn OperationSource) -> Option<Operation> {
     first
 }
 
-fn fits(history: &dyn OperationSource) -> Fits {
-    let mut fits = Fits::default();
+fn fits(history: &dyn OperationSource) -> MatchedAnswers {
+    let mut fits = MatchedAnswers::default();
     history.each_of_clients(&mut |op| {
         if op.is_answered() {
             let result = if op.outcome == Outcome::Ok { &op.output } else { &Value::Null };

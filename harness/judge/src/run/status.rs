@@ -126,7 +126,7 @@ impl<'a> StatusJudge<'a> {
         let has_answered = status.is_some();
         if let Some(value) = status.and_then(|status| status.fields.get(Status::COMMIT_INDEX)?.as_u64()) {
             self.commit_indexes += 1;
-            self.demand_rise(
+            self.require_rise(
                 ("commit-index-fell", "commit index"),
                 node,
                 seen.commit_index,
@@ -149,7 +149,7 @@ impl<'a> StatusJudge<'a> {
         seen.has_term = true;
         // A node that has not read its disk yet may say 0.
         let before = seen.term.or(seen.durable_term.filter(|_| now.value > 0));
-        self.demand_rise(("term-fell", "term"), node, before, now);
+        self.require_rise(("term-fell", "term"), node, before, now);
         let since = seen.term.filter(|term| term.value == now.value).unwrap_or(now);
         // The node has given this answer after the previous sample.
         if seen.sampled.saturating_sub(since.time) >= DURABLE_AFTER_NS {
@@ -179,7 +179,7 @@ impl<'a> StatusJudge<'a> {
         }
     }
 
-    fn demand_rise(&mut self, (kind, what): (&str, &str), own: NodeId, before: Option<Since>, now: Since) {
+    fn require_rise(&mut self, (kind, what): (&str, &str), own: NodeId, before: Option<Since>, now: Since) {
         if let Some(Since { value, time }) = before.filter(|before| before.value > now.value) {
             let own = node(&own.to_string());
             let lower = now.value;

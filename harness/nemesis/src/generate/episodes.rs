@@ -171,7 +171,7 @@ impl<'a> Episodes<'a> {
 
     /// Draws the duration of a fault.
     fn length_ms(&mut self, row: Weighted) -> u64 {
-        let drawn_ms = self.draw.rng.between(row.least_ms, row.most_ms);
+        let drawn_ms = self.draw.rng.between(row.min_ms, row.max_ms);
         match row.by_election {
             true => (drawn_ms.saturating_mul(self.election_ms) / ELECTION_MS).max(1),
             false => self.scaled(drawn_ms),

@@ -67,7 +67,7 @@ impl Test<Simulated> {
             time: None,
             fail_fast: true,
             check_determinism: self.driver.check_determinism,
-            demands_points: false,
+            requires_points: false,
             resume: None,
         };
         let swept = sweep.run(SweepWatcher::SILENT)?;

@@ -155,7 +155,7 @@ impl<'a> LocalExecutor<'a> {
             metrics: test.metrics.and_then(storable),
             not_reached: None,
         };
-        if self.campaign.plan.demand_points {
+        if self.campaign.plan.require_points {
             result.not_reached = Some(test.assertions.missing().map(|(point, _)| point.to_owned()).collect());
         }
         // A checker that has not judged the run has shown nothing.

@@ -12,7 +12,7 @@ use crate::Failure;
 
 /// Whether a missing external system is an error. By default it is skipped.
 pub fn is_required() -> bool {
-    std::env::var_os("ORDALIA_DEMAND_REAL").is_some()
+    std::env::var_os("ORDALIA_REQUIRE_REAL").is_some()
 }
 
 /// A target that can run as real processes.

@@ -127,7 +127,7 @@ pub fn judge(
         errors::note_in(check, history.operations());
     }
     if let Some(test) = &test {
-        test.demands.judge(history.operations(), &mut verdict);
+        test.requirements.judge(history.operations(), &mut verdict);
         test.compare(verdict.valid, &mut source);
     }
     if has_report && let Loaded::Listed(history) = history {

@@ -98,12 +98,12 @@ impl Check {
     /// The memory that the history may take, in bytes.
     pub(super) fn max_history_bytes(&self) -> u64 {
         let default = self.budget().memory_bytes.max(DEFAULT_HISTORY_BYTES);
-        self.import.most_bytes.unwrap_or(default)
+        self.import.max_bytes.unwrap_or(default)
     }
 
     /// The settings of the reader, with the limit of memory.
     pub(super) fn reader(&self) -> Import {
-        Import { most_bytes: Some(self.max_history_bytes()), ..self.import.clone() }
+        Import { max_bytes: Some(self.max_history_bytes()), ..self.import.clone() }
     }
 
     /// The given initial value, as the operations have it after `--nil`.

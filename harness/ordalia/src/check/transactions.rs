@@ -66,11 +66,11 @@ pub fn judge(
     renumber(&mut judgement, &source.numbering);
     write_files(check, check.html.as_deref().filter(|_| test.is_none()), &analysis, &judgement)?;
     let mut verdict = TestVerdict::compose([(Isolation::NAME.to_owned(), judgement)].into());
-    if let Some(test) = test.filter(|test| check.html.is_some() || test.demands.availability.is_some()) {
+    if let Some(test) = test.filter(|test| check.html.is_some() || test.requirements.availability.is_some()) {
         // The events were not kept, because most checks do not need them.
         let mut again = check.reader().read(&check.file)?;
         let events = input::history(check, &mut again, None)?;
-        test.demands.judge((&events.operations).into(), &mut verdict);
+        test.requirements.judge((&events.operations).into(), &mut verdict);
         report::write(catalog, check, Some(test), (events, &source), &verdict)?;
     }
     if let Some(test) = &test {

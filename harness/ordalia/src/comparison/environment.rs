@@ -59,9 +59,9 @@ impl SimEnvironment {
             return "Each seed has a random network and random disks, so latencies differ widely between seeds.".to_owned();
         };
         let range = |latency: Latency| {
-            let least_ms = latency.least_ns as f64 / 1e6;
-            let most_ms = (latency.least_ns + latency.spread_ns) as f64 / 1e6;
-            format!("{least_ms} to {most_ms} ms")
+            let min_ms = latency.least_ns as f64 / 1e6;
+            let max_ms = (latency.least_ns + latency.spread_ns) as f64 / 1e6;
+            format!("{min_ms} to {max_ms} ms")
         };
         format!(
             "Simulated with --environment {self}: a message between nodes usually takes {}, and an fsync {}.",

@@ -10,7 +10,7 @@ pub(super) fn limit(plan: &TestPlan, workload: &WorkloadEntry) -> Option<f64> {
     // The usual rate does not depend on the settings.
     let settings = WorkloadSettings { threads: 3, nodes: 3, ..WorkloadSettings::default() };
     let is_given = matches!(plan.rate, Some(Rate(Some(_))));
-    (workload.make)(&settings).usual_rate().filter(|_| !is_given)
+    (workload.make)(&settings).default_rate().filter(|_| !is_given)
 }
 
 /// The plan with the usual rate of the workload, unless it gives a number.

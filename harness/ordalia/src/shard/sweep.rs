@@ -30,7 +30,7 @@ pub struct SweepSettings {
     /// Whether each seed is run twice and the events are compared.
     pub check_determinism: bool,
     /// Whether the shards together must reach every coverage point of the nodes.
-    pub demands_points: bool,
+    pub requires_points: bool,
     /// The time limit for shrinking the first failing test of all shards.
     pub shrink_time: Duration,
 }
@@ -63,8 +63,8 @@ impl SweepSettings {
     }
 
     fn sweep<'a>(&self, tests: &'a SimTests, seeds: Range<u64>, jobs: usize) -> Sweep<'a> {
-        let Self { fail_fast, check_determinism, demands_points, .. } = *self;
-        Sweep { tests, seeds, jobs, time: None, fail_fast, check_determinism, demands_points, resume: None }
+        let Self { fail_fast, check_determinism, requires_points, .. } = *self;
+        Sweep { tests, seeds, jobs, time: None, fail_fast, check_determinism, requires_points, resume: None }
     }
 }
 

@@ -12,7 +12,7 @@ use crate::{format, markup};
 
 const STYLE: &str = include_str!("style.css");
 /// The most transactions of an example, and the most operations of one that force no edge.
-const MOST: usize = 40;
+const MAX: usize = 40;
 const MAX_OPERATIONS: usize = 12;
 
 #[derive(Deserialize)]
@@ -70,12 +70,12 @@ fn picture(example: &Example, names: Names) -> Markup {
     html! {
         p.because { @if cycle.is_empty() { (sentence) "." } @else { "Each of these transactions must come before the next, in a cycle. No order can do that." } }
         div.txns.cycle[!cycle.is_empty()] {
-            @for (at, txn) in transactions.iter().take(MOST).enumerate() {
+            @for (at, txn) in transactions.iter().take(MAX).enumerate() {
                 (transaction(txn, span, names))
                 @if let Some(edge) = cycle.get(at) { (arrow(edge, txn, &transactions[(at + 1) % transactions.len()])) }
             }
         }
-        @if transactions.len() > MOST { p.note { "Only " (MOST) " of " (transactions.len()) " transactions are shown." } }
+        @if transactions.len() > MAX { p.note { "Only " (MAX) " of " (transactions.len()) " transactions are shown." } }
         @if !faults.is_empty() { p.because { "Faults at that time: " (faults.join("; ")) } }
     }
 }

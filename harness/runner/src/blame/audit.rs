@@ -1,12 +1,12 @@
 //! Ends a run whose clients cannot work with an external system, so that their mistake is not reported as one of the system.
 //!
 //! A client program that breaks its protocol ends the run at once. Other errors are suspect only as long as no answer has
-//! shown that the clients work ([`Fits`]). After that, the verdict judges them.
+//! shown that the clients work ([`MatchedAnswers`]). After that, the verdict judges them.
 
 use ordalia_generator::Completion;
 use ordalia_history::verdict::text::shorten;
 use ordalia_history::{EventType, OpError, Value};
-use ordalia_store::record::{ACCESS_DENIED, CLIENT_ENDED, Doubt, Fits, MALFORMED_ANSWER};
+use ordalia_store::record::{ACCESS_DENIED, CLIENT_ENDED, Doubt, MALFORMED_ANSWER, MatchedAnswers};
 
 use crate::load::clients::Job;
 use crate::target::ClientKind;
@@ -22,7 +22,7 @@ pub(crate) struct Audit<'a> {
     world: &'a World<'a>,
     is_external: bool,
     is_load_over: bool,
-    fits: Fits,
+    fits: MatchedAnswers,
     suspects: Vec<Suspect>,
 }
 
@@ -35,7 +35,13 @@ struct Suspect {
 impl<'a> Audit<'a> {
     pub(crate) fn new(world: &'a World<'a>) -> Self {
         let is_external = world.is_external();
-        Self { world, is_external, is_load_over: false, fits: Fits::default(), suspects: Vec::new() }
+        Self {
+            world,
+            is_external,
+            is_load_over: false,
+            fits: MatchedAnswers::default(),
+            suspects: Vec::new(),
+        }
     }
 
     /// Looks at a completion before it is recorded. An answer that the workload cannot read becomes a malformed one.

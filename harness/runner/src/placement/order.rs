@@ -187,7 +187,7 @@ impl Supervised {
 
 fn check_data(data: &Path, foreign: &[PathBuf]) -> io::Result<Report> {
     let data = DataDirectory::open(data).map_err(io::Error::other)?;
-    foreign.iter().try_for_each(|path| data.demand_outside(path)).map_err(io::Error::other)?;
+    foreign.iter().try_for_each(|path| data.require_outside(path)).map_err(io::Error::other)?;
     Ok(Report::Path(data.path().to_owned()))
 }
 

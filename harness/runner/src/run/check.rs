@@ -42,8 +42,8 @@ fn check_results(settings: &TestSettings) -> Result<(), String> {
 fn check_sizes(settings: &TestSettings) -> Result<(), String> {
     let nodes = settings.schedule.nodes;
     let clients = settings.threads();
-    if nodes == 0 || !(1..=Concurrency::MOST).contains(&clients) {
-        let expected = format!("expected at least one node, and 1 to {} clients", Concurrency::MOST);
+    if nodes == 0 || !(1..=Concurrency::MAX).contains(&clients) {
+        let expected = format!("expected at least one node, and 1 to {} clients", Concurrency::MAX);
         return Err(format!("{expected}, found {nodes} and {clients}"));
     }
     let hosts = settings.plan.hosts.len();

@@ -208,7 +208,7 @@ impl Test<'_> {
         outcome
     }
 
-    /// Fits a schedule that assumes a leader to the node that leads.
+    /// MatchedAnswers a schedule that assumes a leader to the node that leads.
     async fn fit_schedule(&mut self, world: &World<'_>) -> Result<(), RunError> {
         let Some(assumed) = self.schedule.leader else { return Ok(()) };
         match world.cluster_view().await.roles().leader.filter(|_| world.electing.contains_key(&assumed)) {

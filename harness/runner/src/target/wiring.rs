@@ -28,7 +28,7 @@ pub enum Ports {
 
 impl Ports {
     /// The first port of a node that has a namespace or a host, unless its target names one.
-    pub const USUAL: u16 = 7_000;
+    pub const DEFAULT: u16 = 7_000;
 }
 
 /// How the nodes of a target are connected.

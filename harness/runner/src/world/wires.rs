@@ -36,7 +36,7 @@ impl Wires {
         let address = |&node: &NodeId| match wiring.ports {
             ports if !has_router => Ok((node, placement.reserve_address(node, ports, nodes.len())?)),
             Ports::Fixed(port) => Ok((node, (namespaces::address(node), port).into())),
-            _ => Ok((node, (namespaces::address(node), Ports::USUAL).into())),
+            _ => Ok((node, (namespaces::address(node), Ports::DEFAULT).into())),
         };
         let addresses: io::Result<BTreeMap<NodeId, SocketAddr>> = nodes.iter().map(address).collect();
         let addresses = addresses.map_err(RunError::system("no port is available for a node"))?;

@@ -44,7 +44,7 @@ impl Shrinker<'_> {
 
 /// The test with half the value of an option, and with fewer operations.
 fn halved(test: &SimSettings, option: &str) -> Option<SimSettings> {
-    let operations = test.most_operations();
+    let operations = test.max_operations();
     let value = test
         .target
         .options
@@ -59,7 +59,7 @@ fn halved(test: &SimSettings, option: &str) -> Option<SimSettings> {
 
 impl SimSettings {
     /// The limit of the operations of the load, or else about their number.
-    pub(super) fn most_operations(&self) -> u64 {
+    pub(super) fn max_operations(&self) -> u64 {
         self.max_operations.unwrap_or((self.rate.unwrap_or(1_000.0) * self.time_limit.as_secs_f64()) as u64)
     }
 }

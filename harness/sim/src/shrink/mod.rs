@@ -241,7 +241,7 @@ impl Shrinker<'_> {
     fn fewer_operations(&mut self) {
         for percent in [25, 50, 80] {
             loop {
-                let fewer = self.best.most_operations() * percent / 100;
+                let fewer = self.best.max_operations() * percent / 100;
                 if fewer == 0 || !self.take(SimSettings { max_operations: Some(fewer), ..self.best.clone() })
                 {
                     break;

@@ -16,7 +16,7 @@ pub enum Concurrency {
 
 impl Concurrency {
     /// The largest total number of clients.
-    pub const MOST: usize = 10_000;
+    pub const MAX: usize = 10_000;
 
     /// The maximum per node, with which the largest cluster stays within the total.
     const MAX_PER_NODE: usize = 100;
@@ -50,10 +50,10 @@ impl FromStr for Concurrency {
         };
         match digits.parse() {
             Ok(number @ 1..=Self::MAX_PER_NODE) if per_node => Ok(Concurrency::PerNode(number)),
-            Ok(number @ 1..=Self::MOST) if !per_node => Ok(Concurrency::Total(number)),
+            Ok(number @ 1..=Self::MAX) if !per_node => Ok(Concurrency::Total(number)),
             _ => Err(format!(
                 "expected 1 to {} clients, or 1n to {}n for that many clients per node, found {text:?}",
-                Self::MOST,
+                Self::MAX,
                 Self::MAX_PER_NODE
             )),
         }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use ordalia_history::{Event, ReadError, Recorded, decompress, jsonl};
 
 use crate::record::{ConfinedPath, RecordError, plain_or_compressed};
-use ordalia_history::numbers::MOST;
+use ordalia_history::numbers::MAX;
 
 /// Reads the history of a run, `history.jsonl` of its directory.
 ///
@@ -28,7 +28,7 @@ pub(crate) fn stream_history(
     let recorded =
         jsonl::stream(file.open().and_then(decompress).map_err(unreadable)?, path, &mut |block| {
             late = late.or_else(|| {
-                block.iter().find(|event| event.time > MOST).map(|event| (event.index, event.time))
+                block.iter().find(|event| event.time > MAX).map(|event| (event.index, event.time))
             });
             if late.is_none() {
                 take(block);

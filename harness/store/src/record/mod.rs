@@ -39,12 +39,12 @@ mod error;
 mod executable;
 mod experiment;
 mod fault_records;
-mod fits;
 mod history;
 mod info;
 mod journal;
 mod latest;
 mod lock;
+mod matched;
 mod node_events;
 mod nodes;
 #[cfg(feature = "seal")]
@@ -68,22 +68,22 @@ pub use error::{JudgeError, RecordError};
 pub use executable::{UNOPTIMISED_NOTE, binary_checksum, is_optimised};
 pub use experiment::{Control, Experiment, Repeats};
 pub use fault_records::read_fault_records;
-pub use fits::{
-    ACCESS_DENIED, CLIENT_ASSERTION, CLIENT_CONNECTION, CLIENT_ENDED, CLIENT_EXCEPTION, Doubt, Fits,
-    MALFORMED_ANSWER,
-};
 pub use history::{history_file, read_history};
 pub use info::{HealInfo, NodeDeath, Phase, Placed, PlacementKind, RunFormat, RunInfo, TargetSettings};
 pub use journal::Journal;
 pub use latest::link_latest;
 pub use lock::DirectoryLock;
+pub use matched::{
+    ACCESS_DENIED, CLIENT_ASSERTION, CLIENT_CONNECTION, CLIENT_ENDED, CLIENT_EXCEPTION, Doubt,
+    MALFORMED_ANSWER, MatchedAnswers,
+};
 pub use node_events::{Actor, MergedNodeEvents, NodeEventsInfo, Slots, StoredEvent, merge_node_events};
 pub use nodes::{Ending, NodeLog, Retry};
 pub use ordalia_history::verdict::Finding;
 pub use ordalia_nemesis::FaultRecord;
 pub use programs::{Program, Programs};
 pub use reading::{
-    each_json_line, each_line, last_lines, most_file_bytes, read_bytes, read_json, read_json_lines, read_text,
+    each_json_line, each_line, last_lines, max_file_bytes, read_bytes, read_json, read_json_lines, read_text,
 };
 pub use samples::{DiskTotals, LinkTotals, LogMark, Reported, StateHash, StatusSample};
 pub use stamp::{time_stamp, time_stamp_before, time_text};

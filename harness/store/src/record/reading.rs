@@ -20,7 +20,7 @@ const MAX_MIB_VARIABLE: &str = "ORDALIA_MAX_FILE_MIB";
 const LONGEST_LINE_MIB: u64 = 32;
 
 /// The limit for a whole file, in MiB.
-fn most_mib() -> u64 {
+fn max_mib() -> u64 {
     std::env::var(MAX_MIB_VARIABLE).ok().and_then(|text| text.parse().ok()).unwrap_or(MAX_MIB)
 }
 
@@ -29,21 +29,21 @@ fn bytes(mib: u64) -> u64 {
 }
 
 fn too_large(path: &ConfinedPath) -> RecordError {
-    let expected = format!("at most {} MiB ({MAX_MIB_VARIABLE} replaces this limit)", most_mib());
+    let expected = format!("at most {} MiB ({MAX_MIB_VARIABLE} replaces this limit)", max_mib());
     RecordError::TooLarge { path: path.path().to_owned(), expected }
 }
 
 /// The size of the largest file that is read as a whole, in bytes.
-pub fn most_file_bytes() -> u64 {
-    bytes(most_mib())
+pub fn max_file_bytes() -> u64 {
+    bytes(max_mib())
 }
 
 /// Reads a whole file.
 ///
 /// # Errors
-/// Fails if the file cannot be read, or has more than [`most_file_bytes`].
+/// Fails if the file cannot be read, or has more than [`max_file_bytes`].
 pub fn read_bytes(path: &ConfinedPath) -> Result<Vec<u8>, RecordError> {
-    let most = most_file_bytes();
+    let most = max_file_bytes();
     let mut text = Vec::new();
     let read = path.open().and_then(|file| file.take(most.saturating_add(1)).read_to_end(&mut text));
     match read.map_err(RecordError::at(path))? {
@@ -95,7 +95,7 @@ pub(crate) fn each_json_line_within_limit<T: DeserializeOwned>(
     expected: &'static str,
     mut take: impl FnMut(T),
 ) -> Result<(), RecordError> {
-    let mut left = bytes(most_mib());
+    let mut left = bytes(max_mib());
     each_line(path, |line, text| {
         left = left.checked_sub(text.len() as u64).ok_or_else(|| too_large(path))?;
         parse_line::<T>(path, line, text, expected)?.into_iter().for_each(&mut take);

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use ordalia::generator::{Completion, Thread};
 use ordalia::history::{EventType, OpError, Value};
 use ordalia::node::{Body, NodeId};
-use ordalia_store::record::{Doubt, Fits, MALFORMED_ANSWER, Retry};
+use ordalia_store::record::{Doubt, MALFORMED_ANSWER, MatchedAnswers, Retry};
 
 use super::calls::{Call, FAILED, TIMEOUT};
 use super::clients::Open;
@@ -19,7 +19,7 @@ pub(super) const RETRIES: Thread = Thread::MAX;
 /// What the completions of a run say about its client.
 #[derive(Default)]
 pub(super) struct Blame {
-    fits: Fits,
+    fits: MatchedAnswers,
     /// The operations whose answers the workload could not read, each with the reason.
     malformed: Vec<(Open, String)>,
     /// For each kind of operation, the last one if the client failed in it, with the reason.

@@ -206,7 +206,7 @@ impl Workload for Events {
             .observing(&["create", "write", "remove"], |one| one.f == "poll" && has_elements(&one.output));
         with_general(
             vec![Box::new(checker::Events)],
-            stats.sparing(["open", "close", "watch", WATCH_ONCE, "unwatch", "next"]),
+            stats.exempting(["open", "close", "watch", WATCH_ONCE, "unwatch", "next"]),
         )
     }
 }

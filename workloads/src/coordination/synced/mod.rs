@@ -122,7 +122,7 @@ impl Workload for Synced {
         let stats = Stats::default()
             .expecting(["write", "sync", "read"])
             .observing(&["write"], reads_value)
-            .sparing(["transfer"]);
+            .exempting(["transfer"]);
         with_general(vec![Box::new(checker::Synced)], stats)
     }
 }

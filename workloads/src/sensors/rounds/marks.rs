@@ -6,7 +6,7 @@ use ordalia_history::verdict::{TestVerdict, Verdict};
 use serde_json::Value;
 
 /// The most findings of a checker that are marked.
-const MOST: usize = 200;
+const MAX: usize = 200;
 
 /// The marks, by round.
 #[derive(Debug, Default)]
@@ -32,10 +32,10 @@ impl Marks {
                 continue;
             }
             let list = |member: &str| judgement.details.get(member).and_then(Value::as_array);
-            for finding in list("locations").into_iter().flatten().take(MOST) {
+            for finding in list("locations").into_iter().flatten().take(MAX) {
                 marks.add(name, finding.get("round").and_then(Value::as_u64), finding.get("sensor"));
             }
-            for round in list("rounds").into_iter().flatten().take(MOST) {
+            for round in list("rounds").into_iter().flatten().take(MAX) {
                 marks.add(name, round.as_u64(), None);
             }
             let round = judgement.details.get("round").and_then(Value::as_u64);

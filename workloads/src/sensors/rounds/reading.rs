@@ -16,7 +16,7 @@ const NODE_EVENTS: [&str; 9] =
     ["measure", "wait", "increment", "lead", "post", "release", "session", "configured", "posted"];
 
 /// The largest magnitude of a number that the axis can show. Larger numbers are rejected.
-const MOST: f64 = 1e12;
+const MAX: f64 = 1e12;
 
 /// The rounds of a history. `operations` are in order of invocation.
 pub(super) fn read(operations: &[Operation], verdict: Option<&TestVerdict>, end_ns: u64) -> Rounds {
@@ -260,5 +260,5 @@ fn real(operation: &Operation, name: &str) -> Option<f64> {
 
 /// A number that the axis can show.
 fn plausible(value: &Value) -> Option<f64> {
-    value.as_f64().filter(|number| number.abs() <= MOST)
+    value.as_f64().filter(|number| number.abs() <= MAX)
 }

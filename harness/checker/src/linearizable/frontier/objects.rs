@@ -114,12 +114,12 @@ impl<'a> Objects<'a> {
     }
 
     /// All states that operations of the known classes can lead to; `None` if there are more than `most`, or if that
-    /// takes more than `most_steps`.
-    pub(super) fn reachable(&mut self, most: usize, most_steps: usize) -> Result<Option<Vec<u32>>, Limit> {
+    /// takes more than `max_steps`.
+    pub(super) fn reachable(&mut self, most: usize, max_steps: usize) -> Result<Option<Vec<u32>>, Limit> {
         let mut states = vec![self.init()?];
         let mut at = 0;
         while at < states.len() {
-            if states.len() > most || self.classes() * states.len() > most_steps {
+            if states.len() > most || self.classes() * states.len() > max_steps {
                 return Ok(None);
             }
             for class in 0..self.classes() as u32 {

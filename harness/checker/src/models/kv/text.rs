@@ -61,11 +61,11 @@ impl Text {
     }
 
     /// At most that many bytes from the end, and whether this is the whole string.
-    pub fn end(&self, most_bytes: usize) -> (String, bool) {
+    pub fn end(&self, max_bytes: usize) -> (String, bool) {
         let mut pieces = Vec::new();
         let mut length = 0;
         for piece in self.pieces() {
-            if length >= most_bytes {
+            if length >= max_bytes {
                 break;
             }
             length += piece.own.len();
@@ -73,7 +73,7 @@ impl Text {
         }
         pieces.reverse();
         let text: String = pieces.concat();
-        let mut from = text.len().saturating_sub(most_bytes);
+        let mut from = text.len().saturating_sub(max_bytes);
         while !text.is_char_boundary(from) {
             from += 1;
         }

@@ -93,7 +93,7 @@ impl<'a> Changes<'a> {
             in_order.extend(known.by_revision.keys().map(|revision| (*revision, key)));
         }
         in_order.sort_by_key(|(revision, _)| *revision);
-        changes.demand_revisions(input, violations);
+        changes.require_revisions(input, violations);
         changes
     }
 
@@ -143,7 +143,7 @@ impl<'a> Changes<'a> {
     }
 
     /// A watched value that was certainly written, but at an unknown revision, may be missing from any watch.
-    fn demand_revisions(&self, input: &Input<'a>, violations: &mut Violations) {
+    fn require_revisions(&self, input: &Input<'a>, violations: &mut Violations) {
         let mut counted: HashMap<(&Value, Option<&Value>), usize> = HashMap::default();
         for (key, known) in &self.by_key {
             for value in known.by_revision.values().map(|change| change.value) {

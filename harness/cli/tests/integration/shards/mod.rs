@@ -74,7 +74,7 @@ const VARYING: [&str; 3] = ["started", "wall_ms", "directory"];
 #[test]
 fn a_merged_campaign_is_that_of_one_machine_and_has_its_failing_runs() {
     let targets = "target = [\"raft-kv\", \"raft-kv --bug ack-before-commit\"]\nseeds = \"0..4\"";
-    let directory = campaign("demand-points = true", targets);
+    let directory = campaign("require-points = true", targets);
     let here = directory.path();
     let local = printed(here, "campaign trial.toml --results local", &VARYING);
     assert!(local.0 == 1 && local.1["not_reached"].is_array(), "{local:#?}");
@@ -215,7 +215,7 @@ fn tests_that_were_published_are_not_resumed() {
 fn a_merged_sweep_is_that_of_one_machine() {
     let varying = ["wall_s", "virtual_s"];
     for (flags, expected) in
-        [("", 0), ("--demand-points", 2), ("--bug ack-before-commit --shrink-time 1ms", 1)]
+        [("", 0), ("--require-points", 2), ("--bug ack-before-commit --shrink-time 1ms", 1)]
     {
         let directory = results();
         let here = directory.path();

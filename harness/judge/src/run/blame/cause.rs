@@ -51,7 +51,7 @@ pub(super) struct Unanswered {
 
 impl Unanswered {
     /// The most common cause, if most of the operations have one.
-    pub fn usual_cause(&self) -> Option<Cause> {
+    pub fn main_cause(&self) -> Option<Cause> {
         let (cause, _) = OF_OPERATIONS.into_iter().zip(self.explained).max_by_key(|(_, count)| *count)?;
         (2 * self.explained.iter().sum::<usize>() > self.count).then_some(cause)
     }

@@ -96,7 +96,7 @@ fn explain(finding: &Finding, basis: Basis, evidence: &Evidence<'_>) -> (Option<
             }
             let unanswered = evidence.unanswered(&finding.facts, window.start_ns);
             let cause = unanswered
-                .usual_cause()
+                .main_cause()
                 .or_else(|| explain_by_retries(finding, &unanswered, evidence))
                 .or(evidence.lasting_fault());
             (cause, cause.is_none() && 2 * unanswered.timed_out > unanswered.count)

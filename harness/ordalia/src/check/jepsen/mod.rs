@@ -2,8 +2,8 @@
 //!
 //! The verdict of the test never becomes ours, but a notice says if it differs. Every setting that is used is named in a notice, and a flag overrides it.
 
-mod demands;
 mod directory;
+mod requirements;
 mod results;
 mod settings;
 
@@ -11,11 +11,11 @@ use crate::check::Source;
 use std::path::Path;
 
 use crate::Failure;
-pub use demands::Demands;
 pub use directory::history_file;
 use ordalia_checker::Verdict;
 use ordalia_checker::transactions::Level;
 use ordalia_history::{Event, EventType, PackedEvents, Value};
+pub use requirements::Requirements;
 use settings::Settings;
 
 use super::{levels, properties};
@@ -27,7 +27,7 @@ pub struct Test {
     pub title: String,
     settings: Settings,
     /// What the test demands of the outcomes of operations. Nothing, if flags say what to check.
-    pub demands: Demands,
+    pub requirements: Requirements,
 }
 
 impl Test {
@@ -45,9 +45,9 @@ impl Test {
             || check.level.is_some()
             || !check.checkers.is_empty()
             || !check.keys.is_empty();
-        let demands = if is_specified { Demands::default() } else { settings.demands };
+        let requirements = if is_specified { Requirements::default() } else { settings.requirements };
         let title = Vec::from_iter(names.into_iter().skip(usize::from(!is_dated)).flatten()).join(" · ");
-        Some(Self { title, settings, demands })
+        Some(Self { title, settings, requirements })
     }
 
     /// Whether Maelstrom has run the test.

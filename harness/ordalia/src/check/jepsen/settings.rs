@@ -9,7 +9,7 @@ use std::path::Path;
 
 use ordalia_history::Value;
 
-use super::Demands;
+use super::Requirements;
 use super::directory::{LOG, find};
 use super::results::Results;
 use crate::check::levels;
@@ -38,7 +38,7 @@ pub(super) struct Settings {
     pub forbids_stale_reads: bool,
     /// Whether the test is invalid according to its own results.
     pub has_failed: bool,
-    pub demands: Demands,
+    pub requirements: Requirements,
 }
 
 impl Settings {
@@ -77,7 +77,7 @@ impl Settings {
             },
             total: word(":total-amount").and_then(|total| total.parse().ok()),
             allows_negative_balances: word(":negative-balances?") == Some("true"),
-            demands: Demands {
+            requirements: Requirements {
                 each_succeeds: is_of_maelstrom || results.contains(":by-f"),
                 availability: word(":availability")
                     .filter(|_| is_of_maelstrom)

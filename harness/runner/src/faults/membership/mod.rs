@@ -150,7 +150,7 @@ impl<'a> Membership<'a> {
 
     /// The number of the latest change and the nodes that it wants absent, as soon as there is one that is not complete.
     async fn wait_for_change(&self) -> (u64, BTreeSet<NodeId>) {
-        let most = most_absent(self.nodes.len(), self.world.target.administrator().is_some());
+        let most = max_absent(self.nodes.len(), self.world.target.administrator().is_some());
         let open = |state: &State| {
             (state.complete < state.wanted).then(|| (state.wanted, state.absences.absent(most)))
         };
@@ -181,7 +181,7 @@ impl<'a> Membership<'a> {
 ///
 /// A system with commands for its members keeps two, if it has more. If one of two is removed, and the other is killed before it
 /// learns that, it may wait for ever for the vote of a node that has left. Systems document that, so it would be no finding.
-fn most_absent(nodes: usize, has_commands: bool) -> usize {
+fn max_absent(nodes: usize, has_commands: bool) -> usize {
     nodes.saturating_sub(if has_commands && nodes > 2 { 2 } else { 1 })
 }
 
@@ -200,7 +200,7 @@ mod tests {
 
     #[test]
     fn commands_remove_one_of_two_members_only_in_a_cluster_of_two() {
-        assert_eq!([1, 2, 3, 5].map(|nodes| most_absent(nodes, true)), [0, 1, 1, 3]);
-        assert_eq!([1, 2, 3, 5].map(|nodes| most_absent(nodes, false)), [0, 1, 2, 4]);
+        assert_eq!([1, 2, 3, 5].map(|nodes| max_absent(nodes, true)), [0, 1, 1, 3]);
+        assert_eq!([1, 2, 3, 5].map(|nodes| max_absent(nodes, false)), [0, 1, 2, 4]);
     }
 }

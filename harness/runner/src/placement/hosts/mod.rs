@@ -74,7 +74,7 @@ pub struct HostsPlan {
 impl HostsPlan {
     /// The first port of each node.
     pub(crate) fn port(&self) -> u16 {
-        self.port.unwrap_or(Ports::USUAL)
+        self.port.unwrap_or(Ports::DEFAULT)
     }
 }
 

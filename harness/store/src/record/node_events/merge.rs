@@ -19,7 +19,7 @@ use crate::record::{
     ConfinedPath, FaultRecord, NodeDeath, RecordError, RunDirectory, each_line, read_fault_records,
     read_json, write_json,
 };
-use ordalia_history::numbers::MOST;
+use ordalia_history::numbers::MAX;
 
 /// `node-events.json`: what is needed to merge the events of the nodes into the history.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -156,7 +156,7 @@ fn read_incarnations(
     let mut incarnations: Vec<Incarnation> = Vec::new();
     let mut last_ns = 0;
     // A later time could not be read from the history.
-    let since_load = |time: u64| time.saturating_sub(load_start_ns).min(MOST);
+    let since_load = |time: u64| time.saturating_sub(load_start_ns).min(MAX);
     each_line(path, |_, line| {
         let Ok(line) = serde_json::from_slice::<NodeEventLine>(line) else {
             *torn += u64::from(!line.trim_ascii().is_empty());

@@ -7,8 +7,8 @@ use std::process::Command;
 
 use ordalia_tiers::{needs, second_tier};
 
-use crate::looking::{serve, start};
 use crate::support::{ROOT, command_in, expect_in, json, results, sources};
+use crate::viewing::{serve, start};
 
 const SECRET: &str = "top secret\n";
 const SIM: &str = "sim raft-kv -w register --seed 1 -n 3 -t 300ms -r 100 --faults none";

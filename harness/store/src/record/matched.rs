@@ -37,7 +37,7 @@ pub enum Doubt {
 
 /// The answers of a run that have fitted.
 #[derive(Debug, Default)]
-pub struct Fits {
+pub struct MatchedAnswers {
     by_kind: BTreeMap<String, Forms>,
     /// For each key, the first time at which it was known to have a value, in nanoseconds since the start of the load.
     valued_ns: HashMap<Value, u64>,
@@ -49,7 +49,7 @@ struct Forms {
     without_value: bool,
 }
 
-impl Fits {
+impl MatchedAnswers {
     /// Notes an answered operation with its result, which is null for a refusal, and the time of its completion.
     pub fn note(&mut self, f: &str, key: Option<&Value>, result: &Value, completed_ns: u64) {
         let forms = self.by_kind.entry(f.to_owned()).or_default();
@@ -87,7 +87,7 @@ mod tests {
 
     #[test]
     fn a_description_is_proven_only_for_the_forms_that_have_fitted() {
-        let mut fits = Fits::default();
+        let mut fits = MatchedAnswers::default();
         let old = Value::from("k1");
         let new = Value::from("k2");
         fits.note("write", Some(&old), &1.into(), 10);
@@ -107,7 +107,7 @@ mod tests {
 
     #[test]
     fn absent_keys_do_not_prove_the_pointer_to_a_value() {
-        let mut fits = Fits::default();
+        let mut fits = MatchedAnswers::default();
         fits.note(READ, Some(&1.into()), &Value::Null, 10);
         assert_eq!(fits.doubt(READ, Some(&1.into()), 20), Some(Doubt::NeverFitted));
     }

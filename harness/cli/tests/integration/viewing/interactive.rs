@@ -5,8 +5,8 @@ use std::process::Stdio;
 
 use ordalia_tiers::{needs, second_tier};
 
-use crate::looking::start;
 use crate::support::{Background, assert_same_verdict_again, expect_in, ordalia, processes_of, results};
+use crate::viewing::start;
 
 #[second_tier]
 #[test]
@@ -46,9 +46,9 @@ fn the_http_endpoints_answer_only_under_a_name_of_this_machine() {
     let mut up = Background(command.spawn().unwrap());
     let mut lines = BufReader::new(up.0.stdout.as_mut().unwrap()).lines().map(Result::unwrap);
     let url = lines.find(|line| line.contains("/status")).unwrap();
-    crate::looking::serve::expect(&url, "/status", "Host: localhost:80\r\n", 200, "n1");
+    crate::viewing::serve::expect(&url, "/status", "Host: localhost:80\r\n", 200, "n1");
     for path in ["/status", "/client_request", "/other"] {
-        crate::looking::serve::expect(&url, path, "Host: rebound.example.com\r\n", 403, "Host");
+        crate::viewing::serve::expect(&url, path, "Host: rebound.example.com\r\n", 403, "Host");
     }
 }
 
@@ -64,7 +64,7 @@ fn the_http_status_shows_the_state_machine_and_the_log_length_of_the_node() {
     let mut up = Background(command.spawn().unwrap());
     let mut lines = BufReader::new(up.0.stdout.as_mut().unwrap()).lines().map(Result::unwrap);
     let url = lines.find(|line| line.contains("/status")).unwrap();
-    let expect = |text| crate::looking::serve::expect(&url, "/status", "Host: localhost\r\n", 200, text);
+    let expect = |text| crate::viewing::serve::expect(&url, "/status", "Host: localhost\r\n", 200, text);
     expect(r#""state_machine":{}"#);
     expect_in(directory.path(), "cluster put x 7", 0, "ok");
     expect(r#""state_machine":{"x":7}"#);

@@ -7,8 +7,8 @@ use std::os::unix::fs::symlink;
 
 use ordalia_tiers::second_tier;
 
-use crate::looking::start;
 use crate::support::{expect_in, results};
+use crate::viewing::start;
 
 fn connect(url: &str) -> TcpStream {
     TcpStream::connect(url.split('/').nth(2).unwrap()).unwrap()

@@ -5,9 +5,9 @@ use std::process::Command;
 
 use ordalia_tiers::{needs, nightly};
 
-use crate::looking::documents::run_page;
-use crate::looking::start;
 use crate::support::{ROOT, expect_in};
+use crate::viewing::documents::run_page;
+use crate::viewing::start;
 
 const HOSTILE: &str = "</script></pre><script>window.hacked=1</script><img src=x onerror=window.hacked=1>";
 
@@ -47,7 +47,7 @@ fn check_pages(pattern: &str) {
         .unwrap();
     expect("campaign c.toml", 0);
     let (_server, url) = start(directory.path(), "results serve --port 0");
-    let checks = format!("{ROOT}/harness/cli/tests/integration/looking/browser/pages.mjs");
+    let checks = format!("{ROOT}/harness/cli/tests/integration/viewing/browser/pages.mjs");
     let output =
         Command::new("node").args([&checks, &url, pattern]).current_dir(&directory).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&[output.stdout, output.stderr].concat()));

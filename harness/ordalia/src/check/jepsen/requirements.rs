@@ -11,14 +11,14 @@ const NEVER_OK: [&str; 2] = ["crash", "debug-topic-partitions"];
 
 /// The demands of a test on the outcomes of its operations.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub struct Demands {
+pub struct Requirements {
     /// Whether each kind of operation must be ok at least once, as for Jepsen's checker `stats`.
     pub each_succeeds: bool,
     /// The share of operations that must be ok, from 0 to 1: Maelstrom's `--availability`.
     pub availability: Option<f64>,
 }
 
-impl Demands {
+impl Requirements {
     /// Adds a judgement for each demand that is not met.
     pub fn judge(self, operations: Operations<'_>, verdict: &mut TestVerdict) {
         let mut kinds = BTreeMap::<&str, (u64, u64)>::new();
