@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use ordalia_generator::{Completion, Generator, Interpreter, Op, Poll, Reply, Routing, Workload, generators};
-use ordalia_history::verdict::Checker;
+use ordalia_history::verdict::{Availability, Checker};
 use ordalia_history::{Event, OpError, Value};
 use ordalia_nemesis::{Link, Schedule};
 use ordalia_node::{Body, Group, NodeId};
@@ -40,7 +40,7 @@ impl Workload for Reads {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        Vec::new()
+        vec![Box::new(Availability::default())]
     }
 }
 

@@ -77,14 +77,14 @@ time-limit = "20s"
         "sim kv · register · kill,partition · n5".to_owned(),
         "sim kv · register · none · n5".to_owned(),
         format!("{bugged} · kill,partition · n3"),
-        format!("{bugged} · kill,partition · n5"),
         format!("{bugged} · none · n3"),
+        format!("{bugged} · kill,partition · n5"),
         format!("{bugged} · none · n5"),
         "real barrier · rounds · t20s".to_owned(),
     ];
     assert_eq!(cell_names(&plan), expected);
     let seeds: Vec<Vec<u64>> = plan.cells.iter().map(|cell| cell.plan.seeds.iter().collect()).collect();
-    assert_eq!(seeds, [&[0, 1, 2][..], &[0, 2], &[0, 1, 2], &[0, 1, 2], &[0, 2], &[0, 2], &[1, 2, 7]]);
+    assert_eq!(seeds, [&[0, 1, 2][..], &[0, 2], &[0, 1, 2], &[0, 2], &[0, 1, 2], &[0, 2], &[1, 2, 7]]);
     assert_eq!(plan.cells[0].plan.time_limit, Some(Duration::from_secs(10)));
     let last = plan.jobs_in_order().into_iter().rev().take(3).map(|job| job.seed);
     assert_eq!(last.collect::<Vec<_>>(), [7, 2, 1]);
@@ -107,7 +107,7 @@ fn real_tests_can_be_drawn_within_a_budget() {
         "budget = \"5m\"\nfail-fast = \"cell\"\n[matrix]\nmode = \"real\"\ntarget = \"kv\"\ndraw = [true, false]\nseeds = 1",
     );
     assert_eq!((plan.budget, plan.fail_fast), (Some(Duration::from_secs(300)), FailFast::Cell));
-    assert_eq!(cell_names(&plan), ["real kv · register · drawn", "real kv · register"]);
+    assert_eq!(cell_names(&plan), ["real kv · register · draw", "real kv · register"]);
     assert_eq!(plan.cells.iter().map(|cell| cell.plan.draw).collect::<Vec<_>>(), [true, false]);
 }
 
@@ -126,7 +126,7 @@ fn the_format_of_a_cell_does_not_change() {
     let text =
         "[matrix]\ntarget = \"kv --reads lease\"\nseeds = \"0..2\"\nfaults = \"kill\"\nnodes = 3\nrate = 100";
     let cells = serde_json::to_string(&plan(text).cells).unwrap();
-    let expected = r#"[{"name":"sim kv --reads lease · register · kill · n3 · r100","mode":"sim","target":"kv","options":{"reads":"lease"},"workload":"register","faults":"kill","nodes":3,"time_limit_ms":30000,"rate":"100","seeds":[0,1]}]"#;
+    let expected = r#"[{"name":"sim kv --reads lease · register · kill · n3 · r100","mode":"sim","target":"kv","options":{"reads":"lease"},"workload":"register","nodes":3,"rate":100,"time-limit":"30s","faults":"kill","seeds":[0,1]}]"#;
     assert_eq!(cells, expected);
 }
 
@@ -136,7 +136,7 @@ fn a_cell_reads_back_as_written() {
         "[matrix]\ntarget = \"kv --reads lease\"\nseeds = 1\nfault-interval = \"3s\"\nrate = 100\nnodes = 5",
     );
     let text = serde_json::to_string(&plan.cells).unwrap();
-    assert!(text.contains("\"fault_interval_ms\":3000") && text.contains("\"rate\":\"100\""), "{text}");
+    assert!(text.contains(r#""fault-interval":"3s""#) && text.contains(r#""rate":100"#), "{text}");
     assert_eq!(serde_json::from_str::<Vec<Cell>>(&text).unwrap(), plan.cells);
 }
 
@@ -177,10 +177,10 @@ fn unknown_names_are_refused_with_the_line_and_a_similar_name() {
 #[test]
 fn invalid_values_are_refused_with_what_is_expected() {
     let with = |line: &str| format!("[matrix]\nseeds = \"0..2\"\ntarget = \"kv\"\n{line}\n");
-    refused(&with("nodes = [3, 0]"), 4, &["nodes: expected a number from 1 to 1000, found 0"]);
-    refused(&with("nodes = \"3\""), 4, &["nodes: expected a number from 1 to 1000, found \"3\""]);
+    refused(&with("nodes = [3, 0]"), 4, &["nodes: expected 1 to 1000, found 0"]);
+    refused(&with("nodes = \"three\""), 4, &["nodes: expected", "three"]);
     refused(&with("nodes = 99"), 3, &["sim kv · register · n99", "too many nodes"]);
-    refused(&with("time-limit = 10"), 4, &["time-limit: expected a duration", "found 10"]);
+    refused(&with("time-limit = 10"), 4, &["time-limit: expected a duration", "10"]);
     refused(&with("time-limit = \"10\""), 4, &["time-limit: expected a duration such as", "found \"10\""]);
     refused(&with("concurrency = 0"), 4, &["concurrency: expected 1 to 10000 clients"]);
     refused(&with("schedule = \"/no/such.json\""), 4, &["/no/such.json"]);

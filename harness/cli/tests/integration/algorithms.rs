@@ -94,7 +94,7 @@ fn claims_are_tested_stored_and_listed() {
     let directory = results();
     let list = |more: &str, expected| run_in(directory.path(), &format!("list claims ring {more}"), expected);
     assert!(list("", 0).contains("not tested"));
-    list("--run --seeds 0..2", 0);
+    run_in(directory.path(), "bench claims ring --seeds 0..2", 0);
     assert!(list("", 0).contains("holds in 2 seeds  fails with partitions"));
     fs::write(directory.path().join("results/claims.json"), "[{").unwrap();
     assert!(list("", 255).contains("claims.json"));

@@ -217,7 +217,7 @@ fn errors_in_the_file_are_reported_with_line_and_suggestion() {
     refused(&format!("{good}target = \"raft-kv\"\nfaults = \"kil\""), &["toml:4", "did you mean \"kill\"?"]);
     refused(&format!("{good}target = \"raft-kv\"\nworkload = \"rounds\""), &["toml:4", "unknown workload"]);
     refused(&format!("{good}target = \"raft-kv\"\ntime-limit = \"10\""), &["toml:4", "expected a duration"]);
-    refused(&format!("{good}target = \"raft-kv\"\nnodes = 0"), &["toml:4", "from 1 to 1000"]);
+    refused(&format!("{good}target = \"raft-kv\"\nnodes = 0"), &["toml:4", "expected 1 to 1000"]);
     refused(&format!("{good}target = \"raft-kv\"\nseed = 1"), &["toml:4", "did you mean \"seeds\"?"]);
     let versions = format!("{good}target = \"raft-kv\"\nworkload = \"versions\"");
     refused(&versions, &["toml:4", "raft-kv does not support"]);
@@ -252,4 +252,26 @@ fn a_campaign_that_demands_all_coverage_points_is_unknown_without_them() {
     let summary = fs::read_to_string(newest(directory.path()).join("summary.json")).unwrap();
     assert!(summary.contains("raft-kv: a follower truncated a conflict"), "{summary}");
     assert_eq!(with("require-points = 1").status.code(), Some(254));
+}
+
+/// Runs two seeds of a target with these expectations. Returns the status and the JUnit XML.
+fn expecting(target: &str, expectation: &str) -> (i32, String) {
+    let directory = results();
+    let cell = "nodes = 3\nfaults = \"partition\"\nseeds = [1, 3]\ntime-limit = \"4s\"";
+    let file = file(directory.path(), &format!("[matrix]\ntarget = \"{target}\"\n{cell}\n{expectation}\n"));
+    let junit = directory.path().join("junit.xml");
+    let output = campaign(directory.path(), &file, &["--junit", junit.to_str().unwrap()]);
+    (status(&output), fs::read_to_string(junit).unwrap_or_else(|_| stderr_of(&output)))
+}
+
+#[test]
+fn an_expected_violation_passes() {
+    let (status, junit) = expecting("raft-kv --bug ack-before-commit", "expect = \"invalid\"");
+    assert!(status == 0 && junit.contains("<testcase") && !junit.contains("<failure"), "{status}: {junit}");
+}
+
+#[test]
+fn an_expected_violation_that_is_not_found_fails() {
+    let (status, junit) = expecting("raft-kv", "expect = \"invalid\"");
+    assert!(status == 1 && junit.contains("<failure"), "{status}: {junit}");
 }

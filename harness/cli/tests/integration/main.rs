@@ -28,6 +28,7 @@ mod refusals;
 mod report;
 mod requests;
 mod results;
+mod resuming;
 mod run;
 mod shards;
 mod sim;

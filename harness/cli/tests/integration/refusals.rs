@@ -90,7 +90,7 @@ fn where_there_is_nothing_the_error_says_so() {
 
 #[test]
 fn errors_for_impossible_numbers_say_what_is_possible() {
-    refused(&["run", "-n", "0"], 254, &["0", "1..=1000"]);
+    refused(&["run", "-n", "0"], 254, &["0", "expected 1 to 1000"]);
     refused(&["run", "-c", "0"], 254, &["expected 1 to 10000 clients"]);
     refused(&["run", "-c", "2x"], 254, &["expected 1 to 10000 clients"]);
     refused(&["run", "-t", "20"], 254, &["expected a duration such as"]);
@@ -245,16 +245,14 @@ fn a_run_in_the_format_of_another_version_is_an_error() {
     let directory = results();
     let run = directory.path().to_str().unwrap();
     fs::write(directory.path().join("history.jsonl"), "").unwrap();
-    let store = |version: &str| {
-        let settings = format!("{{\"version\":\"{version}\",\"settings\":[]}}");
-        fs::write(directory.path().join("run.json"), settings).unwrap();
-    };
-    store("99.0.0");
+    let other = r#"{"format":99,"version":"99.0.0","settings":[]}"#;
+    fs::write(directory.path().join("run.json"), other).unwrap();
     for command in [&["run", "--repeat", run][..], &["results", "report", run], &["compare", "--runs", run]] {
-        refused(command, 254, &["run.json: expected the settings of a run", "found those of version 99.0.0"]);
+        refused(command, 254, &["run.json: this run is in another format", "Ordalia 99.0.0"]);
     }
-    // With the version of this program, the file is damaged.
-    store(env!("CARGO_PKG_VERSION"));
+    assert_eq!(fs::read_to_string(directory.path().join("run.json")).unwrap(), other);
+    // In the format of this program, the file is damaged.
+    fs::write(directory.path().join("run.json"), other.replace(":99,", ":1,")).unwrap();
     refused(&["results", "report", run], 255, &["run.json", "expected the settings of a run"]);
 }
 
@@ -267,7 +265,7 @@ fn a_simulated_run_of_an_unknown_version_is_an_error() {
         refused(
             &["sim", "--repeat", file.to_str().unwrap()],
             254,
-            &["sim.json: expected version 1 or older", version],
+            &["sim.json: expected version 1", version],
         );
     }
 }

@@ -150,7 +150,7 @@ fn a_fault_without_effect_is_named() {
 #[test]
 fn findings_of_the_run_are_in_the_verdict_from_its_directory() {
     let liveness = |kind| vec![("liveness", vec![kind])];
-    let late = SimSettings { liveness: Duration::ZERO, ..settings(&[]) };
+    let late = SimSettings { liveness: Duration::from_millis(1), ..settings(&[]) };
     assert_eq!(findings(&verdict(&late)), liveness("answered-late"));
     assert_eq!(findings(&verdict(&settings(&["no-agreement"]))), liveness("not-settled"));
     assert_eq!(findings(&verdict(&settings(&["livelock"]))), liveness("livelock"));

@@ -67,7 +67,7 @@ fn files_from_other_people_have_the_right_verdict() {
         ("cas-not-ok.jsonl", 1, "counts as refused"),
         ("cas-not-ok.jsonl --rename false=info", 0, "1 with an unknown outcome)"),
         ("zero-values.jsonl --rename 0=get,1=put,2=append", 0, "valid: kv"),
-        ("versioned-puts.jsonl --rename 0=get,1=put,null=ok", 0, "4 ok, 1 failed, 1 with an unknown outcome"),
+        ("versioned-puts.jsonl --rename 0=get,1=put,null=ok", 0, "5 ok, 1 failed, 0 with an unknown outcome"),
         ("no-put.jsonl --rename 0=get,1=put,2=append", 0, "--rename 1=put has no effect"),
         ("revision-falls.jsonl --model revision-register", 1, "valid with --checker linearizable"),
         ("revision-falls.jsonl --model revision-register --checker linearizable", 0, "valid"),

@@ -200,3 +200,17 @@ fn a_simulated_run_is_shrunk_by_the_simulator() {
     );
     expect_in(directory.path(), "shrink --budget 2s", 1, "shrunk to");
 }
+
+#[second_tier]
+#[test]
+fn the_shards_of_a_search_have_their_own_seeds_and_are_merged() {
+    let directory = crate::support::results();
+    let here = directory.path();
+    // The budget lets each shard begin one test.
+    let command = "search raft-kv -n 3 -t 2s -r 100 -j 1 --faults none --seed 0 --budget 1s";
+    expect_in(here, &format!("{command} --shard 1/2"), 0, "seed 0");
+    expect_in(here, "results merge results", 2, "shard 2");
+    expect_in(here, &format!("{command} --shard 2/2"), 0, "seed 10000000000");
+    expect_in(here, "results merge results --junit junit.xml", 0, "2 tests");
+    assert!(fs::read_to_string(here.join("junit.xml")).unwrap().contains("<testcase"));
+}
