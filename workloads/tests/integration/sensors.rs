@@ -355,18 +355,14 @@ fn a_mean_recorded_twice_or_never_is_found() {
 
 #[test]
 fn lost_duplicated_and_missing_increments_are_found() {
-    expect_violation("passes-counted", &["the final read of the counter was", "passes are lost"], |events| {
+    expect_violation("passes-counted", &["a read of the counter was", "passes are lost"], |events| {
         let read = events.iter_mut().rfind(|event| event.f == "counter_read").unwrap();
         read.value = json!(read.value.as_u64().unwrap() - 1);
     });
-    expect_violation(
-        "passes-counted",
-        &["the final read of the counter was", "more than all passes"],
-        |events| {
-            let read = events.iter_mut().rfind(|event| event.f == "counter_read").unwrap();
-            read.value = json!(read.value.as_u64().unwrap() + 1);
-        },
-    );
+    expect_violation("passes-counted", &["a read of the counter was", "more than all passes"], |events| {
+        let read = events.iter_mut().rfind(|event| event.f == "counter_read").unwrap();
+        read.value = json!(read.value.as_u64().unwrap() + 1);
+    });
     expect_violation("passes-counted", &["round 4: the total of n2 was 1 ", "the same as"], |events| {
         let at = find(events, "increment", EventType::Ok, 4, Some("n2"));
         events[at].value["total"] = json!(1);

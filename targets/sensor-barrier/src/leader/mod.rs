@@ -34,16 +34,25 @@ enum Step {
     ReadingLeader(CallId),
     /// Setting `/leader`, from this version.
     Registering(CallId, u64),
+    /// Reading the number of the current round.
     ReadingCurrent(CallId),
     /// There is no round yet, and no sensor is known.
     AwaitingMembers,
+    /// Opening round 1, which expects these sensors.
     OpeningFirst(CallId, Vec<String>),
+    /// Reading which sensors the round with this number expects.
     ReadingRound(u64, CallId),
+    /// Reading whether a mean is already stored for the round with this number.
     ReadingMean(u64, CallId),
+    /// Waiting for the measurements of the expected sensors.
     Gathering,
+    /// Storing the mean in the tree.
     StoringMean(CallId, Mean),
+    /// Posting the mean to the API.
     Posting(Posting),
+    /// Releasing the round and opening the next round, which expects these sensors.
     Releasing(CallId, Mean, Vec<String>),
+    /// The leadership is over.
     Deposed,
 }
 
@@ -53,7 +62,7 @@ pub(crate) struct Leader {
     epoch: u64,
     /// The path of the leader's node in the election.
     candidate: String,
-    /// The version of `/leader` that it has set.
+    /// The version of `/leader` that this leader has set.
     version: u64,
     is_registered: bool,
     members: Members,
@@ -67,7 +76,7 @@ pub(crate) struct Leader {
 impl Leader {
     /// Starts after the election of this candidate.
     pub fn start(epoch: u64, candidate: String, cx: &mut Cx<'_>) -> Self {
-        // Existing nodes stay unchanged.
+        // Create the nodes that all sensors share. If a node exists already, its creation fails and changes nothing.
         let period = Value::from(cx.settings.period_ms);
         let needed = [
             (paths::LEADER.to_owned(), Value::Null),
@@ -77,11 +86,13 @@ impl Leader {
             (paths::config(config::PERIOD), period),
             (paths::config(config::API_URL), Value::from(cx.settings.api_url.as_str())),
         ];
-        let mut create = |(path, value)| {
+        let mut calls = Vec::with_capacity(needed.len());
+        for (path, value) in needed {
             let mode = CreateMode::Persistent;
-            cx.session.ask(CoordinationRequest::Create { path, value, mode, session: None, seq: None })
-        };
-        let calls = needed.map(&mut create).to_vec();
+            let request = CoordinationRequest::Create { path, value, mode, session: None, seq: None };
+            calls.push(cx.session.ask(request));
+        }
+
         Self {
             epoch,
             candidate,
@@ -117,12 +128,13 @@ impl Leader {
 
     /// Ends the leadership.
     pub fn end(&mut self, why: &str, cx: &mut Cx<'_>) {
+        // An unanswered post or release may still take effect, so the history records its outcome as unknown.
         let step = std::mem::replace(&mut self.step, Step::Deposed);
         match step {
             Step::Posting(posting) => posting.abandon(cx),
-            Step::Releasing(_, mean, expected) => {
-                let value = self.release_value(&mean, &expected, cx);
-                cx.record_error(LEADER, NodeEventKind::Info, "release", value, ("timeout", why));
+            Step::Releasing(_, mean, _) => {
+                let value = self.release_value(&mean, &mean.expected, cx);
+                cx.record_error(LEADER, NodeEventKind::Info, "release", value, "timeout", why);
             }
             _ => {}
         }
@@ -148,14 +160,16 @@ impl Leader {
 
     /// Processes an event of the session.
     pub fn on(&mut self, event: &SessionEvent, posts: &mut u64, cx: &mut Cx<'_>) {
+        // The members, the sweep and the round get every event, whatever the current step is.
         let has_members = matches!(self.members.on(event, cx.session), Some(Ok(_)));
         self.sweep.on(event, cx);
         let has_values = self.round.on(event, cx.session);
+
         match &mut self.step {
             Step::Deposed => {}
             Step::Gathering => {
                 if has_members || has_values {
-                    self.gather(posts, cx);
+                    self.gather(cx);
                 }
             }
             Step::AwaitingMembers => self.open_first(cx),
@@ -165,9 +179,11 @@ impl Leader {
         }
     }
 
+    /// Continues with the next step if the event answers the call for which the current step waits.
     fn on_answer(&mut self, event: &SessionEvent, posts: &mut u64, cx: &mut Cx<'_>) {
         let result = |call: &CallId| event.answer_to(Some(*call)).cloned();
         match &mut self.step {
+            // A new leader first creates the shared nodes and registers in `/leader`.
             Step::Preparing(calls) => {
                 calls.retain(|call| event.answer_to(Some(*call)).is_none());
                 if calls.is_empty() {
@@ -185,6 +201,8 @@ impl Leader {
                     self.on_registered(version, &result, cx);
                 }
             }
+
+            // Then it finds out how far the previous leader has come, or opens the first round.
             Step::ReadingCurrent(call) => {
                 if let Some(result) = result(call) {
                     self.on_current(&result, cx);
@@ -193,7 +211,7 @@ impl Leader {
             Step::OpeningFirst(call, expected) => {
                 let expected = std::mem::take(expected);
                 match result(call) {
-                    Some(Ok(_)) => self.begin_round(1, expected, posts, cx),
+                    Some(Ok(_)) => self.begin_round(1, expected, cx),
                     Some(Err(refusal)) => self.on_refusal(&refusal, cx),
                     None => self.step = Step::OpeningFirst(*call, expected),
                 }
@@ -210,6 +228,8 @@ impl Leader {
                     self.on_mean(number, &result, posts, cx);
                 }
             }
+
+            // Each round ends with storing its mean, posting it, and releasing the sensors.
             Step::StoringMean(call, mean) => {
                 let mean = mean.clone();
                 if let Some(result) = result(call) {
@@ -220,9 +240,11 @@ impl Leader {
                 let mean = mean.clone();
                 let expected = expected.clone();
                 if let Some(result) = result(call) {
-                    self.on_released(&mean, expected, &result, posts, cx);
+                    self.on_released(&mean, expected, &result, cx);
                 }
             }
+
+            // These steps do not wait for the answer to a call.
             Step::AwaitingMembers | Step::Gathering | Step::Posting(_) | Step::Deposed => {}
         }
     }
@@ -233,6 +255,8 @@ impl Leader {
         self.step = Step::ReadingLeader(call);
     }
 
+    /// Registers this leader in `/leader`. The write raises the version of that node, so all later writes of earlier
+    /// leaders fail.
     fn on_leader(&mut self, result: &Result<CoordinationAnswer, Refusal>, cx: &mut Cx<'_>) {
         let Ok(CoordinationAnswer::Got { stat, .. }) = result else { return self.step = Step::Deposed };
         let ops = vec![
@@ -258,7 +282,7 @@ impl Leader {
                 cx.out.trace("take-leadership", format!("epoch {}", self.epoch));
                 self.step = read_current(cx);
             }
-            // The read was stale.
+            // `/leader` has another version than the one that was read, so read it again.
             Err(refusal) if refusal.code == ErrorCode::PreconditionFailed => self.read_leader(cx),
             Err(_) => self.step = Step::Deposed,
         }
@@ -274,15 +298,16 @@ impl Leader {
                 self.step = Step::AwaitingMembers;
                 self.open_first(cx);
             }
-            Err(refusal) => self.on_refusal(&refusal.clone(), cx),
+            Err(refusal) => self.on_refusal(refusal, cx),
             Ok(_) => self.step = Step::Deposed,
         }
     }
 
-    /// The live sensors, if they are known.
+    /// Returns the live sensors, or `None` if they are not known yet or there are none.
     fn present(&self) -> Option<Vec<String>> {
-        let names = self.members.names()?.iter().filter(|name| paths::is_sensor(name));
-        Some(names.cloned().collect()).filter(|names: &Vec<String>| !names.is_empty())
+        let names = self.members.names()?;
+        let sensors: Vec<String> = names.iter().filter(|name| paths::is_sensor(name)).cloned().collect();
+        if sensors.is_empty() { None } else { Some(sensors) }
     }
 
     /// Opens the first round, once the live sensors are known.
@@ -310,6 +335,8 @@ impl Leader {
         cx: &mut Cx<'_>,
     ) {
         match result {
+            // A mean is already stored. It is unknown whether it was also posted, so the same mean is posted again. The
+            // API records it only once.
             Ok(CoordinationAnswer::Got { value, .. }) if !cx.has(Bug::MeanAnew) => {
                 match Mean::read(number, value) {
                     Some(mean) if cx.has(Bug::SkipRepost) => self.release(mean, cx),
@@ -317,24 +344,24 @@ impl Leader {
                     None => self.step = Step::Deposed,
                 }
             }
-            Ok(CoordinationAnswer::Got { .. }) => self.begin_gathering(posts, cx),
-            Err(refusal) if refusal.code == ErrorCode::KeyDoesNotExist => self.begin_gathering(posts, cx),
+            Ok(CoordinationAnswer::Got { .. }) => self.begin_gathering(cx),
+            Err(refusal) if refusal.code == ErrorCode::KeyDoesNotExist => self.begin_gathering(cx),
             _ => self.on_unexpected(result, cx),
         }
     }
 
-    fn begin_gathering(&mut self, posts: &mut u64, cx: &mut Cx<'_>) {
+    fn begin_gathering(&mut self, cx: &mut Cx<'_>) {
         self.step = Step::Gathering;
-        self.gather(posts, cx);
+        self.gather(cx);
     }
 
-    fn begin_round(&mut self, number: u64, expected: Vec<String>, posts: &mut u64, cx: &mut Cx<'_>) {
+    fn begin_round(&mut self, number: u64, expected: Vec<String>, cx: &mut Cx<'_>) {
         self.round = Round::new(number, expected, self.round.leftovers(), cx.session);
-        self.begin_gathering(posts, cx);
+        self.begin_gathering(cx);
     }
 
     /// Stores the mean if all expected sensors have written.
-    fn gather(&mut self, posts: &mut u64, cx: &mut Cx<'_>) {
+    fn gather(&mut self, cx: &mut Cx<'_>) {
         let Some(present) = self.members.names() else { return };
         if cx.has(Bug::IgnoreRejoined) {
             self.departed.extend(self.round.absent(present));
@@ -346,11 +373,12 @@ impl Leader {
             // All sensors of the round have left: there is no mean to post.
             return self.release(mean, cx);
         }
+
+        // The mean is stored before it is posted, so that a later leader posts the same value.
         let mut ops = self.fence(cx);
         ops.push(create(paths::mean(mean.round), mean.to_value()));
         let call = cx.session.ask(CoordinationRequest::Multi { ops, session: None, seq: None });
         self.step = Step::StoringMean(call, mean);
-        let _ = posts;
     }
 
     fn on_stored(
@@ -362,6 +390,7 @@ impl Leader {
     ) {
         match result {
             Ok(_) => self.post(mean, posts, cx),
+            // Another mean is already stored for this round. The stored mean counts, so read it.
             Err(refusal) if refusal.code == ErrorCode::KeyAlreadyExists => {
                 if cx.has(Bug::MeanAnew) {
                     return self.post(mean, posts, cx);
@@ -383,6 +412,9 @@ impl Leader {
         let expected = self.present().unwrap_or_default();
         let value = self.release_value(&mean, &mean.expected, cx);
         cx.record(LEADER, NodeEventKind::Invoke, "release", value);
+
+        // One `multi` releases this round and opens the next, so that a new leader never finds only one of the two
+        // done.
         let mut ops = self.fence(cx);
         ops.extend([
             create(paths::released(mean.round), json!({"values": mean.readings()})),
@@ -405,7 +437,6 @@ impl Leader {
         mean: &Mean,
         expected: Vec<String>,
         result: &Result<CoordinationAnswer, Refusal>,
-        posts: &mut u64,
         cx: &mut Cx<'_>,
     ) {
         let value = self.release_value(mean, &mean.expected, cx);
@@ -413,17 +444,18 @@ impl Leader {
             Ok(_) => {
                 cx.record(LEADER, NodeEventKind::Ok, "release", value);
                 self.sweep.begin(mean.round, self.fence(cx), cx);
-                self.begin_round(mean.round.saturating_add(1), expected, posts, cx);
+                self.begin_round(mean.round.saturating_add(1), expected, cx);
             }
             Err(refusal) => {
                 let kind = if refusal.code.is_definite() { NodeEventKind::Fail } else { NodeEventKind::Info };
-                cx.record_error(LEADER, kind, "release", value, (refusal.code.name(), &refusal.text));
+                cx.record_error(LEADER, kind, "release", value, refusal.code.name(), &refusal.text);
                 self.on_refusal(refusal, cx);
             }
         }
     }
 
-    /// A write failed. If another leader made the same write, reads the current round again.
+    /// Handles a failed request. If a node unexpectedly exists or is missing, the leader reads the current round again.
+    /// Any other error ends the leadership.
     fn on_refusal(&mut self, refusal: &Refusal, cx: &mut Cx<'_>) {
         self.step = match refusal.code {
             ErrorCode::KeyAlreadyExists | ErrorCode::KeyDoesNotExist => read_current(cx),
@@ -436,12 +468,12 @@ impl Leader {
     /// A read gave an unexpected answer. This is possible if there is a new leader.
     fn on_unexpected(&mut self, result: &Result<CoordinationAnswer, Refusal>, cx: &mut Cx<'_>) {
         match result {
-            Err(refusal) => self.on_refusal(&refusal.clone(), cx),
+            Err(refusal) => self.on_refusal(refusal, cx),
             Ok(_) => self.step = Step::Deposed,
         }
     }
 
-    /// The check with which every write of this leader begins.
+    /// Returns the check with which every write of this leader begins. It fails once another leader has registered.
     fn fence(&self, cx: &Cx<'_>) -> Vec<WriteOp> {
         if cx.has(Bug::TwoLeaders) {
             return Vec::new();

@@ -14,7 +14,7 @@ use crate::sensor::{Cx, LEADER};
 
 /// The time-out of a post.
 const TIMEOUT: Duration = Duration::from_millis(500);
-/// The most attempts to post one mean.
+/// The maximum number of attempts to post one mean.
 const ATTEMPTS: u32 = 2;
 
 /// A mean that is being posted.
@@ -80,9 +80,12 @@ impl Posting {
         posts: &mut u64,
         cx: &mut Cx<'_>,
     ) -> Option<Posted> {
+        // Ignore the response to any post other than the current attempt.
         if self.call != Some(call) {
             return None;
         }
+
+        // Record the outcome of the attempt in the history.
         let mut value = self.value(cx);
         let is_accepted = matches!(outcome, Ok(200..=299));
         match outcome {
@@ -92,14 +95,17 @@ impl Posting {
                     cx.record(LEADER, NodeEventKind::Ok, "post", value);
                 } else {
                     let text = format!("the API answered {status}");
-                    cx.record_error(LEADER, NodeEventKind::Fail, "post", value, ("status", &text));
+                    cx.record_error(LEADER, NodeEventKind::Fail, "post", value, "status", &text);
                 }
             }
             Err(error) => {
                 let kind = if error.definite { NodeEventKind::Fail } else { NodeEventKind::Info };
-                cx.record_error(LEADER, kind, "post", value, ("no-answer", &error.text));
+                cx.record_error(LEADER, kind, "post", value, "no-answer", &error.text);
             }
         }
+
+        // A retry is safe even if the first post was recorded, because both have the same id. After the last attempt
+        // the leader continues, whatever the outcome was.
         if !is_accepted && self.attempt < ATTEMPTS {
             self.attempt += 1;
             self.call = None;
@@ -118,7 +124,8 @@ impl Posting {
                 NodeEventKind::Info,
                 "post",
                 value,
-                ("deposed", "the leadership ended before the answer"),
+                "deposed",
+                "the leadership ended before the answer",
             );
         }
     }

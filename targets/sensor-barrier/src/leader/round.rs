@@ -38,18 +38,20 @@ impl Round {
 
     /// Takes all measurements, for the planted defect in the next round.
     pub fn leftovers(&mut self) -> BTreeMap<String, i64> {
-        let mut all = std::mem::take(&mut self.leftovers);
-        all.append(&mut self.values);
-        all
+        let mut measurements = std::mem::take(&mut self.leftovers);
+        measurements.append(&mut self.values);
+        measurements
     }
 
     /// Processes an event of the session. True if there is a new measurement.
     pub fn on(&mut self, event: &SessionEvent, session: &mut Session) -> bool {
+        // The listing only has the names of the measurements, so each new value is read with a call of its own.
         if let Some(Ok(CoordinationAnswer::Listing { names, .. })) =
             self.names_node.as_mut().and_then(|names_node| names_node.on(event, session))
         {
             self.read_new(&names, session);
         }
+
         let SessionEvent::Answered { call, result } = event else { return false };
         let Some(name) = self.reading.remove(call) else { return false };
         self.take(name, result)
@@ -85,10 +87,12 @@ impl Round {
 
     /// The result of the round, once every expected sensor that is still alive has written.
     pub fn complete(&self, present: &[String], bugs: &Bugs) -> Option<Mean> {
+        // Sensors that have left are not waited for, and their measurements do not count.
         let expected = self.expected.iter().filter(|name| present.contains(name));
         let expected: Vec<String> = expected.cloned().collect();
         let written = expected.iter().filter_map(|name| Some((name.clone(), *self.values.get(name)?)));
         let mut values: BTreeMap<String, i64> = written.collect();
+
         let is_enough = match bugs.has(Bug::EarlyRelease) {
             true => values.len() * 2 > expected.len() || expected.is_empty(),
             false => values.len() == expected.len(),

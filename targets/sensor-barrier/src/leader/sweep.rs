@@ -43,25 +43,28 @@ impl Sweep {
     /// Processes an event of the session.
     pub fn on(&mut self, event: &SessionEvent, cx: &mut Cx<'_>) {
         if let Some(result) = event.answer_to(self.listing) {
+            // The rounds are listed. Queue those that are old enough.
             self.listing = None;
             let Ok(CoordinationAnswer::Listing { names, .. }) = result else { return };
             let numbers = names.iter().filter_map(|name| name.parse::<u64>().ok());
             self.due = numbers.filter(|number| *number <= self.limit).collect();
-            self.due.sort_unstable_by(|one, other| other.cmp(one));
+            self.due.sort_unstable_by(|a, b| b.cmp(a));
             self.next(cx);
         } else if let Some((call, round)) = self.looking
             && let Some(result) = event.answer_to(Some(call))
         {
+            // The children of a round are listed, so they can be removed.
             self.looking = None;
             match result {
                 Ok(CoordinationAnswer::Listing { names, .. }) => self.remove(round, names, cx),
                 _ => self.next(cx),
             }
-        } else if let Some((call, round, is_more)) = self.removing
+        } else if let Some((call, round, has_more_children)) = self.removing
             && let Some(result) = event.answer_to(Some(call))
         {
+            // A removal is answered. A round with too many children for one `multi` is queued again.
             self.removing = None;
-            if is_more && result.is_ok() {
+            if has_more_children && result.is_ok() {
                 self.due.push(round);
             }
             self.next(cx);
@@ -79,12 +82,12 @@ impl Sweep {
         let remove = |path| WriteOp::Remove { path, version: None };
         let mut ops = self.fence.clone();
         ops.extend(names.iter().take(MAX_AT_ONCE).map(|name| remove(format!("{directory}/{name}"))));
-        let is_more = names.len() > MAX_AT_ONCE;
-        if !is_more {
+        let has_more_children = names.len() > MAX_AT_ONCE;
+        if !has_more_children {
             ops.push(remove(directory));
         }
         let call = cx.session.ask(CoordinationRequest::Multi { ops, session: None, seq: None });
-        self.removing = Some((call, round, is_more));
+        self.removing = Some((call, round, has_more_children));
     }
 }
 

@@ -51,8 +51,8 @@ type Passes<'a> = BTreeMap<(&'a str, u64), Counting<'a>>;
 struct Observation<'a> {
     operation: &'a Operation,
     seen: i128,
-    least: i128,
-    most: i128,
+    min_passes: i128,
+    max_passes: i128,
 }
 
 impl Checker for PassesCounted {
@@ -75,19 +75,19 @@ impl Checker for PassesCounted {
         let increments: Vec<&Operation> = seen
             .operations
             .iter()
-            .filter(|one| one.f == "increment" && one.outcome != Outcome::Fail)
+            .filter(|operation| operation.f == "increment" && operation.outcome != Outcome::Fail)
             .collect();
         let observations = observations(&seen.operations, &passes);
         self.check_observations(&node_events, &observations, &mut findings);
         check_distinct(&increments, &mut findings);
         check_counted(&node_events, &mut findings);
-        let ok = increments.iter().filter(|one| one.outcome == Outcome::Ok).count();
-        let read = observations.iter().any(|observation| observation.operation.f == "counter_read");
+        let ok = increments.iter().filter(|operation| operation.outcome == Outcome::Ok).count();
+        let was_read = observations.iter().any(|observation| observation.operation.f == "counter_read");
         if ok == 0 {
             findings.unknown("nothing", || "no increment was ok".to_owned());
         }
-        if !read {
-            findings.unknown("unread", || "the counter was not read at the end".to_owned());
+        if !was_read {
+            findings.unknown("unread", || "no read of the counter succeeded".to_owned());
         }
         findings.detail("increments_ok", ok);
         findings.detail("increments_unknown", increments.len() - ok);
@@ -100,31 +100,33 @@ fn is_known(increment: &Operation) -> bool {
     increment.has_error("key-already-exists")
 }
 
+/// Collects when each pass was counted, and reports passes with two successful increments.
 fn passes<'a>(node_events: &NodeEvents<'a>, findings: &mut Findings) -> Passes<'a> {
     let mut passes = Passes::new();
     for step in node_events.steps.iter().filter(|step| step.operation.f == "increment") {
-        let one = step.operation;
+        let increment = step.operation;
         let pass = passes.entry((step.sensor, step.round)).or_default();
-        if one.outcome != Outcome::Fail {
-            pass.begun_ns = pass.begun_ns.or(Some(one.invoked_ns));
+        if increment.outcome != Outcome::Fail {
+            pass.begun_ns = pass.begun_ns.or(Some(increment.invoked_ns));
         }
-        if one.outcome == Outcome::Ok || (is_known(one) && pass.begun_ns.is_some()) {
-            pass.known_ns = pass.known_ns.or(one.completed_ns);
+        // A refusal because the pass is already counted also proves that an earlier increment took effect.
+        if increment.outcome == Outcome::Ok || (is_known(increment) && pass.begun_ns.is_some()) {
+            pass.known_ns = pass.known_ns.or(increment.completed_ns);
         }
-        if one.outcome != Outcome::Ok {
+        if increment.outcome != Outcome::Ok {
             continue;
         }
         let Some(first) = pass.counted_by else {
-            pass.counted_by = Some(one);
+            pass.counted_by = Some(increment);
             continue;
         };
         findings.broken_at("counted-twice", &[step.location()], || {
             let who = step.sensor;
             let round = step.round;
             let then = ended(first);
-            let now = ended(one);
+            let now = ended(increment);
             message!("round {round}: the pass of {who} was counted {}, and again {}", then, now)
-                .with([wrong(one)])
+                .with([wrong(increment)])
         });
     }
     passes
@@ -132,13 +134,14 @@ fn passes<'a>(node_events: &NodeEvents<'a>, findings: &mut Findings) -> Passes<'
 
 /// All observed values of the counter.
 fn observations<'a>(operations: &'a [Operation], passes: &Passes<'a>) -> Vec<Observation<'a>> {
+    // With sorted times, a binary search counts the passes that may have been counted, or were certainly counted, by a time.
     let mut begun: Vec<u64> = passes.values().filter_map(|pass| pass.begun_ns).collect();
     let mut known: Vec<u64> = passes.values().filter_map(|pass| pass.known_ns).collect();
     begun.sort_unstable();
     known.sort_unstable();
     let mut observations = Vec::new();
     // Operations that were open when the history begins may have read the counter before unrecorded increments.
-    let is_valid = |one: &&Operation| one.outcome == Outcome::Ok && one.invoked_ns > 0;
+    let is_valid = |operation: &&Operation| operation.outcome == Outcome::Ok && operation.invoked_ns > 0;
     for operation in operations.iter().filter(is_valid) {
         let seen = match operation.f.as_str() {
             "increment" => number(operation, "total"),
@@ -146,16 +149,12 @@ fn observations<'a>(operations: &'a [Operation], passes: &Passes<'a>) -> Vec<Obs
             _ => None,
         };
         let (Some(seen), Some(end)) = (seen, operation.completed_ns) else { continue };
-        let before = known.partition_point(|time| *time < operation.invoked_ns) as i128;
+        let counted_before = known.partition_point(|time| *time < operation.invoked_ns) as i128;
         // An increment includes its own pass, which was not counted before.
-        let own = operation.f == "increment" && !is_counted_before(operation, passes);
-        let most = begun.partition_point(|time| *time <= end) as i128;
-        observations.push(Observation {
-            operation,
-            seen: i128::from(seen),
-            least: before + i128::from(own),
-            most,
-        });
+        let adds_own_pass = operation.f == "increment" && !is_counted_before(operation, passes);
+        let min_passes = counted_before + i128::from(adds_own_pass);
+        let max_passes = begun.partition_point(|time| *time <= end) as i128;
+        observations.push(Observation { operation, seen: i128::from(seen), min_passes, max_passes });
     }
     observations
 }
@@ -173,6 +172,8 @@ impl PassesCounted {
         observations: &[Observation<'_>],
         findings: &mut Findings,
     ) {
+        // The initial value lies between `low` and `high`. Each observation narrows this range. `low_by` and `high_by` are the
+        // observations that set the bounds.
         let known = self.initial.map(i128::from).or_else(|| from_the_start(node_events).then_some(0));
         let mut low = known.unwrap_or(0);
         let mut high = known.unwrap_or(i128::MAX);
@@ -180,17 +181,19 @@ impl PassesCounted {
         let mut high_by: Option<&Observation<'_>> = None;
         let mut broken = 0;
         for observation in observations {
-            let from = observation.seen - observation.most;
-            let to = observation.seen - observation.least;
+            // These are the initial values that would explain this observation.
+            let from = observation.seen - observation.max_passes;
+            let to = observation.seen - observation.min_passes;
             if from > high || to < low {
+                // No initial value explains both this observation and the earlier ones.
                 broken += 1;
                 let by = if from > high { high_by } else { low_by };
-                let near = if by.is_none() { before(observations, observation) } else { None };
+                let near = if by.is_none() { last_total_before(observations, observation) } else { None };
                 let named = [Some(observation), by, near].into_iter().flatten();
                 let locations: Vec<Location<'_>> =
                     named.map(|observation| location(observation.operation)).collect();
                 findings.broken_at("miscounted", &locations, || {
-                    let text = miscounted(observation, (low, low_by), (high, high_by));
+                    let text = miscounted(observation, low, low_by, high, high_by);
                     let last = |near: &Observation<'_>| {
                         message!("; the last observation before it: {}", what(near.operation))
                     };
@@ -213,65 +216,76 @@ impl PassesCounted {
     }
 }
 
-/// The last total before a read of the counter.
-fn before<'a, 'b>(
+/// Returns the last increment that completed before a read of the counter, or `None` if `read` is itself an increment.
+fn last_total_before<'a, 'b>(
     observations: &'b [Observation<'a>],
     read: &Observation<'_>,
 ) -> Option<&'b Observation<'a>> {
-    let earlier = |observation: &&Observation<'_>| {
+    if read.operation.f == "increment" {
+        return None;
+    }
+    let earlier = observations.iter().filter(|observation| {
         observation.operation.f == "increment"
             && observation.operation.completed_ns.is_some_and(|end| end < read.operation.invoked_ns)
-    };
-    let earlier = observations.iter().filter(|_| read.operation.f != "increment").filter(earlier);
+    });
     earlier.max_by_key(|observation| observation.operation.completed_ns)
 }
 
 /// Whether the history begins before all increments.
 fn from_the_start(node_events: &NodeEvents<'_>) -> bool {
-    let first = node_events.releases.values().flatten().min_by_key(|one| one.invoked_ns);
+    let first = node_events.releases.values().flatten().min_by_key(|release| release.invoked_ns);
     // After a release that was open when the history begins, sensors may already have passed.
     let first = first.filter(|first| first.invoked_ns > 0);
-    let one = first.and_then(|first| number(first, "round")).is_some_and(|round| round <= 1);
-    let mut seen: BTreeMap<&str, &str> = BTreeMap::new();
+    let is_first_round = first.and_then(|first| number(first, "round")).is_some_and(|round| round <= 1);
+    let mut first_steps: BTreeMap<&str, &str> = BTreeMap::new();
     for step in &node_events.steps {
-        seen.entry(step.sensor).or_insert(&step.operation.f);
+        first_steps.entry(step.sensor).or_insert(&step.operation.f);
     }
-    one && seen.values().all(|f| *f == "measure") && node_events.on_record(1)
+    is_first_round && first_steps.values().all(|f| *f == "measure") && node_events.on_record(1)
 }
 
+/// Describes an observation that no initial value from `low` to `high` explains. `low_by` and `high_by` set these bounds.
 fn miscounted(
     observation: &Observation<'_>,
-    low: (i128, Option<&Observation<'_>>),
-    high: (i128, Option<&Observation<'_>>),
+    low: i128,
+    low_by: Option<&Observation<'_>>,
+    high: i128,
+    high_by: Option<&Observation<'_>>,
 ) -> Message {
-    let least = observation.least + low.0;
-    let most = observation.most.saturating_add(high.0);
-    let by = if observation.seen < least { low.1 } else { high.1 };
+    let min_expected = observation.min_passes + low;
+    let max_expected = observation.max_passes.saturating_add(high);
+    let by = if observation.seen < min_expected { low_by } else { high_by };
     let since = by.map_or(Message::default(), |by| {
         message!(", since {} was {} {}", what(by.operation), by.seen, ended(by.operation))
     });
-    let why = if observation.seen < least { "passes are lost" } else { "more than all passes" };
-    let expected =
-        if most >= i128::from(u64::MAX) { format!("{least} or more") } else { format!("{least} to {most}") };
+    let why = if observation.seen < min_expected { "passes are lost" } else { "more than all passes" };
+    let expected = if max_expected >= i128::from(u64::MAX) {
+        format!("{min_expected} or more")
+    } else {
+        format!("{min_expected} to {max_expected}")
+    };
     let seen = what(observation.operation);
     let found = observation.seen;
     message!("{} was {found} {}, expected {expected}{}: {why}", seen, ended(observation.operation), since)
         .with([wrong(observation.operation)])
 }
 
-/// `round 12: the total of n5`, or the final read of the counter.
+/// Names an observation: `round 12: the total of n5`, or `a read of the counter`.
 fn what(operation: &Operation) -> Message {
-    match number(operation, "round").filter(|_| operation.f == "increment") {
-        Some(round) => message!("round {round}: the total of {}", name(operation)),
-        None => "the final read of the counter".into(),
+    if operation.f == "increment"
+        && let Some(round) = number(operation, "round")
+    {
+        return message!("round {round}: the total of {}", name(operation));
     }
+    "a read of the counter".into()
 }
 
+/// Checks that no two successful increments return the same total.
 fn check_distinct(increments: &[&Operation], findings: &mut Findings) {
     let mut first: HashMap<u64, &Operation> = HashMap::new();
-    for one in increments.iter().filter(|one| one.outcome == Outcome::Ok) {
-        let Some(total) = number(one, "total") else {
-            let event = one.complete_index.unwrap_or(one.invoke_index);
+    for increment in increments.iter().filter(|increment| increment.outcome == Outcome::Ok) {
+        let Some(total) = number(increment, "total") else {
+            let event = increment.complete_index.unwrap_or(increment.invoke_index);
             findings.unknown("unsupported", || {
                 message!(
                     "{}: passes-counted expected an increment to complete with its total",
@@ -280,12 +294,18 @@ fn check_distinct(increments: &[&Operation], findings: &mut Findings) {
             });
             continue;
         };
-        if let Some(earlier) = first.insert(total, one) {
-            findings.broken_at("same-total", &[location(one), location(earlier)], || {
-                let this = what(one);
+        if let Some(earlier) = first.insert(total, increment) {
+            findings.broken_at("same-total", &[location(increment), location(earlier)], || {
+                let this = what(increment);
                 let other = what(earlier);
-                message!("{} was {total} {}, the same as {} {}", this, ended(one), other, ended(earlier))
-                    .with([wrong(one)])
+                message!(
+                    "{} was {total} {}, the same as {} {}",
+                    this,
+                    ended(increment),
+                    other,
+                    ended(earlier)
+                )
+                .with([wrong(increment)])
             });
         }
     }
@@ -302,21 +322,24 @@ struct Owed<'a> {
 fn check_counted(node_events: &NodeEvents<'_>, findings: &mut Findings) {
     let mut owed: BTreeMap<&str, Owed<'_>> = BTreeMap::new();
     for step in &node_events.steps {
-        let one = step.operation;
-        match one.f.as_str() {
-            "wait" if one.outcome == Outcome::Ok => {
+        let operation = step.operation;
+        match operation.f.as_str() {
+            "wait" if operation.outcome == Outcome::Ok => {
                 owed.insert(step.sensor, Owed { pass: *step, failed: None });
             }
-            "increment" if one.outcome == Outcome::Fail => {
+            "increment" if operation.outcome == Outcome::Fail => {
                 if let Some(owed) = owed.get_mut(step.sensor).filter(|owed| owed.pass.round == step.round) {
-                    owed.failed = Some(one);
+                    owed.failed = Some(operation);
                 }
             }
-            // It was counted, or may have been.
-            "increment" => drop(owed.remove(step.sensor)),
+            // The pass was counted, or may have been.
+            "increment" => {
+                owed.remove(step.sensor);
+            }
             "measure" => {
                 let Some(Owed { pass, failed }) = owed.remove(step.sensor) else { continue };
-                if node_events.restarted(step.sensor, pass.operation.invoked_ns, one.invoked_ns) {
+                // A sensor whose process ended has forgotten the pass.
+                if node_events.restarted(step.sensor, pass.operation.invoked_ns, operation.invoked_ns) {
                     continue;
                 }
                 findings.broken_at("uncounted", &[pass.location()], || {
@@ -324,7 +347,7 @@ fn check_counted(node_events: &NodeEvents<'_>, findings: &mut Findings) {
                     let round = pass.round;
                     let next = step.round;
                     let then = ended(pass.operation);
-                    let now = begun(one);
+                    let now = begun(operation);
                     let tried = failed.map_or(Message::default(), |failed| {
                         let why = failed.error.as_ref().map_or("nothing", |error| &error.kind);
                         message!("; its increment had failed {} with {why}", ended(failed))
