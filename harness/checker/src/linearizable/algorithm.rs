@@ -53,15 +53,18 @@ impl<M: Model> Task<M> {
             let call = self.calls.get(*at)?;
             let is_in_time = call.complete.is_none_or(|end| end >= last_invoked);
             last_invoked = last_invoked.max(call.invoke);
-            (is_in_time && !std::mem::replace(&mut is_placed[*at], true))
-                .then(|| model.step(&state, &call.op))?
+            if !is_in_time || is_placed[*at] {
+                return None;
+            }
+            is_placed[*at] = true;
+            model.step(&state, &call.op)
         });
         end.is_some()
             && self.calls.iter().zip(is_placed).all(|(call, is_placed)| is_placed || call.complete.is_none())
     }
 }
 
-/// The most of these calls, which are in order of invocation, that are open at once.
+/// Returns the largest number of calls that are open at the same time. The calls must be in order of invocation.
 pub(super) fn peak_concurrency(calls: &mut dyn Iterator<Item = Call<()>>) -> usize {
     let mut ends = BinaryHeap::new();
     let open = calls.map(|call| {

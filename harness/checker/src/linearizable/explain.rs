@@ -128,7 +128,7 @@ impl<'a> FailureContext<'a> {
             many if many.len() >= Counterexample::<()>::MAX_STATES => {
                 format!("one of {} values or more", many.len())
             }
-            [one] => one.clone(),
+            [only] => only.clone(),
             [firsts @ .., last] => format!("{} or {last}", firsts.join(", ")),
         };
         let setter = self.diagnosis.setter.map(|call| {

@@ -52,7 +52,9 @@ impl<'a> Words<'a> {
 
     /// Whether some operation named `f` was ok and satisfies the predicate.
     pub fn returned(&self, f: &str, is: fn(&Operation) -> bool) -> bool {
-        self.operations.find(&mut |_, one| one.f == f && one.outcome == Outcome::Ok && is(one)).is_some()
+        self.operations
+            .find(&mut |_, operation| operation.f == f && operation.outcome == Outcome::Ok && is(operation))
+            .is_some()
     }
 }
 

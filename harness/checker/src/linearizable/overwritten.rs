@@ -63,9 +63,13 @@ impl<M: Model> Search<'_, M> {
     /// The calls that show another state and completed before the stale call began, in order of invocation.
     fn others(&self, leaves: impl Fn(&M::Op) -> Option<M::State>) -> Vec<Other> {
         let began = self.task.calls[self.stale].invoke;
-        let other = |(call, one): (usize, &Call<M::Op>)| {
-            let complete = one.complete.filter(|complete| *complete < began)?;
-            (leaves(&one.op)? != *self.state).then_some(Other { invoke: one.invoke, complete, call })
+        let other = |(call, candidate): (usize, &Call<M::Op>)| {
+            let complete = candidate.complete.filter(|complete| *complete < began)?;
+            (leaves(&candidate.op)? != *self.state).then_some(Other {
+                invoke: candidate.invoke,
+                complete,
+                call,
+            })
         };
         let mut others: Vec<Other> = self.task.calls.iter().enumerate().filter_map(other).collect();
         for at in (1..others.len()).rev() {

@@ -15,7 +15,7 @@ use super::{
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Auto;
 
-/// A result, and the name of the algorithm that found it.
+/// A finding, and the name of the algorithm that produced it.
 type Decided<M> = (Finding<<M as Model>::State>, &'static str);
 
 impl<M: Model> Algorithm<M> for Auto {
@@ -30,16 +30,19 @@ impl<M: Model> Algorithm<M> for Auto {
     fn decide(&self, model: &M, task: &Task<M>, tracker: &BudgetTracker) -> Decided<M> {
         let mut rounds = Rounds::default();
         loop {
-            let decided = self.attempt(model, task, tracker, &mut rounds);
-            if !decided.0.is_unfinished() {
-                return decided;
+            let (finding, name) = self.attempt(model, task, tracker, &mut rounds);
+            if !finding.is_unfinished() {
+                return (finding, name);
             }
         }
     }
 
     fn attempt(&self, model: &M, task: &Task<M>, tracker: &BudgetTracker, rounds: &mut Rounds) -> Decided<M> {
-        let decided = Round { model, task, tracker, rounds }.run();
-        decided.unwrap_or_else(|| (rounds.end(), "frontier"))
+        let mut round = Round { model, task, tracker, rounds };
+        match round.run() {
+            Some(decided) => decided,
+            None => (rounds.end(), "frontier"),
+        }
     }
 }
 
@@ -52,41 +55,63 @@ struct Round<'a, M: Model> {
 }
 
 impl<M: Model> Round<'_, M> {
+    /// Gives each algorithm its turn, and returns the first decision.
     fn run(&mut self) -> Option<Decided<M>> {
-        let is_first = self.rounds.is_first();
-        // The frontier search needs no preparation, decides most histories in this turn, and explains failures best.
-        if is_first && let Some(decided) = self.without_search().or_else(|| self.search(Turn::Frontier, None))
-        {
+        let is_first_round = self.rounds.is_first();
+        if is_first_round {
+            // These algorithms have no limit on their steps, so a later round would only repeat their work.
+            if let Some(decided) = self.decide_without_search() {
+                return Some(decided);
+            }
+
+            // The frontier search needs no preparation, decides most histories in this turn, and explains failures best.
+            if let Some(decided) = self.search(Turn::Frontier, None) {
+                return Some(decided);
+            }
+        }
+
+        if let Some(decided) = self.search_guided() {
             return Some(decided);
         }
-        if let Some(decided) = self.guided() {
-            return Some(decided);
-        }
+
+        // The remaining searches use the reduced model if there is one. In the first round the frontier search has already
+        // run on the full model, so it runs again only if the model differs.
         let reduced = self.model.reduced(self.task);
-        if (!is_first || reduced.is_some())
+        if (!is_first_round || reduced.is_some())
             && let Some(decided) = self.search(Turn::Frontier, reduced.as_ref())
         {
             return Some(decided);
         }
-        self.search(Turn::DepthFirst, reduced.as_ref()).or_else(|| self.recent(reduced.as_ref()))
+
+        if let Some(decided) = self.search(Turn::DepthFirst, reduced.as_ref()) {
+            return Some(decided);
+        }
+        self.search_recent(reduced.as_ref())
     }
 
-    /// The depth-first search that forgets crashed calls after a while. It decides only legal histories.
-    fn recent(&mut self, reduced: Option<&M>) -> Option<Decided<M>> {
+    /// Runs the depth-first search that forgets crashed calls after a while. This search can only prove that a history is legal.
+    fn search_recent(&mut self, reduced: Option<&M>) -> Option<Decided<M>> {
         let Self { model, task, tracker, .. } = *self;
+
+        // Without crashed calls, this would repeat the plain depth-first search.
         if task.completed() == task.calls.len() {
             return None;
         }
         let effort = self.rounds.begin(Turn::Recent, tracker)?;
         let completed = task.calls.iter().filter(|call| call.complete.is_some());
         let concurrency = peak_concurrency(&mut completed.map(|call| call.with(())));
+
+        // Widen the horizon until an order is found, the search reaches a limit, or the horizon covers the whole history.
         let limit = loop {
             let horizon = self.rounds.horizon(concurrency);
+
+            // Each completed call has two events, so a horizon of this length forgets nothing.
             if horizon as usize >= 2 * task.completed() {
                 break Limit::NotApplicable("all crashed calls are recent");
             }
             match Wgl::with_horizon(reduced.unwrap_or(model), task, &effort, Some(horizon)) {
                 legal @ Finding::Linearizable { .. } => return Some((legal, "wgl-recent")),
+                // A legal order may need a crashed call that was forgotten, so this is not a verdict.
                 Finding::NotLinearizable(_) => self.rounds.widen(),
                 Finding::Exhausted { limit, .. } => break limit,
             }
@@ -95,12 +120,14 @@ impl<M: Model> Round<'_, M> {
         None
     }
 
-    fn without_search(&mut self) -> Option<Decided<M>> {
+    /// Runs the decision procedures of the model. If none decides, looks for a result that no order can explain.
+    fn decide_without_search(&mut self) -> Option<Decided<M>> {
         let Self { model, task, tracker, .. } = *self;
         for procedure in model.decision_procedures() {
             let finding = match procedure.decide(model, task, tracker) {
                 Ok(Decision::Abstain(_)) => continue,
                 Ok(Decision::Legal { order }) => Finding::Linearizable { order },
+                // The verdict is certain, but the report also needs the place where the history fails.
                 Ok(Decision::Illegal { core }) => unexplained(model, task, tracker)
                     .unwrap_or_else(|| locate(model, task, Suspicion::Core(&core), tracker)),
                 // Another algorithm may need less memory. If the time is up, it is up for all.
@@ -111,17 +138,22 @@ impl<M: Model> Round<'_, M> {
             };
             return Some((finding, procedure.name()));
         }
-        Some((unexplained(model, task, tracker)?, "reachable"))
+
+        let finding = unexplained(model, task, tracker)?;
+        Some((finding, "reachable"))
     }
 
-    /// The necessary conditions of the model's guide, and its search.
-    fn guided(&mut self) -> Option<Decided<M>> {
+    /// Checks the necessary conditions of the model's guide, and then runs the guide's search.
+    fn search_guided(&mut self) -> Option<Decided<M>> {
         let Self { model, task, tracker, .. } = *self;
         let effort = self.rounds.begin(Turn::Guided, tracker)?;
         let allowance = self.rounds.allowance(Turn::Guided);
+
+        // Build the guide and run it. `name` records which of its two parts has produced the result.
         let mut reservation = tracker.reservation();
         let mut name = "conditions";
         let found = model.guide(task, &mut reservation).and_then(|guide| {
+            // The conditions do not depend on the steps of a round, so they are checked only once.
             if self.rounds.is_first()
                 && let Some(near) = guide.contradiction(tracker)?
             {
@@ -130,7 +162,11 @@ impl<M: Model> Round<'_, M> {
             name = "guided";
             guide.search(&effort)
         });
+
+        // The guide is gone. Release its memory, because locating a failure may need it.
         drop(reservation);
+
+        // An order from a guide counts only after it has been replayed in the model.
         let limit = match found {
             Ok(Guided::Legal { order }) if task.is_legal(model, &order) => {
                 effort.reach(task.completed());
@@ -146,7 +182,7 @@ impl<M: Model> Round<'_, M> {
         None
     }
 
-    /// One of the general searches, on a reduced model if one is given.
+    /// Runs the depth-first search or the frontier search, as `turn` says. Uses the model `reduced` if it is given.
     fn search(&mut self, turn: Turn, reduced: Option<&M>) -> Option<Decided<M>> {
         let model = reduced.unwrap_or(self.model);
         let task = self.task;
@@ -163,7 +199,8 @@ impl<M: Model> Round<'_, M> {
             }
             // The states of a reduced model mean nothing to a reader.
             Finding::NotLinearizable(Counterexample { prefix, stuck, .. }) if reduced.is_some() => {
-                Some((Finding::NotLinearizable(Counterexample::after(self.model, task, prefix, stuck)), name))
+                let counterexample = Counterexample::after(self.model, task, prefix, stuck);
+                Some((Finding::NotLinearizable(counterexample), name))
             }
             decided => Some((decided, name)),
         }

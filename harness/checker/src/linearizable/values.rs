@@ -92,7 +92,7 @@ impl Values {
     }
 
     /// The table that [`Self::into_list`] has made this list of.
-    pub(super) fn of_list(list: &[Value]) -> Self {
+    pub(super) fn from_list(list: &[Value]) -> Self {
         let mut values = Self::default();
         for value in list {
             _ = values.intern(value);

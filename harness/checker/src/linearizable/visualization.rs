@@ -29,7 +29,7 @@ pub(super) fn visualize<M: Model>(
         key.shown =
             calls.map(|(source, call)| (*source, texts.number(model.show(&call.op, &task.values)))).collect();
         replay(model, task, key, &mut texts);
-        key.texts = texts.all;
+        key.texts = texts.by_number;
     }
     visualization
 }
@@ -66,7 +66,7 @@ fn replay<M: Model>(model: &M, task: &KeyTask<M>, key: &mut KeyVisualization, te
 /// Texts without duplicates.
 #[derive(Default)]
 struct Texts {
-    all: Vec<String>,
+    by_number: Vec<String>,
     numbers: HashMap<String, u32>,
 }
 
@@ -82,9 +82,9 @@ impl Texts {
             return *known;
         }
         // 2³² distinct texts do not fit into memory.
-        let number = u32::try_from(self.all.len()).unwrap_or(u32::MAX);
+        let number = u32::try_from(self.by_number.len()).unwrap_or(u32::MAX);
         self.numbers.insert(text.clone(), number);
-        self.all.push(text);
+        self.by_number.push(text);
         number
     }
 }

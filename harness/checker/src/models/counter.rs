@@ -102,19 +102,19 @@ pub(crate) fn change(operation: &Operation) -> Result<Option<i128>, &'static str
 
 /// The smallest and the largest value that the counter may have had.
 struct Range {
-    least: i128,
-    most: i128,
+    low: i128,
+    high: i128,
 }
 
 impl Range {
     fn after(&self, delta: i128) -> Self {
-        Self { least: self.least.saturating_add(delta.min(0)), most: self.most.saturating_add(delta.max(0)) }
+        Self { low: self.low.saturating_add(delta.min(0)), high: self.high.saturating_add(delta.max(0)) }
     }
 }
 
 impl Reachable<CounterOp> for Range {
     fn allows(&self, op: &CounterOp) -> bool {
-        let within = |range: &Self, value| (range.least..=range.most).contains(&value);
+        let within = |range: &Self, value| (range.low..=range.high).contains(&value);
         match *op {
             CounterOp::Add(_) => true,
             CounterOp::AddAndGet(delta, left) => within(&self.after(delta), left),
@@ -180,7 +180,7 @@ impl Model for Counter {
     }
 
     fn reachable(&self, init: &i128) -> Option<Box<dyn Reachable<CounterOp>>> {
-        Some(Box::new(Range { least: *init, most: *init }))
+        Some(Box::new(Range { low: *init, high: *init }))
     }
 
     fn dependency(&self, op: &CounterOp) -> Dependency {
@@ -198,7 +198,7 @@ impl Model for Counter {
         task: &Task<Self>,
         reservation: &mut MemoryReservation<'_>,
     ) -> Result<Box<dyn Guide>, Limit> {
-        guides::of_counter(task, reservation)
+        guides::counter_guide(task, reservation)
     }
 
     fn state_after(&self, op: &CounterOp) -> Option<i128> {

@@ -34,7 +34,7 @@ fn free(initial: Option<&Value>) -> Result<FencedLock, ModelError> {
 
 /// Whether a lock gives fencing tokens: it returns one with each acquire, other than what was asked for.
 pub(super) fn gives_tokens(words: &Words<'_>) -> bool {
-    words.returned("acquire", |one| one.output.is_number() && one.output != one.input)
+    words.returned("acquire", |operation| operation.output.is_number() && operation.output != operation.input)
 }
 
 /// The model `fenced-lock`. The lock is free at first.

@@ -88,6 +88,6 @@ impl Discipline for Fifo {
         task: &Task<FifoQueue>,
         reservation: &mut MemoryReservation<'_>,
     ) -> Result<Box<dyn Guide>, Limit> {
-        guides::of_queue(task, reservation)
+        guides::queue_guide(task, reservation)
     }
 }

@@ -43,22 +43,22 @@ impl LeaseLock {
         let mut lapses: Vec<Operation> = Vec::new();
         // The lapse of each process's present hold of a key, by its index among all.
         let mut open: HashMap<(Process, Option<&Value>), usize> = HashMap::new();
-        for one in operations {
-            let hold = (one.process, one.key.as_ref());
-            if one.f == self.take {
-                let token = one.output.get(0).unwrap_or(&one.output).clone();
-                if one.outcome == Outcome::Ok {
+        for operation in operations {
+            let hold = (operation.process, operation.key.as_ref());
+            if operation.f == self.take {
+                let token = operation.output.get(0).unwrap_or(&operation.output).clone();
+                if operation.outcome == Outcome::Ok {
                     open.insert(hold, lapses.len());
-                    lapses.push(lapse(one, &token));
+                    lapses.push(lapse(operation, &token));
                 }
-                translated.push(Operation { f: "acquire".into(), output: token, ..one.clone() });
-            } else if one.f == self.give {
-                if one.outcome == Outcome::Ok
+                translated.push(Operation { f: "acquire".into(), output: token, ..operation.clone() });
+            } else if operation.f == self.give {
+                if operation.outcome == Outcome::Ok
                     && let Some(held) = open.remove(&hold)
                 {
                     lapses[held].outcome = Outcome::Fail;
                 }
-                translated.push(Operation { f: "release".into(), ..one.clone() });
+                translated.push(Operation { f: "release".into(), ..operation.clone() });
             }
         }
         translated.extend(lapses.into_iter().filter(|lapse| lapse.outcome == Outcome::Info));

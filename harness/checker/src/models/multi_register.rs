@@ -252,7 +252,7 @@ impl Model for MultiRegister {
         task: &Task<Self>,
         reservation: &mut MemoryReservation<'_>,
     ) -> Result<Box<dyn Guide>, Limit> {
-        guides::of_multi_register(task, reservation)
+        guides::multi_register_guide(task, reservation)
     }
 
     fn renumber(&self, state: &Registers, new: &mut dyn FnMut(ValueId) -> ValueId) -> Option<Registers> {

@@ -196,7 +196,7 @@ impl Model for Register {
         task: &Task<Self>,
         reservation: &mut MemoryReservation<'_>,
     ) -> Result<Box<dyn Guide>, Limit> {
-        guides::of_register(task, reservation)
+        guides::register_guide(task, reservation)
     }
 
     fn observes(&self, op: &RegisterOp) -> Option<ValueId> {

@@ -251,7 +251,7 @@ impl Model for Set {
         task: &Task<Self>,
         reservation: &mut MemoryReservation<'_>,
     ) -> Result<Box<dyn Guide>, Limit> {
-        guides::of_set(task, reservation)
+        guides::set_guide(task, reservation)
     }
 
     fn show_state(&self, state: &Multiset, values: &Values) -> String {

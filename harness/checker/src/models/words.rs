@@ -21,14 +21,14 @@ pub(super) fn found_held(operation: &Operation) -> bool {
 const SHOWN: usize = 4;
 
 /// Joins values with a separator; of a long list only the first and the last values.
-pub(super) fn brief(all: &[ValueId], between: &str, values: &Values) -> String {
+pub(super) fn brief(ids: &[ValueId], between: &str, values: &Values) -> String {
     let text = |some: &[ValueId]| some.iter().map(|value| values.text(*value)).collect::<Vec<_>>();
-    if all.len() <= 2 * SHOWN + 1 {
-        return text(all).join(between);
+    if ids.len() <= 2 * SHOWN + 1 {
+        return text(ids).join(between);
     }
-    let mut shown = text(&all[..SHOWN]);
-    shown.push(format!("… {} more …", all.len() - 2 * SHOWN));
-    shown.extend(text(&all[all.len() - SHOWN..]));
+    let mut shown = text(&ids[..SHOWN]);
+    shown.push(format!("… {} more …", ids.len() - 2 * SHOWN));
+    shown.extend(text(&ids[ids.len() - SHOWN..]));
     shown.join(between)
 }
 

@@ -165,11 +165,15 @@ fn without_nil(
 fn check_movement(of: &OfKey<'_>, reads: &[(&Operation, Balances)], findings: &mut Findings) {
     const MANY_TRANSFERS: usize = 10;
     let Some(((first, balances), (last, _))) = reads.first().zip(reads.last()) else { return };
-    let is_between = |one: &Operation| {
-        Some(one.invoke_index) > first.complete_index && one.complete_index < Some(last.invoke_index)
+    let is_between = |operation: &Operation| {
+        Some(operation.invoke_index) > first.complete_index
+            && operation.complete_index < Some(last.invoke_index)
     };
-    let transfers = of.operations.iter().filter(|one| one.f == "transfer" && one.outcome == Outcome::Ok);
-    let between = transfers.filter(|one| is_between(one)).count();
+    let transfers = of
+        .operations
+        .iter()
+        .filter(|operation| operation.f == "transfer" && operation.outcome == Outcome::Ok);
+    let between = transfers.filter(|operation| is_between(operation)).count();
     if between >= MANY_TRANSFERS && reads.iter().all(|(_, other)| other == balances) {
         findings.unknown("nothing", || {
             format!("all reads found the same balances, although {between} transfers were ok in between")

@@ -40,7 +40,11 @@ impl Checker for CausalReverse {
         let mut reads = 0;
         for of in by_key(&seen.operations) {
             let Some(writes) = Writes::new(&of, &mut findings) else { continue };
-            for read in of.operations.iter().filter(|one| one.f == "read" && one.outcome == Outcome::Ok) {
+            for read in of
+                .operations
+                .iter()
+                .filter(|operation| operation.f == "read" && operation.outcome == Outcome::Ok)
+            {
                 reads += usize::from(read.output.get(0).is_some());
                 writes.check(read, &mut findings);
             }
@@ -58,25 +62,28 @@ impl<'a> Writes<'a> {
     fn new(of: &OfKey<'a>, findings: &mut Findings) -> Option<Self> {
         let mut writes = Self::default();
         // The reads of Jepsen's workload `sequential` have a key and a list.
-        let writes_lists = of.operations.iter().any(|one| one.f == "write" && one.input.is_array());
-        let are_elements = |all: &Vec<Value>| writes_lists || !all.iter().any(Value::is_array);
-        for &one in &of.operations {
-            let is_supported = match (one.f.as_str(), one.outcome) {
+        let writes_lists =
+            of.operations.iter().any(|operation| operation.f == "write" && operation.input.is_array());
+        let are_elements = |elements: &Vec<Value>| writes_lists || !elements.iter().any(Value::is_array);
+        for &operation in &of.operations {
+            let is_supported = match (operation.f.as_str(), operation.outcome) {
                 ("write", Outcome::Fail) => true,
                 ("write", outcome) => {
-                    writes.acknowledged.extend((outcome == Outcome::Ok).then_some(one));
-                    writes.by_element.insert(&one.input, one).is_none()
+                    if outcome == Outcome::Ok {
+                        writes.acknowledged.push(operation);
+                    }
+                    writes.by_element.insert(&operation.input, operation).is_none()
                 }
                 ("read", Outcome::Ok) => {
-                    one.output.as_array().is_some_and(are_elements) || one.output.is_null()
+                    operation.output.as_array().is_some_and(are_elements) || operation.output.is_null()
                 }
                 ("read", _) => true,
                 _ => false,
             };
             if !is_supported {
-                let event = wording::event(one.invoke_index);
-                let f = &one.f;
-                let value = show(&one.output);
+                let event = wording::event(operation.invoke_index);
+                let f = &operation.f;
+                let value = show(&operation.output);
                 findings.unknown("unsupported", || {
                     message!("{}: causal-reverse expected write of a new element, or read with a list, found {f} with {}", event, value)
                 });

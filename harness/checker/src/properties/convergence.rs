@@ -70,9 +70,13 @@ impl Convergence {
             findings.unknown("unchanged", || message!("{}nothing was written", of_key(of.key)));
             return false;
         };
+
+        // Only reads that began after the last change count. Keep the latest such read of each node.
         let mut last = LastReads::new();
         for read in of.operations.iter().filter(|read| is_read(read) && read.outcome == Outcome::Ok) {
-            if let Some(node) = read.node.as_deref().filter(|_| read.invoke_index > end) {
+            if let Some(node) = read.node.as_deref()
+                && read.invoke_index > end
+            {
                 last.insert(node, read);
             }
         }
@@ -84,6 +88,8 @@ impl Convergence {
                 message!("{}not read after the last write ({}): {}", key, wording::event(end), names)
             });
         }
+
+        // Group the nodes by the value that they returned.
         let mut shown: Vec<(Value, Vec<&str>)> = Vec::new();
         for (node, read) in &last {
             let value = self.normal(&read.output);
@@ -95,6 +101,8 @@ impl Convergence {
         if shown.len() < 2 {
             return unread.is_empty();
         }
+
+        // The nodes disagree. A change with unknown outcome can take effect at any time, so it may explain the difference.
         let crashed: Vec<&Value> =
             changes().filter(|change| change.outcome == Outcome::Info).map(|change| &change.input).collect();
         let sentence = || {
@@ -135,10 +143,10 @@ fn differences(shown: &[(Value, Vec<&str>)], last: &LastReads<'_>) -> Message {
         }))
     };
     let lists: Option<Vec<BTreeSet<String>>> = shown.iter().map(|(value, _)| elements(value)).collect();
-    let all: BTreeSet<String> = lists.iter().flatten().flatten().cloned().collect();
+    let all_elements: BTreeSet<String> = lists.iter().flatten().flatten().cloned().collect();
     let parts = shown.iter().enumerate().map(|(at, (value, nodes))| match &lists {
-        Some(lists) if lists.iter().any(|list| *list != all) => {
-            let lacks: Vec<&String> = all.difference(&lists[at]).collect();
+        Some(lists) if lists.iter().any(|list| *list != all_elements) => {
+            let lacks: Vec<&String> = all_elements.difference(&lists[at]).collect();
             let what = if lacks.is_empty() { "nothing".into() } else { listed(lacks) };
             message!("{} lacks {}", reads(nodes), what)
         }
@@ -158,9 +166,9 @@ fn explained(shown: &[(Value, Vec<&str>)], crashed: &[&Value]) -> bool {
     let lists: Option<Vec<BTreeSet<String>>> = shown.iter().map(|(value, _)| elements(value)).collect();
     match lists {
         Some(lists) => {
-            let all: BTreeSet<&String> = lists.iter().flatten().collect();
+            let all_elements: BTreeSet<&String> = lists.iter().flatten().collect();
             let common = |element: &&&String| lists.iter().all(|list| list.contains(**element));
-            let differing = all.iter().filter(|element| !common(element));
+            let differing = all_elements.iter().filter(|element| !common(element));
             // Lists with the same elements differ in order or in duplicates, which no write explains.
             let mut differing = differing.peekable();
             differing.peek().is_some() && differing.all(|element| crashed_text.contains(*element))

@@ -125,17 +125,18 @@ fn count(seen: &Seen<'_>) -> usize {
 
 /// Checks that the second read saw all writes that the first saw. The first saw no more keys than the second.
 fn compare(first: &(&Operation, Seen<'_>), second: &(&Operation, Seen<'_>), findings: &mut Findings) {
-    let only_in = |one: &Seen<'_>, other: &Seen<'_>| {
-        let (key, _) = one
+    let only_in = |seen: &Seen<'_>, other: &Seen<'_>| {
+        let (key, _) = seen
             .iter()
             .find(|(key, value)| !value.is_null() && other.get(*key).is_some_and(|value| value.is_null()))?;
         Some(key.clone())
     };
-    if let (Some(one), Some(other)) = (only_in(&first.1, &second.1), only_in(&second.1, &first.1)) {
+    if let (Some(first_key), Some(second_key)) = (only_in(&first.1, &second.1), only_in(&second.1, &first.1))
+    {
         findings.broken("fork", || {
             let a = describe(first.0);
             let b = wrong(second.0);
-            message!("{} saw the write of key {one} but not that of key {other}, while {} saw that of {other} but not that of {one}", a, b)
+            message!("{} saw the write of key {first_key} but not that of key {second_key}, while {} saw that of {second_key} but not that of {first_key}", a, b)
         });
     }
 }

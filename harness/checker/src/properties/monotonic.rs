@@ -116,7 +116,7 @@ fn observation(operation: &Operation) -> Result<Option<Vec<i128>>, Message> {
         // An increment without a result.
         Value::Null => Ok(None),
         Value::Array(list) => list.iter().map(number).collect::<Result<_, _>>().map(Some),
-        one => number(one).map(|number| Some(vec![number])),
+        scalar => number(scalar).map(|number| Some(vec![number])),
     }
 }
 
@@ -164,14 +164,14 @@ fn backwards(key: Option<&Value>, later: &Observation<'_>, earlier: &Observation
     let what = wrong(later.0);
     let before = describe(earlier.0);
     let seen = number(later).map_or("nothing".into(), |number| found(&number));
-    let least = number(earlier).map_or("nothing".into(), |number| expected(&number));
+    let lower_bound = number(earlier).map_or("nothing".into(), |number| expected(&number));
     message!(
         "{}{} saw {} after {who} had seen {} in {}; expected {} or more",
         of,
         what,
         seen,
-        least.clone(),
+        lower_bound.clone(),
         before,
-        least
+        lower_bound
     )
 }

@@ -95,7 +95,8 @@ impl<'a> Tally<'a> {
     }
 
     fn note_fate(&mut self, key: Option<&'a Value>, value: &'a Value, fate: (Fate, bool)) {
-        let known = self.fates.entry((key.filter(|_| !self.are_copies), value)).or_insert(fate);
+        let key = if self.are_copies { None } else { key };
+        let known = self.fates.entry((key, value)).or_insert(fate);
         *known = fate.max(*known);
     }
 
@@ -140,7 +141,7 @@ impl Checker for SetFull {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let is_broadcast = seen.operations.iter().any(|one| one.f == "broadcast");
+        let is_broadcast = seen.operations.iter().any(|operation| operation.f == "broadcast");
         self.judge_keys(if is_broadcast { "broadcast" } else { "add" }, seen, false)
     }
 }

@@ -31,7 +31,7 @@ pub struct Analysis<'h> {
     /// The whole graph, and the readers of each version.
     whole: OnceCell<(Graph, Groups<Id>)>,
     /// The same without the anti-dependencies of predicate reads and without real time, for repeatable read.
-    of_items: OnceCell<(Graph, Groups<Id>)>,
+    item_graph: OnceCell<(Graph, Groups<Id>)>,
     /// The levels that hold, each with the versions that it needs for the open reads.
     pub(crate) held: Vec<(Level, Vec<Id>)>,
     /// Whether nobody has asked even for `level`.
@@ -61,7 +61,8 @@ impl<'h> Analysis<'h> {
         }
         analysis.find_cycles();
         let possible = Level::ALL.into_iter().map(|(_, level)| level).filter(|level| {
-            analysis.meant(*level) == *level && (history.has_invocations || level.1 < Order::RealTime)
+            analysis.effective_level(*level) == *level
+                && (history.has_invocations || level.1 < Order::RealTime)
         });
         let (strong, weak): (Vec<Level>, Vec<Level>) =
             possible.partition(|level| level.0 >= Base::SnapshotIsolation);
@@ -73,7 +74,7 @@ impl<'h> Analysis<'h> {
     }
 
     /// Decides only one level, and leaves out the open reads.
-    pub(crate) fn of_case(history: &'h Transactions, level: Level, budget: &Budget, is_side: bool) -> Self {
+    pub(crate) fn for_case(history: &'h Transactions, level: Level, budget: &Budget, is_side: bool) -> Self {
         let mut analysis = Self { is_side, ..Self::begin(history, level, budget) };
         if analysis.violation(level).is_none() {
             analysis.find_cycles();
@@ -93,13 +94,13 @@ impl<'h> Analysis<'h> {
             order => order,
         };
         let facts = Facts::new(history);
-        let level = meant(history, Level(base, order));
+        let level = effective_level(history, Level(base, order));
         Self {
             level,
             unplaced: OnceCell::new(),
             facts,
             whole: OnceCell::new(),
-            of_items: OnceCell::new(),
+            item_graph: OnceCell::new(),
             held: Vec::new(),
             is_side: false,
             has_searched: false,
@@ -108,15 +109,17 @@ impl<'h> Analysis<'h> {
         }
     }
 
-    pub(crate) fn meant(&self, level: Level) -> Level {
-        meant(self.facts.history, level)
+    pub(crate) fn effective_level(&self, level: Level) -> Level {
+        effective_level(self.facts.history, level)
     }
 
     /// Whether a level holds, on the keys that can be judged.
     pub fn verdict(&self, level: Level) -> Verdict {
         match self.violation(level) {
             Some(_) => Verdict::Invalid,
-            None if self.held.iter().any(|(held, _)| held.implies(self.meant(level))) => Verdict::Valid,
+            None if self.held.iter().any(|(held, _)| held.implies(self.effective_level(level))) => {
+                Verdict::Valid
+            }
             None => Verdict::Unknown,
         }
     }
@@ -135,7 +138,7 @@ impl<'h> Analysis<'h> {
     }
 
     pub(crate) fn violation(&self, level: Level) -> Option<&Finding> {
-        self.findings().into_iter().find(|found| self.meant(level).implies(found.level))
+        self.findings().into_iter().find(|found| self.effective_level(level).implies(found.level))
     }
 
     /// For each key, the versions whose place nothing shows.
@@ -158,8 +161,8 @@ impl<'h> Analysis<'h> {
         })
     }
 
-    fn of_items(&self) -> &(Graph, Groups<Id>) {
-        self.of_items.get_or_init(|| {
+    fn item_graph(&self) -> &(Graph, Groups<Id>) {
+        self.item_graph.get_or_init(|| {
             let mut edges = self.dependencies();
             let readers = self.facts.item_readers();
             edges.add_anti_dependencies(self.unplaced(), &readers);
@@ -185,7 +188,7 @@ impl<'h> Analysis<'h> {
         let finding = Finding::new(proof, has_phantom);
         match finding.level {
             Level(Base::Serializable, Order::Any) if !has_phantom => {
-                Finding { level: self.meant(REPEATABLE_READ), ..finding }
+                Finding { level: self.effective_level(REPEATABLE_READ), ..finding }
             }
             _ => finding,
         }
@@ -196,7 +199,7 @@ impl<'h> Analysis<'h> {
     }
 
     pub(crate) fn search(&self, level: Level) -> Result<Vec<Id>, Stop> {
-        let (graph, readers) = if level.0 == Base::RepeatableRead { self.of_items() } else { self.whole() };
+        let (graph, readers) = if level.0 == Base::RepeatableRead { self.item_graph() } else { self.whole() };
         // Cursor stability has no anti-dependencies, except those that the chains stand for.
         let nobody = (level == cursor::LEVEL)
             .then(|| Groups::from_pairs(self.facts.versions.len(), std::iter::empty()));
@@ -256,7 +259,7 @@ impl<'h> Analysis<'h> {
             Base::CursorStability => cursor::violation(&self.facts),
             Base::RepeatableRead => {
                 let cycle =
-                    cycles(&self.of_items().0).into_iter().find(|proof| proof.class().1 == Order::Any);
+                    cycles(&self.item_graph().0).into_iter().find(|proof| proof.class().1 == Order::Any);
                 cycle.map(|proof| self.refuted(level, proof))
             }
             base if base.is_of_visibility() => self.visible(level)?.err(),
@@ -285,7 +288,7 @@ impl<'h> Analysis<'h> {
 }
 
 /// Without predicate reads, repeatable read is serializability.
-fn meant(history: &Transactions, level: Level) -> Level {
+fn effective_level(history: &Transactions, level: Level) -> Level {
     if level == REPEATABLE_READ && !history.has_predicates() {
         Level(Base::Serializable, Order::Any)
     } else {

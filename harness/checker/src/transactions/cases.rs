@@ -21,7 +21,7 @@ const DEEPEST: usize = 1_000;
 const SIDE_WORK: usize = 500_000;
 const OVERHEAD: usize = 50;
 /// The most cases in a sentence.
-const SAID: usize = 4;
+const MAX_SHOWN: usize = 4;
 const TOO_MANY: &str = "too many reads leave open which version of an absent row they saw; \
                         change each key fewer times, or raise the time limit";
 
@@ -114,7 +114,10 @@ impl Cases {
     pub fn chosen(mut self, versions: &[Id]) -> Option<Transactions> {
         let reads = std::mem::take(&mut self.reads);
         for (read, version) in reads.iter().zip(versions) {
-            self.versions(*read).contains(version).then(|| self.choose(*read, Some(*version)))?;
+            if !self.versions(*read).contains(version) {
+                return None;
+            }
+            self.choose(*read, Some(*version));
         }
         self.history.has_open_reads = false;
         (reads.len() == versions.len()).then_some(self.history)
@@ -167,7 +170,8 @@ impl Cases {
     }
 
     fn choose(&mut self, read: Read, version: Option<Id>) {
-        let kind = if version.is_some() { Access::of_absent(read.query) } else { Access::Open(read.query) };
+        let kind =
+            if version.is_some() { Access::for_absent_row(read.query) } else { Access::Open(read.query) };
         let version = version.unwrap_or(self.history.key(read.key).initial);
         self.history.ops.get_mut(read.txn)[read.at] = Op { version, key: read.key, kind };
     }
@@ -195,14 +199,14 @@ impl Cases {
             }
             refutations.push((version, refutation));
         }
-        Ok(Err(Refutation::of_all(read, refutations)))
+        Ok(Err(Refutation::join(read, refutations)))
     }
 
     /// Analyses the history with the current choices, and then with a guess for all other reads.
     fn examine(&mut self, allowance: &mut Allowance) -> Result<Outcome, &'static str> {
         let analysis = allowance.analyse(&self.history, self.level)?;
         if let Some(finding) = analysis.violation(self.level) {
-            return Ok(Outcome::Refuted(Refutation::of_one(&analysis, finding)));
+            return Ok(Outcome::Refuted(Refutation::from_finding(&analysis, finding)));
         }
         let execution = analysis.execution().ok_or(TOO_MANY)?;
         let guesses = self.guess(&analysis, &execution);
@@ -273,7 +277,7 @@ impl Cases {
             leaves.iter().max_by_key(|leaf| leaf.level).map(|leaf| leaf.name.clone()).unwrap_or_default();
         let mut sentences =
             vec!["several versions explain why a row was not found, but each leads to an anomaly".to_owned()];
-        for leaf in leaves.iter().take(SAID) {
+        for leaf in leaves.iter().take(MAX_SHOWN) {
             let choices: Vec<String> =
                 leaf.choices.iter().rev().map(|(read, version)| self.describe(*read, *version)).collect();
             sentences.push(format!(
@@ -284,7 +288,8 @@ impl Cases {
             ));
         }
         sentences.extend(
-            (leaves.len() > SAID).then(|| format!("--certificate writes all {}", many(leaves.len(), "case"))),
+            (leaves.len() > MAX_SHOWN)
+                .then(|| format!("--certificate writes all {}", many(leaves.len(), "case"))),
         );
         let first = leaves.iter().find_map(|leaf| leaf.choices.last());
         let subject = first.map_or(Subject::key(super::NONE), |(read, _)| Subject {
@@ -315,7 +320,7 @@ struct Guess {
 }
 
 impl Refutation {
-    fn of_one(analysis: &Analysis<'_>, finding: &Finding) -> Self {
+    fn from_finding(analysis: &Analysis<'_>, finding: &Finding) -> Self {
         let leaf = Leaf {
             name: finding.name.clone(),
             level: finding.level,
@@ -327,34 +332,34 @@ impl Refutation {
     }
 
     /// Joins the refutations of all versions of a read.
-    fn of_all(read: Read, mut refutations: Vec<(Id, Self)>) -> Self {
+    fn join(read: Read, mut refutations: Vec<(Id, Self)>) -> Self {
         refutations.sort_by_key(|(version, _)| *version);
-        let mut all = Self { nodes: vec![Node::Split(read.txn, read.at)], leaves: Vec::new() };
+        let mut joined = Self { nodes: vec![Node::Split(read.txn, read.at)], leaves: Vec::new() };
         for (version, Self { nodes, mut leaves }) in refutations {
             for leaf in &mut leaves {
                 leaf.choices.push((read, version));
             }
-            all.nodes.extend(nodes);
-            all.leaves.extend(leaves);
+            joined.nodes.extend(nodes);
+            joined.leaves.extend(leaves);
         }
-        all
+        joined
     }
 }
 
 impl Allowance {
-    /// Pays for so many passes over a history.
+    /// Charges the work of `passes` passes over a history. Fails if the work or the time is used up.
     fn charge(&mut self, history: &Transactions, passes: usize) -> Result<(), &'static str> {
         if let Some(work) = &mut self.work {
             *work = work.checked_sub(passes * (history.ops.items() + OVERHEAD)).ok_or(TOO_MANY)?;
         }
-        (self.begun.elapsed() < self.budget.time).then_some(()).ok_or(TOO_MANY)
+        if self.begun.elapsed() < self.budget.time { Ok(()) } else { Err(TOO_MANY) }
     }
 
     /// An analysis that has decided the level without the reads that are still open.
     fn analyse<'h>(&mut self, history: &'h Transactions, level: Level) -> Result<Analysis<'h>, &'static str> {
         self.charge(history, 1)?;
         let budget = Budget { time: self.budget.time.saturating_sub(self.begun.elapsed()), ..self.budget };
-        let analysis = Analysis::of_case(history, level, &budget, self.work.is_some());
+        let analysis = Analysis::for_case(history, level, &budget, self.work.is_some());
         match analysis.verdict(level) {
             Verdict::Unknown => Err(analysis.gave_up.unwrap_or(TOO_MANY)),
             _ => Ok(analysis),

@@ -164,6 +164,8 @@ impl Analysis<'_> {
         let history = self.facts.history;
         let heads: BTreeSet<Id> = self.unplaced().pairs().map(|(_, version)| version).collect();
         let mut assumed: BTreeMap<Id, BTreeSet<(Id, Id)>> = BTreeMap::new();
+
+        // Checks that the history has a cycle, and returns the assumptions of the steps that the cycle uses.
         let rests_on = |cycle: &[Edge], assumed: &BTreeMap<Id, BTreeSet<_>>| {
             let steps: Option<Vec<_>> =
                 cycle.iter().filter_map(|edge| edge.step).map(|step| assumed.get(&step)).collect();
@@ -184,6 +186,9 @@ impl Analysis<'_> {
                 is_first || heads.contains(&earlier) && history.key_of(earlier) == key,
                 "a step does not name two chains",
             )?;
+
+            // The first chain of a key precedes the others without any assumption. A step without a cycle assumes its own
+            // order. Any other step inherits the assumptions of the cycle that refutes the opposite order.
             let mut open = match otherwise[..] {
                 _ if is_first => BTreeSet::new(),
                 [] => [(earlier, later)].into(),
@@ -193,6 +198,8 @@ impl Analysis<'_> {
             assumed.insert(*id, open);
         }
         demand(rests_on(&proof.cycle, &assumed)?.is_empty(), "the cycle rests on an assumption")?;
+
+        // The cycle is real. It is a violation only if the level forbids its class.
         let (shape, order) = proof.class();
         let is_forbidden = match self.level.0 {
             Base::CursorStability => {
@@ -248,7 +255,8 @@ fn respects(history: &Transactions, order: Order, spans: &[Vec<usize>]) -> bool 
     // The last commit among the first transactions that were ok.
     let mut latest = vec![None];
     history.txns.iter().zip(spans).all(|(txn, span)| {
-        latest.push(latest[latest.len() - 1].max(span.last().filter(|_| txn.outcome == Outcome::Ok)));
+        let commit = if txn.outcome == Outcome::Ok { span.last() } else { None };
+        latest.push(latest[latest.len() - 1].max(commit));
         let in_session = spans.get(txn.previous as usize).and_then(|span| span.last());
         let before = match order {
             Order::Any => None,

@@ -39,11 +39,14 @@ pub(crate) fn violation(facts: &Facts<'_>) -> Option<Finding> {
     Some(Finding { name: NAME.to_owned(), level: LEVEL, evidence: Evidence::Visibility(case) })
 }
 
-/// The element after this one in a list, if a read shows it.
+/// Returns the element that follows `version` in the list of `key`, if a read shows that element.
 fn successor(facts: &Facts<'_>, key: Id, version: Id) -> Option<Id> {
     let next =
         if facts.history.is_initial(version) { 0 } else { facts.known(version).position.checked_add(1)? };
-    facts.history.key(key).longest.get(next as usize).copied().filter(|_| facts.is_ordered_list(key))
+    if !facts.is_ordered_list(key) {
+        return None;
+    }
+    facts.history.key(key).longest.get(next as usize).copied()
 }
 
 /// Whether each update follows the version that it has read, if the transactions commit in this order. Each is there twice.

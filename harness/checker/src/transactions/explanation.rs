@@ -11,7 +11,7 @@ use crate::transactions::search::Chain;
 use crate::transactions::{Analysis, Id, NONE};
 
 /// The most edges in a sentence, and steps under an edge.
-const SAID: usize = 8;
+const MAX_SHOWN: usize = 8;
 /// The most transactions that a finding cites.
 const CITED: usize = 100;
 
@@ -210,24 +210,28 @@ impl Analysis<'_> {
         let rows = ops.iter().filter(|op| op.kind == Access::Row(query));
         let mut shown: Vec<String> = rows
             .clone()
-            .take(SAID)
+            .take(MAX_SHOWN)
             .map(|op| format!("{} {}", history.key_name(op.key), history.result(op)))
             .collect();
-        shown.extend((rows.count() > SAID).then(|| "…".to_owned()));
+        shown.extend((rows.count() > MAX_SHOWN).then(|| "…".to_owned()));
         format!("read {} → {{{}}}", history.predicate(query), shown.join(", "))
     }
 
     fn describe_cycle(&self, proof: &Proof, cycle: &[Edge]) -> String {
-        let mut parts: Vec<String> = cycle.iter().take(SAID).map(|edge| self.because(proof, *edge)).collect();
-        parts.extend((cycle.len() > SAID).then(|| format!("and {} more", cycle.len() - SAID)));
+        let mut parts: Vec<String> =
+            cycle.iter().take(MAX_SHOWN).map(|edge| self.because(proof, *edge)).collect();
+        parts.extend((cycle.len() > MAX_SHOWN).then(|| format!("and {} more", cycle.len() - MAX_SHOWN)));
         parts.join("; ")
     }
 
+    /// Explains in one clause why the source of an edge precedes its target.
     fn because(&self, proof: &Proof, edge: Edge) -> String {
         let history = self.facts.history;
         let (earlier, later) = self.versions(proof, edge);
         let from = history.name(edge.from);
         let to = history.name(edge.to);
+
+        // An edge without a version comes from the order of a process or from real time.
         if later == NONE {
             return format!(
                 "{from} ended before {to} began{}",
@@ -277,12 +281,15 @@ impl Analysis<'_> {
         }
         let is_read = self.facts.shows_order(earlier, later)
             && (edge.kind == Kind::Rw || history.is_list(history.key_of(later)));
-        if let (false, Some(one), Some(other)) =
+        if let (false, Some(first_stamp), Some(second_stamp)) =
             (is_read, self.facts.timestamp(earlier), self.facts.timestamp(later))
         {
-            let [one, other] = [one, other].map(|timestamp| text::value(&timestamp.to_value()));
+            let [first_stamp, second_stamp] =
+                [first_stamp, second_stamp].map(|timestamp| text::value(&timestamp.to_value()));
             let [first, second] = [earlier, later].map(|version| history.name(history.writer(version)));
-            return vec![format!("{first} has the commit timestamp {one}, and {second} has {other}")];
+            return vec![format!(
+                "{first} has the commit timestamp {first_stamp}, and {second} has {second_stamp}"
+            )];
         }
         let key = history.key(history.key_of(later));
         let first = history.text(earlier);
@@ -312,7 +319,7 @@ impl Analysis<'_> {
         while let Some(Step { earlier, later, otherwise }) =
             needed.pop_last().and_then(|step| proof.steps.get(&step))
         {
-            if sentences.len() >= SAID {
+            if sentences.len() >= MAX_SHOWN {
                 sentences.push("--certificate writes the remaining steps".to_owned());
                 break;
             }

@@ -105,7 +105,7 @@ impl Shape {
             _ if cycle
                 .iter()
                 .zip(cycle.iter().cycle().skip(1))
-                .any(|(one, next)| is_rw(&one) && is_rw(&next)) =>
+                .any(|(edge, next)| is_rw(&edge) && is_rw(&next)) =>
             {
                 Shape::G2
             }
@@ -133,8 +133,8 @@ impl Proof {
     pub fn class(&self) -> (Shape, Order) {
         let order = self.cycles().flatten().map(|edge| edge.kind.order()).max().unwrap_or(Order::Any);
         // Chains rest on the rule that no write comes between a read and a write of one transaction, which would be G-single.
-        let least = if self.steps.is_empty() { Shape::G0 } else { Shape::Single };
-        (self.cycles().map(Shape::new).fold(least, Shape::max), order)
+        let min_shape = if self.steps.is_empty() { Shape::G0 } else { Shape::Single };
+        (self.cycles().map(Shape::new).fold(min_shape, Shape::max), order)
     }
 }
 

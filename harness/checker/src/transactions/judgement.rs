@@ -70,7 +70,7 @@ impl Analysis<'_> {
             }
             anomalies.entry(&finding.name).or_default().push(example);
         }
-        let gave_up = self.gave_up.filter(|_| self.verdict(self.level) == Verdict::Unknown);
+        let gave_up = if self.verdict(self.level) == Verdict::Unknown { self.gave_up } else { None };
         for why in doubts.iter().map(String::as_str).chain(gave_up) {
             judgement.unknown("undecided", why);
         }
@@ -97,9 +97,9 @@ impl Analysis<'_> {
 
     fn list_levels(&self, judgement: &mut Judgement, verdict: &dyn Fn(Level) -> Verdict) {
         type Named = (&'static str, Level);
-        let all = Level::ALL.map(|(name, level)| ((name, self.meant(level)), verdict(level)));
+        let verdicts = Level::ALL.map(|(name, level)| ((name, self.effective_level(level)), verdict(level)));
         let with =
-            |wanted| all.iter().filter(move |(_, verdict)| *verdict == wanted).map(|(named, _)| *named);
+            |wanted| verdicts.iter().filter(move |(_, verdict)| *verdict == wanted).map(|(named, _)| *named);
         let is_strongest = |(name, level): &Named| {
             with(Verdict::Valid)
                 .find(|(_, other)| other.implies(*level))

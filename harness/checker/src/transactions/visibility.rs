@@ -60,19 +60,18 @@ impl<'a> Visibility<'a> {
 
     fn cycle(&self, view: View<'_>, components: &[Id]) -> Finding {
         let writer = |sight: &Sight| self.facts.history.writer(sight.version);
-        let of = |txn: Id| components[txn as usize];
+        let component = |txn: Id| components[txn as usize];
         let mut inner = Vec::new();
         self.sights(&mut |sight| {
-            inner.extend(
-                Some(sight)
-                    .filter(|_| sight.other != writer(&sight) && of(sight.other) == of(writer(&sight))),
-            )
+            if sight.other != writer(&sight) && component(sight.other) == component(writer(&sight)) {
+                inner.push(sight);
+            }
         });
         // A read of an older version than that of the visible writer is the likely culprit.
         inner.sort_by_key(|sight| sight.other < writer(sight));
         let mut paths = Paths::new(view.vertices());
         let through = |sight: &Sight| {
-            let hops = |txn| view.hops(txn).filter(move |hop| of(hop.to) == of(txn));
+            let hops = |txn| view.hops(txn).filter(move |hop| component(hop.to) == component(txn));
             Some(view.cycle(
                 sight.other,
                 paths.find(view.hop(sight.other, Kind::Ww, writer(sight)).1, sight.other, hops)?,
@@ -130,14 +129,14 @@ impl<'a> Visibility<'a> {
         if let Some(clocks) = &self.clocks {
             return clocks.sights(self.facts, visit);
         }
-        self.of_writers(visit);
+        self.visit_writer_sights(visit);
         if self.level == Level(Base::ReadAtomic, Order::Session) {
-            self.of_sessions(visit);
+            self.visit_session_sights(visit);
         }
     }
 
     /// Visits the [`Sight`]s in which the reader has read from the other writer, which makes that writer visible.
-    fn of_writers(&self, visit: Visit<'_>) {
+    fn visit_writer_sights(&self, visit: Visit<'_>) {
         let facts = self.facts;
         let history = self.facts.history;
         let mut last_reader = vec![NONE; history.txns.len()];
@@ -195,7 +194,7 @@ impl<'a> Visibility<'a> {
     }
 
     /// Visits the [`Sight`]s in which the other writer is an earlier transaction of the reader's session.
-    fn of_sessions(&self, visit: Visit<'_>) {
+    fn visit_session_sights(&self, visit: Visit<'_>) {
         let mut last = foldhash::HashMap::default();
         for (reader, txn) in
             (0..).zip(&self.facts.history.txns).filter(|(_, txn)| txn.outcome == ordalia_history::Outcome::Ok)
@@ -241,7 +240,7 @@ fn next_step(kinds: &[Access], at: u32) -> u32 {
 struct Clocks {
     sessions: Vec<Id>,
     width: usize,
-    all: Vec<Id>,
+    entries: Vec<Id>,
 }
 
 impl Clocks {
@@ -266,7 +265,7 @@ impl Clocks {
         if (4 * width * sessions.len()) as u64 > bytes {
             return Err("the vector clocks of so many sessions need more memory");
         }
-        let mut clocks = Self { all: vec![0; width * sessions.len()], sessions, width };
+        let mut clocks = Self { entries: vec![0; width * sessions.len()], sessions, width };
         clocks.fill(facts).then_some(clocks).ok_or("transactions read from each other in a cycle")
     }
 
@@ -289,6 +288,8 @@ impl Clocks {
             (0..history.count()).rev().filter(|txn| facts.is_committed[*txn as usize]).collect::<Vec<_>>();
         while let Some(&txn) = stack.last() {
             let height = stack.len();
+
+            // On the first visit, push the unfinished parents. A parent that is already open closes a cycle.
             if !std::mem::replace(&mut is_open[txn as usize], true) {
                 stack.extend(parents(txn).filter(|parent| !is_done[*parent as usize]));
                 if stack[height..].iter().any(|parent| is_open[*parent as usize]) {
@@ -296,6 +297,8 @@ impl Clocks {
                 }
                 continue;
             }
+
+            // On the second visit, all parents are done. The clock of the transaction merges their clocks.
             stack.pop();
             if !std::mem::replace(&mut is_done[txn as usize], true) {
                 clock.fill(0);
@@ -308,14 +311,14 @@ impl Clocks {
                         clock[session] = parent + 1;
                     }
                 }
-                self.all[txn as usize * self.width..][..self.width].copy_from_slice(&clock);
+                self.entries[txn as usize * self.width..][..self.width].copy_from_slice(&clock);
             }
         }
         true
     }
 
     fn get(&self, txn: Id) -> &[Id] {
-        &self.all[txn as usize * self.width..][..self.width]
+        &self.entries[txn as usize * self.width..][..self.width]
     }
 
     /// Of each session, the last writer in the causal past of the reader, unless it is in that of the version's writer too.
@@ -332,7 +335,7 @@ impl Clocks {
             let mut writers = writers.get(key).to_vec();
             writers.sort_unstable();
             let mut by_session: Vec<_> = writers
-                .chunk_by(|one, other| one.0 == other.0)
+                .chunk_by(|left, right| left.0 == right.0)
                 .map(|writers| (writers[0].0 as usize, writers, 0))
                 .collect();
             for &(reader, version) in reads.get(key) {

@@ -96,8 +96,12 @@ fn compare_random<M: Model>(model: &M, make: Maker) -> Tally {
         }
         let mut task = task(model, &operations);
         // In a history that is cut, calls that have a result may be pending.
-        for call in task.calls.iter_mut().filter(|_| round % 4 == 0) {
-            call.complete = call.complete.filter(|_| rng.random_bool(0.75));
+        if round % 4 == 0 {
+            for call in &mut task.calls {
+                if call.complete.is_some() && !rng.random_bool(0.75) {
+                    call.complete = None;
+                }
+            }
         }
         compare(model, &task, &mut tally);
     }

@@ -156,7 +156,10 @@ fn simulate(rng: &mut ChaCha8Rng, count: usize, clients: usize, refusals: bool) 
         let (process, token_held, open) = processes[client];
         let Some((call, done)) = open else {
             if calls.len() < count {
-                let named = token_held.filter(|_| rng.random_bool(0.7)).map(|number| token(&v, number));
+                let named = match token_held {
+                    Some(number) if rng.random_bool(0.7) => Some(token(&v, number)),
+                    _ => None,
+                };
                 let op = match token_held {
                     Some(_) => FencedLockOp::Release(v[process], named),
                     None => FencedLockOp::CrashedAcquire,
@@ -210,7 +213,9 @@ fn mutate(rng: &mut ChaCha8Rng, calls: &mut [Call<FencedLockOp>]) {
         same => same,
     };
     let later = calls[at].complete.map(|end| (end, rng.random_range(0..end + 1).max(calls[at].invoke + 1)));
-    if let Some((end, sooner)) = later.filter(|_| rng.random_bool(0.3)) {
+    if let Some((end, sooner)) = later
+        && rng.random_bool(0.3)
+    {
         let taken =
             |moment: u64| calls.iter().any(|call| call.invoke == moment || call.complete == Some(moment));
         calls[at].complete = Some(if taken(sooner) { end } else { sooner });

@@ -162,10 +162,10 @@ impl Report<'_> {
 
     /// The parties that can have arrived by an event, as text.
     fn arrived(&self, generation: &Generation, by: u64) -> String {
-        let all = generation.arrived(by);
-        let shown = all.iter().take(MAX_PARTIES).map(|party| self.values.text(*party));
+        let parties = generation.arrived(by);
+        let shown = parties.iter().take(MAX_PARTIES).map(|party| self.values.text(*party));
         let shown = shown.collect::<Vec<_>>().join(", ");
-        match all.len() {
+        match parties.len() {
             0 => "nobody arrived".to_owned(),
             count if count > MAX_PARTIES => format!("{shown} and {} more arrived", count - MAX_PARTIES),
             _ => format!("{shown} arrived"),

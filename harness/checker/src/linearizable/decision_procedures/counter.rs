@@ -207,17 +207,17 @@ impl<'a> Positions<'a> {
     /// The order with the adds of 0, each at its invocation.
     fn with_idle(&self, order: &[(u64, usize)]) -> Vec<usize> {
         let mut idle = self.idle.iter().copied().peekable();
-        let mut all = Vec::with_capacity(order.len() + self.idle.len());
+        let mut merged = Vec::with_capacity(order.len() + self.idle.len());
         let mut time = 0;
         for (invoke, call) in order {
             time = time.max(*invoke);
             while let Some(at) = idle.next_if(|at| self.task.calls[*at].invoke < time) {
-                all.push(at);
+                merged.push(at);
             }
-            all.push(*call);
+            merged.push(*call);
         }
-        all.extend(idle);
-        all
+        merged.extend(idle);
+        merged
     }
 }
 

@@ -42,12 +42,12 @@ const BYTES_PER_CALL: usize = size_of::<(u64, u64, usize)>() + size_of::<usize>(
 
 /// One more than the largest number of an element.
 fn numbers(task: &Task<Set>) -> usize {
-    let most = |op: &SetOp| match op {
+    let highest_element = |op: &SetOp| match op {
         SetOp::Add(element) | SetOp::Remove(element) | SetOp::Contains(element, _) => Some(*element),
         SetOp::Read(elements) => elements.list().last().copied(),
     };
-    let named = task.calls.iter().filter_map(|call| most(&call.op)).chain(task.init.iter());
-    named.max().map_or(0, |most| most.number() as usize + 1)
+    let named = task.calls.iter().filter_map(|call| highest_element(&call.op)).chain(task.init.iter());
+    named.max().map_or(0, |highest| highest.number() as usize + 1)
 }
 
 /// A time, and the call that it comes from.
@@ -229,7 +229,7 @@ impl<'a> Arrangement<'a> {
             _ if call.complete.is_none() => None,
             SetOp::Contains(element, true) => {
                 let element = self.get(*element);
-                let add = element.add.filter(|_| !element.initial).and_then(|add| self.position(add));
+                let add = if element.initial { None } else { element.add.and_then(|add| self.position(add)) };
                 Some((add.map_or(own, |(bound, _)| own.max(bound)), usize::MAX))
             }
             SetOp::Read(elements) => {
@@ -308,7 +308,7 @@ fn reads(task: &Task<Set>) -> Vec<(&Elements, usize)> {
 }
 
 /// Whether the first set is a subset of the second.
-fn is_part(one: &Elements, other: &Elements) -> bool {
-    let mut rest = other.list().iter();
-    one.list().iter().all(|element| rest.any(|found| found == element))
+fn is_part(part: &Elements, whole: &Elements) -> bool {
+    let mut rest = whole.list().iter();
+    part.list().iter().all(|element| rest.any(|found| found == element))
 }

@@ -59,12 +59,16 @@ impl<'a, K: Mask> Search<'a, K> {
 
     /// Goes back to the earlier checkpoint.
     pub(super) fn go_back(&mut self) -> Result<(), Stop> {
+        // The later checkpoint is the target only if there is no earlier checkpoint. Otherwise it is dropped.
         let points = &mut self.points;
         if points.earlier.is_none() {
             points.earlier = points.later.take();
         }
         points.later = None;
         let Some(point) = &points.earlier else { return Err(Stop::Cut) };
+
+        // A checkpoint has no copy of the crashed calls. So undo their invocations since then, and forget the identical
+        // pending mutators.
         for call in (point.events.invoked()..self.events.invoked()).rev() {
             if self.objects.call(call).is_some_and(|call| call.complete.is_none() && !call.observes) {
                 self.crashes.unbegin(self.objects.class_of(call)?);
@@ -73,6 +77,8 @@ impl<'a, K: Mask> Search<'a, K> {
         for slot in self.pending.mutators.slots() {
             self.crashes.end_identical(self.pending.at(slot).class, slot);
         }
+
+        // Restore what the checkpoint has copied.
         self.frontier.clear();
         self.frontier.copy(&point.frontier)?;
         self.pending.restore(&point.underway)?;
@@ -80,6 +86,8 @@ impl<'a, K: Mask> Search<'a, K> {
         self.cut = point.cut;
         self.passed = point.passed;
         points.next = point.passed + SPACING;
+
+        // Register the mutators that were pending at the checkpoint.
         for slot in self.pending.mutators.slots() {
             self.crashes.begin_identical(self.pending.at(slot).class, slot);
         }

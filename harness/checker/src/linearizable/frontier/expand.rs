@@ -9,34 +9,49 @@ use crate::linearizable::Limit;
 impl<K: Mask> Search<'_, K> {
     /// Adds all configurations with one more mutator. Returns the number of new ones in which the operation
     /// in `slot` is placed.
-    pub(super) fn expand(&mut self, one: Configuration<K>, slot: usize) -> Result<usize, Limit> {
+    pub(super) fn expand(&mut self, parent: Configuration<K>, slot: usize) -> Result<usize, Limit> {
         let mut done = 0;
-        let legal = self.pending.legal(one.state, &mut self.objects)?;
-        for next in legal.and(self.pending.mutators).without(one.placed).slots() {
+
+        // Try each pending mutator that is legal in this state and not placed yet.
+        let legal = self.pending.legal(parent.state, &mut self.objects)?;
+        for next in legal.and(self.pending.mutators).without(parent.placed).slots() {
             let operation = self.pending.at(next);
             let call = operation.call;
             let class = operation.class;
-            if !one.placed.covers(operation.identical_before) {
+
+            // Identical operations are placed in the order of their completions.
+            if !parent.placed.covers(operation.identical_before) {
                 continue;
             }
-            let after = self.objects.step(one.state, class)?;
-            if one.unobserved != NONE && self.objects.step(one.unobserved, class)? == after {
+
+            // If the mutator leads to the same state without the last crashed call, that call was not needed.
+            let after = self.objects.step(parent.state, class)?;
+            if parent.unobserved != NONE && self.objects.step(parent.unobserved, class)? == after {
                 continue;
             }
+
+            // Place the mutator, together with all observations that are legal after it.
             let seen = self.pending.legal(after, &mut self.objects)?.and(self.pending.observations);
-            let placed = one.placed.or(K::only(next)).or(seen);
-            let new = Configuration { placed, state: after, unobserved: NONE, ..one };
-            done += usize::from(self.reach(new, call)? && placed.has(slot));
+            let placed = parent.placed.or(K::only(next)).or(seen);
+            let child = Configuration { placed, state: after, unobserved: NONE, ..parent };
+            let is_new = self.reach(child, call)?;
+            if is_new && placed.has(slot) {
+                done += 1;
+            }
         }
+
+        // Then try one call of each class of crashed calls that has an invoked call.
         let mut at = 0;
         while let Some(class) = self.crashes.open(at) {
-            done += usize::from(self.expand_crashed(one, class, slot)?);
+            if self.expand_crashed(parent, class, slot)? {
+                done += 1;
+            }
             at += 1;
         }
         Ok(done)
     }
 
-    /// Adds a configuration that was reached by placing that call.
+    /// Adds a configuration that was reached by placing `call`. Returns false if a known configuration dominates it.
     fn reach(&mut self, new: Configuration<K>, call: u32) -> Result<bool, Limit> {
         let added = self.layer.add(new, self.pending.mutators, &self.crashes)?;
         if added {
@@ -47,45 +62,56 @@ impl<K: Mask> Search<'_, K> {
 
     /// Places a crashed call, if its effect can be visible. Returns whether the operation in `slot` is placed
     /// in the new configuration.
-    fn expand_crashed(&mut self, one: Configuration<K>, class: u32, slot: usize) -> Result<bool, Limit> {
-        let after = self.objects.step(one.state, class)?;
-        let idle = after == NONE || after == one.state || after == one.unobserved;
-        if idle || !one.placed.covers(self.crashes.identical(class)) {
+    fn expand_crashed(&mut self, parent: Configuration<K>, class: u32, slot: usize) -> Result<bool, Limit> {
+        // Skip a call that is illegal, changes nothing, or only undoes the last crashed call. Also skip it while an identical
+        // completed operation is not placed, because that operation goes first.
+        let after = self.objects.step(parent.state, class)?;
+        let is_useless = after == NONE || after == parent.state || after == parent.unobserved;
+        if is_useless || !parent.placed.covers(self.crashes.identical(class)) {
             return Ok(false);
         }
-        if one.unobserved != NONE && self.objects.step(one.unobserved, class)? == after {
+
+        // If the call leads to the same state without the previous crashed call, the previous call was not needed.
+        if parent.unobserved != NONE && self.objects.step(parent.unobserved, class)? == after {
             return Ok(false);
         }
+
+        // An observation that becomes legal shows the effect of the call at once. Otherwise the call stays unobserved, and it is
+        // worth placing only if it makes a difference to some other operation.
         let seen = self.pending.legal(after, &mut self.objects)?.and(self.pending.observations);
-        let seen = seen.without(one.placed);
-        let unobserved = if seen.is_empty() { one.state } else { NONE };
-        if seen.is_empty() && !self.is_noticed(one, class, after)? {
+        let seen = seen.without(parent.placed);
+        let unobserved = if seen.is_empty() { parent.state } else { NONE };
+        if seen.is_empty() && !self.is_noticed(parent, class, after)? {
             return Ok(false);
         }
-        let Some((call, used)) = self.crashes.take(one.used, class)? else { return Ok(false) };
-        let placed = one.placed.or(seen);
-        let new = Configuration { placed, state: after, used, unobserved, ..one };
-        Ok(self.reach(new, call)? && unobserved == NONE && placed.has(slot))
+        let Some((call, used)) = self.crashes.take(parent.used, class)? else { return Ok(false) };
+        let placed = parent.placed.or(seen);
+        let child = Configuration { placed, state: after, used, unobserved, ..parent };
+        let is_new = self.reach(child, call)?;
+        Ok(is_new && unobserved == NONE && placed.has(slot))
     }
 
     /// Whether some operation has a different result after the crashed call.
-    fn is_noticed(&mut self, one: Configuration<K>, class: u32, after: u32) -> Result<bool, Limit> {
-        let before = self.pending.legal(one.state, &mut self.objects)?;
+    fn is_noticed(&mut self, parent: Configuration<K>, class: u32, after: u32) -> Result<bool, Limit> {
+        let before = self.pending.legal(parent.state, &mut self.objects)?;
         let legal = self.pending.legal(after, &mut self.objects)?;
-        let open = legal.and(self.pending.mutators).without(one.placed);
+        let open = legal.and(self.pending.mutators).without(parent.placed);
+
+        // A mutator notices the call if it is legal only after the call, or if it then leads to a different state.
         if !before.covers(open) {
             return Ok(true);
         }
         for next in open.slots() {
             let class = self.pending.at(next).class;
-            if self.objects.step(one.state, class)? != self.objects.step(after, class)? {
+            if self.objects.step(parent.state, class)? != self.objects.step(after, class)? {
                 return Ok(true);
             }
         }
-        self.enables_another(one.state, class, after)
+        self.enables_another(parent.state, class, after)
     }
 
-    /// Whether another crashed call has a different result after this one.
+    /// Returns true if some crashed call has a different result in the state `after` than in `state`. A crashed call of
+    /// `class` leads from `state` to `after`.
     fn enables_another(&mut self, state: u32, class: u32, after: u32) -> Result<bool, Limit> {
         if let Some(known) = self.enabling.get(state, class) {
             return Ok(known == 1);

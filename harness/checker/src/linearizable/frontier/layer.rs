@@ -21,7 +21,7 @@ pub(super) struct Configuration<K> {
     /// no such call; [`DOMINATED`] if another configuration dominates this one.
     pub(super) unobserved: u32,
     /// The previous configuration in its bucket.
-    pub(super) ahead: u32,
+    pub(super) previous: u32,
 }
 
 /// Marks a dominated configuration.
@@ -30,11 +30,11 @@ pub(super) const DOMINATED: u32 = NONE - 1;
 impl<K: Mask> Configuration<K> {
     /// A configuration that is not in a layer yet.
     pub(super) fn new(placed: K, state: u32) -> Self {
-        Self { placed, state, used: 0, node: 0, unobserved: NONE, ahead: NONE }
+        Self { placed, state, used: 0, node: 0, unobserved: NONE, previous: NONE }
     }
 
-    /// Whether every continuation of the other is also one of this. Both have the same state and the same
-    /// mutators placed.
+    /// Returns true if every continuation of `other` is also a continuation of `self`. Both configurations must have the
+    /// same state and the same mutators placed.
     fn dominates(&self, other: &Self, crashes: &Crashes<'_, K>) -> bool {
         (self.unobserved == NONE || self.unobserved == other.unobserved)
             && self.placed.covers(other.placed)
@@ -75,6 +75,7 @@ impl<'a, K: Mask> Layer<'a, K> {
 
     /// Removes all configurations from the layer.
     pub(super) fn clear(&mut self) {
+        // Resetting a table that is much larger than needed is slow. Empty it instead, and `add` builds a small table again.
         if self.heads.len() / 8 > self.entries.len() {
             self.heads.clear();
         }
@@ -96,13 +97,15 @@ impl<'a, K: Mask> Layer<'a, K> {
         if self.entries.len() >= self.heads.len() {
             self.rehash(mutators)?;
         }
+
+        // Dominance needs the same state and the same mutators placed. All such configurations are in the same bucket.
         let bucket = self.bucket(&new, mutators);
         let mut at = self.heads[bucket];
         self.work += 2;
         while at != NONE {
             self.work += 1;
             let known = &mut self.entries[at as usize];
-            at = known.ahead;
+            at = known.previous;
             let apart = known.state != new.state || known.placed.and(mutators) != new.placed.and(mutators);
             if apart || known.unobserved == DOMINATED {
                 continue;
@@ -114,7 +117,9 @@ impl<'a, K: Mask> Layer<'a, K> {
                 known.unobserved = DOMINATED;
             }
         }
-        new.ahead = self.heads[bucket];
+
+        // No known configuration dominates the new configuration, so it becomes the head of its bucket.
+        new.previous = self.heads[bucket];
         self.heads[bucket] = self.entries.len() as u32;
         self.entries.push(new)?;
         Ok(true)
@@ -128,8 +133,8 @@ impl<'a, K: Mask> Layer<'a, K> {
     }
 
     #[inline]
-    fn bucket(&self, of: &Configuration<K>, mutators: K) -> usize {
-        let hash = mix(of.placed.and(mutators).hash() ^ u64::from(of.state) << 17);
+    fn bucket(&self, configuration: &Configuration<K>, mutators: K) -> usize {
+        let hash = mix(configuration.placed.and(mutators).hash() ^ u64::from(configuration.state) << 17);
         (hash >> 32) as usize & (self.heads.len() - 1)
     }
 
@@ -139,7 +144,7 @@ impl<'a, K: Mask> Layer<'a, K> {
         self.heads.resize(buckets, NONE)?;
         for at in 0..self.entries.len() {
             let bucket = self.bucket(&self.entries[at], mutators);
-            self.entries[at].ahead = self.heads[bucket];
+            self.entries[at].previous = self.heads[bucket];
             self.heads[bucket] = at as u32;
         }
         Ok(())

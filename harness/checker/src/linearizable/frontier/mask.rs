@@ -121,15 +121,15 @@ impl<const N: usize> Mask for Wide<N> {
     }
 
     fn and(self, other: Self) -> Self {
-        self.join(other, |one, two| one & two)
+        self.join(other, |left, right| left & right)
     }
 
     fn or(self, other: Self) -> Self {
-        self.join(other, |one, two| one | two)
+        self.join(other, |left, right| left | right)
     }
 
     fn without(self, other: Self) -> Self {
-        self.join(other, |one, two| one & !two)
+        self.join(other, |left, right| left & !right)
     }
 
     fn lowest(self) -> Option<usize> {

@@ -74,7 +74,7 @@ use super::{Algorithm, Allowance, BudgetTracker, Effort, Finding, Limit, Model, 
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Frontier;
 
-/// The beam width of each pass: the most configurations that are kept from event to event.
+/// The beam width of each pass: the maximum number of configurations that are kept from event to event.
 const WIDTHS: [usize; 4] = [8, 64, 1024, usize::MAX];
 
 impl<M: Model> Algorithm<M> for Frontier {
@@ -94,27 +94,30 @@ impl Frontier {
             let limit = Limit::NotApplicable("there are more than 2³¹ operations");
             return Finding::Exhausted { limit, placed: 0, at: None };
         }
+
+        // Begin with the smallest bit mask for the slots and the narrowest beam, because they are the fastest. A pass that
+        // runs out of slots is repeated with a larger mask. A pass whose beam was too narrow is repeated with a wider beam.
         let passes = [pass::<u64>, pass::<u128>, pass::<Wide<8>>, pass::<Wide<64>>];
-        let mut narrow = 0;
-        let mut width = 0;
+        let mut mask_index = 0;
+        let mut width_index = 0;
         loop {
-            let Some(pass) = passes.get(narrow) else {
+            let Some(pass) = passes.get(mask_index) else {
                 let limit = Limit::NotApplicable("more than 4096 operations are concurrent");
                 return Finding::Exhausted { limit, placed: 0, at: None };
             };
             let mut numbers = Numbers::new(model, task, effort.tracker());
-            let (found, (placed, at)) = pass(&mut numbers, effort, WIDTHS[width]);
+            let (found, (placed, at)) = pass(&mut numbers, effort, WIDTHS[width_index]);
             match found.and_then(|outcome| Ok(numbers.finding(outcome)?)) {
                 Ok(finding) => return finding,
                 Err(Stop::Exhausted(limit)) => return Finding::Exhausted { limit, placed, at },
-                Err(Stop::TooNarrow) => narrow += 1,
-                Err(Stop::Cut) => width = (width + 1).min(WIDTHS.len() - 1),
+                Err(Stop::TooNarrow) => mask_index += 1,
+                Err(Stop::Cut) => width_index = (width_index + 1).min(WIDTHS.len() - 1),
             }
         }
     }
 }
 
-/// One pass, and how far it came: the completed calls that were placed, and the event.
+/// Runs one pass. Returns its result and its progress: the number of completed calls that were placed, and the event reached.
 fn pass<K: Mask>(
     history: &mut dyn Numbered,
     effort: &Effort<'_>,

@@ -113,13 +113,17 @@ impl<'a> Objects<'a> {
         self.history.again(states)
     }
 
-    /// All states that operations of the known classes can lead to; `None` if there are more than `most`, or if that
+    /// All states that operations of the known classes can lead to; `None` if there are more than `max_states`, or if that
     /// takes more than `max_steps`.
-    pub(super) fn reachable(&mut self, most: usize, max_steps: usize) -> Result<Option<Vec<u32>>, Limit> {
+    pub(super) fn reachable(
+        &mut self,
+        max_states: usize,
+        max_steps: usize,
+    ) -> Result<Option<Vec<u32>>, Limit> {
         let mut states = vec![self.init()?];
         let mut at = 0;
         while at < states.len() {
-            if states.len() > most || self.classes() * states.len() > max_steps {
+            if states.len() > max_states || self.classes() * states.len() > max_steps {
                 return Ok(None);
             }
             for class in 0..self.classes() as u32 {

@@ -84,6 +84,8 @@ impl<'a, K: Mask> Pending<'a, K> {
         if slot >= K::SLOTS {
             return Ok(None);
         }
+
+        // Order the call among the identical pending operations, by their completions.
         let mut identical_before = K::EMPTY;
         for other in self.occupied.slots() {
             let identical = &mut self.slots[other];
@@ -108,6 +110,7 @@ impl<'a, K: Mask> Pending<'a, K> {
         Ok(Some(slot))
     }
 
+    /// Records the slot of an invocation in the ring buffer, and begins a new epoch.
     fn note(&mut self, slot: usize) -> Result<(), Limit> {
         let at = self.epoch as usize % K::SLOTS;
         self.epoch += 1;
@@ -142,6 +145,7 @@ impl<'a, K: Mask> Pending<'a, K> {
         }
     }
 
+    /// Brings the cached set of legal operations of a state up to date, and returns that set.
     fn find_legal(&mut self, state: u32, objects: &mut Objects<'_>) -> Result<K, Limit> {
         if self.rows.len() <= state as usize {
             self.rows.resize(objects.states().max(state as usize + 1), Row { epoch: 0, legal: K::EMPTY })?;
@@ -155,6 +159,9 @@ impl<'a, K: Mask> Pending<'a, K> {
             }
             Ok(())
         };
+
+        // Only the slots that were filled since the row was computed can have changed. If there were many invocations, it is
+        // cheaper to check all occupied slots, and the ring buffer may not reach back far enough.
         if (self.epoch - row.epoch) as usize >= K::SLOTS.min(self.occupied.count() + 1) {
             for slot in self.occupied.slots() {
                 judge(slot, self.slots[slot].class)?;

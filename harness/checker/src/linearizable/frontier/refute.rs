@@ -15,13 +15,13 @@ use super::objects::Objects;
 use super::search::{Search, Stop};
 use crate::linearizable::{Effort, Limit};
 
-/// The most states for which a refutation is tried.
+/// The maximum number of states for which a refutation is tried.
 const MAX_STATES: usize = 64;
 
-/// The most steps that may be spent on finding the states, before the refutation is given up.
+/// The maximum number of steps that may be spent on finding the states, before the refutation is given up.
 const MAX_STEPS: usize = 1 << 16;
 
-/// The most configurations with which a refutation may start.
+/// The maximum number of configurations with which a refutation may start.
 const MAX_CONFIGURATIONS: usize = 1 << 17;
 
 /// All states that operations of the known classes can lead to; `None` if there are too many.
@@ -44,25 +44,29 @@ pub(super) fn refutes<K: Mask>(
     let (mut history, states) = objects.again(states)?;
     let mut search = Search::<K>::begin(history.as_mut(), effort, usize::MAX)?;
     let Some(first) = objects.call(start) else { return Ok(false) };
-    let is_pending = |at: &usize| {
-        let complete = |complete: u64, invoke: u64| complete.max(invoke) >= first.invoke;
-        objects.call(*at).is_some_and(|call| call.complete.is_none_or(|end| complete(end, call.invoke)))
-    };
-    for at in (0..start).filter(is_pending) {
-        search.invoke(at)?;
+
+    // Invoke the earlier calls that are still pending when the call `start` is invoked. A crashed call is pending forever.
+    for at in 0..start {
+        let Some(call) = objects.call(at) else { continue };
+        let is_pending = call.complete.is_none_or(|complete| complete.max(call.invoke) >= first.invoke);
+        if is_pending {
+            search.invoke(at)?;
+        }
     }
     search.events.begin_at(start);
     if !search.take_all(&states)? {
         return Ok(false);
     }
+
+    // Search up to the completion of `stuck`. Only a failure at exactly that completion is a refutation.
     while let Some(event) = search.next_event() {
         match event {
             Event::Invoke(call) => search.invoke(call)?,
             Event::Complete(slot) => {
-                let last = search.pending.at(slot).call as usize == stuck;
+                let is_target = search.pending.at(slot).call as usize == stuck;
                 let passed = search.complete(slot)?;
-                if last || !passed {
-                    return Ok(last && !passed);
+                if is_target || !passed {
+                    return Ok(is_target && !passed);
                 }
             }
         }
@@ -74,15 +78,19 @@ impl<K: Mask> Search<'_, K> {
     /// Starts from the given states with every set of pending mutators. Returns false if there are too many.
     fn take_all(&mut self, states: &[u32]) -> Result<bool, Limit> {
         let mutators = self.pending.mutators;
-        let most = MAX_CONFIGURATIONS / states.len().max(1);
+        let max_sets = MAX_CONFIGURATIONS / states.len().max(1);
+
+        // Build every subset of the pending mutators, each with all observations placed. Each mutator doubles the list.
         let mut sets = vec![self.pending.observations];
         for slot in mutators.slots() {
-            if 2 * sets.len() > most {
+            if 2 * sets.len() > max_sets {
                 return Ok(false);
             }
             let with: Vec<K> = sets.iter().map(|set| set.or(K::only(slot))).collect();
             sets.extend(with);
         }
+
+        // Keep only the subsets that place identical operations in the order of their completions.
         let in_turn = |set: &K| {
             set.and(mutators).slots().all(|slot| set.covers(self.pending.at(slot).identical_before))
         };

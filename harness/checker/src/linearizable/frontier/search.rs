@@ -52,7 +52,7 @@ impl From<Limit> for Stop {
     }
 }
 
-/// The most configurations whose unused crashed calls are tried for the explanation.
+/// The maximum number of configurations whose unused crashed calls are tried for the explanation.
 const MAX_TRIED: usize = 1 << 10;
 
 /// Below this number of states or packs nothing is collected.
@@ -61,10 +61,10 @@ const MIN_COLLECTED: usize = 1 << 10;
 /// Each time that a pass goes back, the beam becomes 2^WIDENING_BITS times as wide.
 const WIDENING_BITS: u32 = 4;
 
-/// The most times that a pass goes back without getting further.
+/// The maximum number of times that a pass goes back without getting further.
 const MAX_LEVEL: u32 = 3;
 
-/// The most attempts of a pass to refute a completion: each costs a pass over the history.
+/// The maximum number of attempts of a pass to refute a completion. Each attempt costs a pass over the history.
 const MAX_REFUTATIONS: u32 = 64;
 
 /// One pass over a history.
@@ -85,15 +85,19 @@ pub(super) struct Search<'a, K> {
     width: usize,
     /// How often the search has gone back. The beam is wider on each level.
     level: u32,
-    /// The most completions that were passed when it had to go back.
+    /// The highest value of `passed` at which the search had to go back.
     pub(super) worst: u64,
     /// The number of attempts to refute a completion.
     pub(super) refutations_tried: u32,
     /// Whether configurations were dropped.
     pub(super) cut: bool,
+    /// The event index of the completion that was handled last.
     event: u64,
+    /// The number of completions that the search has passed.
     pub(super) passed: u64,
+    /// Unused states are dropped when there are more states than this.
     state_bound: usize,
+    /// Unused packs of crashed calls are dropped when there are more packs than this.
     pack_bound: usize,
 }
 
@@ -150,7 +154,9 @@ impl<'a, K: Mask> Search<'a, K> {
                 }
             }
         }
-        let node = self.frontier.first().map_or(Log::ROOT, |one| one.node);
+
+        // Every configuration that is left has passed all completions, so any of them gives a legal order.
+        let node = self.frontier.first().map_or(Log::ROOT, |configuration| configuration.node);
         Ok(Outcome::Legal { mutators: self.log.path(node) })
     }
 
@@ -164,7 +170,15 @@ impl<'a, K: Mask> Search<'a, K> {
     fn note_completion(&mut self) -> Result<(), Limit> {
         self.passed += 1;
         self.effort.reach(self.passed as usize);
-        if self.width < usize::MAX && self.note_point(self.tracker)? && self.passed > self.worst {
+
+        // A pass with an unlimited beam drops nothing, so it never goes back and needs no checkpoints.
+        if self.width == usize::MAX {
+            return Ok(());
+        }
+
+        // Once the search is beyond the place where it got stuck, each new checkpoint narrows the beam by one level.
+        let has_new_checkpoint = self.note_point(self.tracker)?;
+        if has_new_checkpoint && self.passed > self.worst {
             self.level = self.level.saturating_sub(1);
         }
         Ok(())
@@ -173,9 +187,13 @@ impl<'a, K: Mask> Search<'a, K> {
     /// Called when no configuration can pass the completion of the operation in a slot. Returns the failure
     /// if that is certain. Otherwise goes back a little and widens the beam.
     fn handle_stuck(&mut self, slot: usize) -> Result<Option<Outcome>, Stop> {
+        // The failure is certain if no configuration was dropped, or if a refutation succeeds. A refutation is expensive, so it
+        // is tried only after the beam has been widened.
         if !self.cut || (self.level > 0 && self.is_refuted(slot)?) {
             return self.counterexample(slot).map(Some);
         }
+
+        // If this pass cannot widen its beam any further, the caller starts a new pass.
         if self.level == MAX_LEVEL || self.width == usize::MAX {
             return Err(Stop::Cut);
         }
@@ -193,11 +211,13 @@ impl<'a, K: Mask> Search<'a, K> {
         }
         let Some(states) = states(&mut self.objects)? else { return Ok(false) };
         let stuck = self.pending.at(slot).call as usize;
-        // First from its invocation, then from earlier and earlier calls.
+
+        // On level 1 the refutation starts at the invocation of the stuck call. On higher levels it starts further back.
         let back = ((self.events.invoked() - stuck) << self.level).max(8 << (2 * self.level));
         let start = if self.level == 1 { stuck } else { stuck.saturating_sub(back) };
         self.effort.spend(stuck)?;
         match refutes::<K>(&self.objects, self.effort, &states, start, stuck) {
+            // The refutation is optional, so its lack of memory does not end the pass.
             Err(Stop::Exhausted(Limit::Memory(_))) => Ok(false),
             other => other,
         }
@@ -210,18 +230,24 @@ impl<'a, K: Mask> Search<'a, K> {
 
     /// The completed calls that were placed, and the current event.
     pub(super) fn reached(&self) -> (usize, Reached) {
-        let placed = self.frontier.iter().map(|one| one.placed.count()).max().unwrap_or(0);
+        let placed =
+            self.frontier.iter().map(|configuration| configuration.placed.count()).max().unwrap_or(0);
         let configurations = self.frontier.len().max(self.layer.len());
         (self.passed as usize + placed, Reached { event: self.event, configurations })
     }
 
     /// Counts the steps since the last call.
     fn spend(&mut self) -> Result<(), Limit> {
-        self.effort.spend(4 + std::mem::take(&mut self.objects.work) + std::mem::take(&mut self.layer.work))
+        let object_steps = std::mem::take(&mut self.objects.work);
+        let layer_steps = std::mem::take(&mut self.layer.work);
+        self.effort.spend(4 + object_steps + layer_steps)
     }
 
+    /// Handles the invocation of the call at position `at` in the task.
     pub(super) fn invoke(&mut self, at: usize) -> Result<(), Stop> {
         let Some(call) = self.objects.call(at) else { return Ok(()) };
+
+        // A crashed call takes no slot, and is only counted in its class. A crashed observation has no effect and is ignored.
         let Some(complete) = call.complete else {
             if !call.observes {
                 let class = self.objects.class_of(at)?;
@@ -229,19 +255,25 @@ impl<'a, K: Mask> Search<'a, K> {
             }
             return Ok(());
         };
+
+        // Any other call holds a slot until it completes.
         let complete = complete.max(call.invoke);
         let class = self.objects.class_of(at)?;
         let Some(slot) = self.pending.begin(at, class, complete, call.observes)? else {
             return Err(Stop::TooNarrow);
         };
         self.events.expect(complete, slot);
+
+        // A mutator is placed as late as possible, so no configuration changes now.
         if !call.observes {
             self.crashes.begin_identical(class, slot);
             return Ok(());
         }
-        for one in self.frontier.iter_mut() {
-            if self.pending.legal(one.state, &mut self.objects)?.has(slot) {
-                one.placed = one.placed.or(K::only(slot));
+
+        // An observation is placed at once in each configuration in which it is legal.
+        for configuration in self.frontier.iter_mut() {
+            if self.pending.legal(configuration.state, &mut self.objects)?.has(slot) {
+                configuration.placed = configuration.placed.or(K::only(slot));
             }
         }
         Ok(())
@@ -249,26 +281,37 @@ impl<'a, K: Mask> Search<'a, K> {
 
     /// Handles the completion of the operation in a slot. Returns false if no configuration can pass it.
     pub(super) fn complete(&mut self, slot: usize) -> Result<bool, Stop> {
-        let gone = K::only(slot);
-        if !self.frontier.iter().all(|one| one.placed.has(slot)) {
+        // The operation must be placed by now. If a configuration has not placed it, that configuration is expanded.
+        if !self.frontier.iter().all(|configuration| configuration.placed.has(slot)) {
             self.expand_all(slot)?;
-            if !self.layer.entries().iter().any(|one| one.unobserved == NONE && one.placed.has(slot)) {
+
+            // A configuration survives if it has placed the operation, is not dominated, and has no unobserved crashed call.
+            let survives = |configuration: &Configuration<K>| {
+                configuration.unobserved == NONE && configuration.placed.has(slot)
+            };
+            if !self.layer.entries().iter().any(survives) {
                 return Ok(false);
             }
+
+            // The survivors become the new frontier, as far as they fit into the beam.
             let limit = self.limit();
             self.frontier.clear();
-            for one in
-                self.layer.entries().iter().filter(|one| one.unobserved == NONE && one.placed.has(slot))
-            {
+            for configuration in self.layer.entries() {
+                if !survives(configuration) {
+                    continue;
+                }
                 if self.frontier.len() == limit {
                     self.cut = true;
                     break;
                 }
-                self.frontier.push(*one)?;
+                self.frontier.push(*configuration)?;
             }
         }
-        for one in self.frontier.iter_mut() {
-            one.placed = one.placed.without(gone);
+
+        // Free the slot for a later invocation.
+        let gone = K::only(slot);
+        for configuration in self.frontier.iter_mut() {
+            configuration.placed = configuration.placed.without(gone);
         }
         self.crashes.end_identical(self.pending.at(slot).class, slot);
         self.pending.end(slot);
@@ -280,16 +323,21 @@ impl<'a, K: Mask> Search<'a, K> {
     fn expand_all(&mut self, slot: usize) -> Result<(), Stop> {
         self.layer.clear();
         let limit = self.limit();
+
+        // The layer begins as a copy of the frontier. `done` counts the configurations that have placed the operation.
         let mut done = 0;
         for at in 0..self.frontier.len() {
             done += usize::from(self.frontier[at].placed.has(slot));
             self.layer.add(self.frontier[at], self.pending.mutators, &self.crashes)?;
         }
+
+        // The layer is also the queue of a breadth-first search, because `expand` appends to it. So configurations that place
+        // few operations early come first, and the beam keeps those.
         let mut at = 0;
         while at < self.layer.len() {
-            let one = *self.layer.at(at);
+            let configuration = *self.layer.at(at);
             at += 1;
-            if one.unobserved == DOMINATED || one.placed.has(slot) {
+            if configuration.unobserved == DOMINATED || configuration.placed.has(slot) {
                 continue;
             }
             if done >= limit {
@@ -297,7 +345,7 @@ impl<'a, K: Mask> Search<'a, K> {
                 break;
             }
             self.spend()?;
-            done += self.expand(one, slot)?;
+            done += self.expand(configuration, slot)?;
         }
         Ok(())
     }
@@ -306,30 +354,34 @@ impl<'a, K: Mask> Search<'a, K> {
     fn collect(&mut self) -> Result<(), Limit> {
         if self.log.is_large() {
             let Self { log, frontier, points, .. } = self;
-            log.keep(in_use(frontier, points).map(|one| &mut one.node))?;
+            log.keep(in_use(frontier, points).map(|configuration| &mut configuration.node))?;
         }
+
+        // Dropping states renumbers the others. Afterwards `marks` maps each old number to the new number.
         if self.objects.states() > self.state_bound {
-            let mut marks = self.marks(self.objects.states(), |one| one.state)?;
+            let mut marks = self.marks(self.objects.states(), |configuration| configuration.state)?;
             self.objects.keep_states(&mut marks)?;
             self.pending.keep_states(&marks);
             self.enabling.clear();
-            for one in in_use(&mut self.frontier, &mut self.points) {
-                one.state = marks[one.state as usize];
+            for configuration in in_use(&mut self.frontier, &mut self.points) {
+                configuration.state = marks[configuration.state as usize];
             }
             self.state_bound = (2 * self.objects.states()).max(MIN_COLLECTED);
         }
+
+        // The packs of used crashed calls are renumbered in the same way.
         if self.crashes.packs() > self.pack_bound {
-            let mut marks = self.marks(self.crashes.packs(), |one| one.used)?;
+            let mut marks = self.marks(self.crashes.packs(), |configuration| configuration.used)?;
             self.crashes.keep(&mut marks)?;
-            for one in in_use(&mut self.frontier, &mut self.points) {
-                one.used = marks[one.used as usize];
+            for configuration in in_use(&mut self.frontier, &mut self.points) {
+                configuration.used = marks[configuration.used as usize];
             }
             self.pack_bound = (2 * self.crashes.packs()).max(MIN_COLLECTED);
         }
         Ok(())
     }
 
-    /// Marks the numbers that are in use.
+    /// Returns one mark for each number below `numbers`: 0 if a configuration uses the number, and [`NONE`] otherwise.
     fn marks(
         &mut self,
         numbers: usize,
@@ -337,16 +389,16 @@ impl<'a, K: Mask> Search<'a, K> {
     ) -> Result<BudgetedVec<'a, u32>, Limit> {
         let mut marks = BudgetedVec::new(self.tracker);
         marks.resize(numbers, NONE)?;
-        for one in in_use(&mut self.frontier, &mut self.points) {
-            marks[number(one) as usize] = 0;
+        for configuration in in_use(&mut self.frontier, &mut self.points) {
+            marks[number(configuration) as usize] = 0;
         }
         Ok(marks)
     }
 
-    /// The failure, if the operation in a slot cannot be placed.
+    /// Builds the failure for the operation in `slot`, from the configuration that has placed the most operations.
     fn counterexample(&mut self, slot: usize) -> Result<Outcome, Stop> {
-        let reached = self.layer.entries().iter().filter(|one| one.unobserved == NONE);
-        let Some(furthest) = reached.max_by_key(|one| one.placed.count()) else {
+        let reached = self.layer.entries().iter().filter(|configuration| configuration.unobserved == NONE);
+        let Some(furthest) = reached.max_by_key(|configuration| configuration.placed.count()) else {
             return Err(Stop::Cut);
         };
         let furthest = *furthest;
@@ -361,21 +413,23 @@ impl<'a, K: Mask> Search<'a, K> {
     /// which the search skipped because they had no visible effect.
     fn states_from(&mut self, first: u32) -> Result<Vec<u32>, Limit> {
         let mut numbers = vec![first];
-        for one in self.layer.entries().iter().filter(|one| one.unobserved != DOMINATED) {
-            if !numbers.contains(&one.state) && numbers.len() < Counterexample::<u32>::MAX_STATES {
-                numbers.push(one.state);
+        for configuration in
+            self.layer.entries().iter().filter(|configuration| configuration.unobserved != DOMINATED)
+        {
+            if !numbers.contains(&configuration.state) && numbers.len() < Counterexample::<u32>::MAX_STATES {
+                numbers.push(configuration.state);
             }
         }
         for at in 0..self.layer.len().min(MAX_TRIED) {
-            let one = *self.layer.at(at);
+            let configuration = *self.layer.at(at);
             let mut next = 0;
             while let Some(class) = self.crashes.open(next)
-                && one.unobserved != DOMINATED
+                && configuration.unobserved != DOMINATED
                 && numbers.len() < Counterexample::<u32>::MAX_STATES
             {
-                let after = self.objects.step(one.state, class)?;
-                let leads = after != NONE && !numbers.contains(&after);
-                if leads && self.crashes.take(one.used, class)?.is_some() {
+                let after = self.objects.step(configuration.state, class)?;
+                let is_new_state = after != NONE && !numbers.contains(&after);
+                if is_new_state && self.crashes.take(configuration.used, class)?.is_some() {
                     numbers.push(after);
                 }
                 next += 1;

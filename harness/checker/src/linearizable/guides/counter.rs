@@ -12,7 +12,7 @@ use crate::models::{Counter, CounterOp};
 const MAX_FLOORS: usize = 64;
 
 /// The guide for a counter. It has only conditions.
-pub(crate) fn of_counter(
+pub(crate) fn counter_guide(
     task: &Task<Counter>,
     reservation: &mut MemoryReservation<'_>,
 ) -> Result<Box<dyn Guide>, Limit> {

@@ -10,11 +10,11 @@ mod kv;
 mod multi_register;
 mod queue;
 
-pub(crate) use cells::{of_register, of_set};
-pub(crate) use counter::of_counter;
-pub(crate) use kv::{observed_strings, of_kv};
-pub(crate) use multi_register::of_multi_register;
-pub(crate) use queue::of_queue;
+pub(crate) use cells::{register_guide, set_guide};
+pub(crate) use counter::counter_guide;
+pub(crate) use kv::{kv_guide, observed_strings};
+pub(crate) use multi_register::multi_register_guide;
+pub(crate) use queue::queue_guide;
 
 use super::{BudgetTracker, Effort, Limit};
 

@@ -31,7 +31,7 @@ struct Settled {
 }
 
 /// The guide for several registers. It has only a search.
-pub(crate) fn of_multi_register(
+pub(crate) fn multi_register_guide(
     task: &Task<MultiRegister>,
     reservation: &mut MemoryReservation<'_>,
 ) -> Result<Box<dyn Guide>, Limit> {
@@ -52,10 +52,10 @@ pub(crate) fn of_multi_register(
 
 /// The uses of each pair of a register and a value.
 fn uses(task: &Task<MultiRegister>) -> HashMap<ValueId, Uses> {
-    let mut all: HashMap<ValueId, Uses> = HashMap::default();
+    let mut uses_by_pair: HashMap<ValueId, Uses> = HashMap::default();
     for call in &task.calls {
         for step in call.op.iter() {
-            let uses = all.entry(step.pair).or_default();
+            let uses = uses_by_pair.entry(step.pair).or_default();
             if step.writes {
                 uses.writes += 1;
             } else {
@@ -64,7 +64,7 @@ fn uses(task: &Task<MultiRegister>) -> HashMap<ValueId, Uses> {
             }
         }
     }
-    all
+    uses_by_pair
 }
 
 /// The event by which a crashed transaction must have taken effect, if a read shows that.

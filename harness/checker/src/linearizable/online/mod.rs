@@ -107,10 +107,10 @@ impl<'a> Online<'a> {
         budget: &Budget,
         window: usize,
     ) -> Self {
-        Self::of_object(checker, object::initial(model, algorithm), budget, window)
+        Self::from_object(checker, object::initial(model, algorithm), budget, window)
     }
 
-    fn of_object(
+    fn from_object(
         checker: &'a dyn LinearizabilityChecker,
         initial: Box<dyn Object<'a> + 'a>,
         budget: &Budget,

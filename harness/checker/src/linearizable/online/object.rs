@@ -36,7 +36,7 @@ pub(super) trait Object<'a>: Send {
     fn role(&self, operation: &Operation, values: &mut Values) -> Option<Role>;
 
     /// Whether the model takes two operations for the same, apart from their outcomes.
-    fn are_same(&self, one: &Operation, other: &Operation) -> bool;
+    fn are_same(&self, first: &Operation, second: &Operation) -> bool;
 
     /// Searches for a legal order from this state. The operations are in order of invocation, each with the index of its
     /// completion, or `None` if it need not take effect.
@@ -96,13 +96,13 @@ impl<'a, M: Model> Object<'a> for InState<'a, M> {
         })
     }
 
-    fn are_same(&self, one: &Operation, other: &Operation) -> bool {
+    fn are_same(&self, first: &Operation, second: &Operation) -> bool {
         let values = &mut Values::default();
-        self.op(one, values) == self.op(other, values)
+        self.op(first, values) == self.op(second, values)
     }
 
     fn search(&self, operations: &[(&Operation, Option<u64>)], tracker: &BudgetTracker) -> Found {
-        let mut values = Values::of_list(&self.values);
+        let mut values = Values::from_list(&self.values);
         let mut sources = Vec::new();
         let mut task = Task { init: self.state.clone(), calls: Vec::with_capacity(operations.len()) };
         for (source, &(operation, complete)) in operations.iter().enumerate() {
@@ -131,7 +131,7 @@ impl<'a, M: Model> Object<'a> for InState<'a, M> {
 
     fn after(&self, order: &[&Operation]) -> Option<Box<dyn Object<'a> + 'a>> {
         let mut state = self.state.clone();
-        let mut values = Values::of_list(&self.values);
+        let mut values = Values::from_list(&self.values);
         for operation in order {
             state = self.model.step(&state, &self.op(operation, &mut values)?)?;
         }

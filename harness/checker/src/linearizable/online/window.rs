@@ -118,8 +118,10 @@ impl<'a> Window<'a> {
         operation: &Operation,
         role: Role,
     ) -> Result<(), Stop> {
-        let is_it = |one: &Uncertain| one.is_open && one.operation.invoke_index == operation.invoke_index;
-        let open = self.uncertain.iter().rposition(is_it).map(|at| self.uncertain.remove(at));
+        let is_same_operation = |uncertain: &Uncertain| {
+            uncertain.is_open && uncertain.operation.invoke_index == operation.invoke_index
+        };
+        let open = self.uncertain.iter().rposition(is_same_operation).map(|at| self.uncertain.remove(at));
         let used = open.filter(|open| open.is_used);
         if used.as_ref().is_some_and(|used| !context.initial.are_same(&used.operation, operation)) {
             return Err(Stop::Unproven);
@@ -141,11 +143,11 @@ impl<'a> Window<'a> {
     }
 
     /// Drops the older half of the crashed operations if there are too many. A legal order without them is still legal.
-    fn forget_crashed(&mut self, most: usize) {
-        if self.uncertain.len() > most {
-            let recent = self.uncertain.split_off(most / 2);
-            self.has_forgotten |= self.uncertain.iter().any(|one| !one.is_open);
-            self.uncertain.retain(|one| one.is_open);
+    fn forget_crashed(&mut self, max_uncertain: usize) {
+        if self.uncertain.len() > max_uncertain {
+            let recent = self.uncertain.split_off(max_uncertain / 2);
+            self.has_forgotten |= self.uncertain.iter().any(|uncertain| !uncertain.is_open);
+            self.uncertain.retain(|uncertain| uncertain.is_open);
             self.uncertain.extend(recent);
         }
     }
@@ -197,13 +199,14 @@ impl<'a> Window<'a> {
         let start = self.start.as_deref().unwrap_or(context.initial.as_ref());
         let unused = (0..self.uncertain.len()).rev().filter(|at| !self.uncertain[*at].is_used);
         let (open, crashed): (Vec<usize>, Vec<usize>) = unused.partition(|at| self.uncertain[*at].is_open);
-        let mut most = RECENT_CRASHED;
+        let mut max_crashed = RECENT_CRASHED;
         loop {
-            let uncertain = open.iter().chain(crashed.iter().take(most)).copied().map(Place::Uncertain);
+            let uncertain =
+                open.iter().chain(crashed.iter().take(max_crashed)).copied().map(Place::Uncertain);
             let mut places: Vec<Place> = (0..self.len()).map(Place::Required).chain(uncertain).collect();
             match self.search(context, start, &mut places, 0) {
                 Found::Legal(order) => return Ok(Some(order.iter().map(|at| places[*at]).collect())),
-                Found::Illegal(_) if most < crashed.len() => most = usize::MAX,
+                Found::Illegal(_) if max_crashed < crashed.len() => max_crashed = usize::MAX,
                 Found::Illegal(stuck) => return Err(self.prove(context, self.operation(places[stuck]))),
                 Found::Exhausted => return Err(Stop::Exhausted),
                 Found::Unsupported => return Ok(None),
@@ -219,8 +222,9 @@ impl<'a> Window<'a> {
         if self.start.is_none() {
             return violated(context, stuck);
         }
-        let is_usable =
-            |one: &Operation| one.invoke_index > self.cut_index && completion(one) < completion(stuck);
+        let is_usable = |operation: &Operation| {
+            operation.invoke_index > self.cut_index && completion(operation) < completion(stuck)
+        };
         let anchor = |at: usize| Some((at, context.initial.after_anchor(&self.required[at])?));
         let anchors = (0..self.len()).filter(|at| is_usable(&self.required[*at])).filter_map(anchor);
         // A late anchor makes the search short, and the first one leaves it the most evidence.
@@ -276,17 +280,18 @@ impl<'a> Window<'a> {
         let required = &self.required;
         let older_than = |latest: usize| &required[..required.len().saturating_sub(latest)];
         let overdue = older_than(PATIENCE * size).last().map_or(0, completion);
-        for one in &mut self.uncertain {
-            one.is_awaited &= one.operation.invoke_index >= overdue;
+        for uncertain in &mut self.uncertain {
+            uncertain.is_awaited &= uncertain.operation.invoke_index >= overdue;
         }
-        let awaited = self.uncertain.iter().filter(|one| one.is_awaited);
-        let open = awaited.map(|one| one.operation.invoke_index).min().unwrap_or(u64::MAX);
+        let awaited = self.uncertain.iter().filter(|uncertain| uncertain.is_awaited);
+        let open = awaited.map(|uncertain| uncertain.operation.invoke_index).min().unwrap_or(u64::MAX);
         // So many operations are kept after an anchor, and so many if there is none.
         let (after_anchor, without) = if cut == Cut::Idle { (0, size / 16) } else { (size / 8, size / 2) };
-        let is_anchor =
-            |one: &&Operation| completion(one) < open && context.initial.after_anchor(one).is_some();
+        let is_anchor = |operation: &&Operation| {
+            completion(operation) < open && context.initial.after_anchor(operation).is_some()
+        };
         let anchor = older_than(after_anchor).iter().rev().take(size).find(is_anchor);
-        let invoked = |one: Option<&Operation>| one.map_or(0, |one| one.invoke_index);
+        let invoked = |operation: Option<&Operation>| operation.map_or(0, |operation| operation.invoke_index);
         invoked(anchor).max(invoked(older_than(without).last())).min(open)
     }
 

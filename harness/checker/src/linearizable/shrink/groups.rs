@@ -7,7 +7,7 @@ use super::{Trial, minimal};
 
 /// The pieces that remain after all unnecessary groups are left out.
 pub(super) fn without_groups<M: Model>(trial: &Trial<'_, M>, stuck: usize) -> Vec<usize> {
-    let all: Vec<usize> = (0..trial.pieces.pieces.len()).collect();
+    let all_pieces: Vec<usize> = (0..trial.pieces.pieces.len()).collect();
     let link = |at: &usize| {
         let piece = trial.piece(*at);
         Link {
@@ -16,14 +16,14 @@ pub(super) fn without_groups<M: Model>(trial: &Trial<'_, M>, stuck: usize) -> Ve
             distance: trial.distance(*at, stuck),
         }
     };
-    let links: Vec<Link<'_>> = all.iter().map(link).collect();
-    let suspects = || [trial.suspects(&all), vec![stuck]].concat();
-    let Some(groups) = Groups::from_links(&links, &suspects) else { return all };
+    let links: Vec<Link<'_>> = all_pieces.iter().map(link).collect();
+    let suspects = || [trial.suspects(&all_pieces), vec![stuck]].concat();
+    let Some(groups) = Groups::from_links(&links, &suspects) else { return all_pieces };
     let every: Vec<usize> = (0..groups.members.len()).collect();
     // Operations that observe all values must be left out first.
     let unswept = groups.assemble(&links, &every);
-    if unswept.len() < all.len() && !matches!(trial.fails(&unswept), Ok(true)) {
-        return all;
+    if unswept.len() < all_pieces.len() && !matches!(trial.fails(&unswept), Ok(true)) {
+        return all_pieces;
     }
     let needed = minimal(every.len(), &mut |few| trial.fails(&groups.assemble(&links, few)));
     groups.assemble(&links, &needed)

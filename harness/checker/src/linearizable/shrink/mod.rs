@@ -79,8 +79,8 @@ fn unexplained<M: Model>(
     found: &KeyExamination,
     tracker: &BudgetTracker,
 ) -> Option<Core> {
-    let all: Vec<usize> = (0..pieces.pieces.len()).collect();
-    let piece = &pieces.pieces[unreachable(model, &pieces.task(&all), tracker).ok()??];
+    let all_pieces: Vec<usize> = (0..pieces.pieces.len()).collect();
+    let piece = &pieces.pieces[unreachable(model, &pieces.task(&all_pieces), tracker).ok()??];
     Some(Core {
         key: found.key.clone(),
         operations: vec![piece.source],
@@ -100,8 +100,8 @@ fn cut<M: Model>(
     let Some((end, pieces)) = end.and_then(|end| Some((end, whole.until(end)?))) else {
         return (whole, None);
     };
-    let all: Vec<usize> = (0..pieces.pieces.len()).collect();
-    match Trial::new(model, &pieces, tracker).fails(&all) {
+    let all_pieces: Vec<usize> = (0..pieces.pieces.len()).collect();
+    match Trial::new(model, &pieces, tracker).fails(&all_pieces) {
         Ok(true) => (pieces, Some(end)),
         _ => (whole, None),
     }

@@ -41,7 +41,8 @@ impl<M: Model> Pieces<M> {
         let mut values = Values::default();
         let init = model.init(&mut values);
         let mut pieces = Vec::new();
-        let of_key = clients(operations).filter(|(_, one)| one.key == *key).map(|(source, _)| source);
+        let of_key =
+            clients(operations).filter(|(_, operation)| operation.key == *key).map(|(source, _)| source);
         for source in sorted_by(of_key.collect(), &|source| operations[source].invoke_index) {
             let operation = &operations[source];
             let (op, complete) = match model.parse(operation, &mut values)? {

@@ -122,30 +122,30 @@ fn replayed(
     let mut observed = false;
     let mut left: HashMap<u64, Used> = HashMap::new();
     for operation in operations {
-        left.extend(used(model, operation, &mut values)?.map(|one| (one.invoke, one)));
+        left.extend(used(model, operation, &mut values)?.map(|call| (call.invoke, call)));
     }
     let mut last_begun = 0;
     for (number, invoke) in order.iter().enumerate() {
         let refute =
             |why: &str| refuted(format!("{object}, entry {number} of the order (event {invoke}): {why}"));
-        let Some(one) = left.remove(invoke) else {
+        let Some(call) = left.remove(invoke) else {
             return refute("expected an operation that took effect and is not placed yet");
         };
-        if one.complete.is_some_and(|end| end < last_begun) {
+        if call.complete.is_some_and(|end| end < last_begun) {
             return refute(&format!(
                 "it completed before event {last_begun}, which comes earlier in the order"
             ));
         }
-        last_begun = last_begun.max(one.invoke);
-        observed |= one.complete.is_some() && model.depends_on_state(&one.op);
-        let Some(after) = model.step(&state, &one.op) else {
-            let op = model.show(&one.op, &values);
+        last_begun = last_begun.max(call.invoke);
+        observed |= call.complete.is_some() && model.depends_on_state(&call.op);
+        let Some(after) = model.step(&state, &call.op) else {
+            let op = model.show(&call.op, &values);
             let held = model.show_state(&state, &values);
             return refute(&format!("{op} is not legal when the {} was {held}", model.object()));
         };
         state = after;
     }
-    match left.values().filter(|one| one.complete.is_some()).map(|one| one.invoke).min() {
+    match left.values().filter(|call| call.complete.is_some()).map(|call| call.invoke).min() {
         Some(missing) => refuted(format!("{object}: the operation of event {missing} is not placed")),
         None => Ok(observed),
     }
@@ -161,30 +161,39 @@ fn violated(model: &dyn ErasedModel, history: &History, violation: &Violation) -
     }
     let mut values = Values::default();
     let init = model.init(&mut values);
+
+    // Split the operations on the key into those that the certificate keeps and those that it leaves out.
     let mut uses = Vec::new();
     let mut stays = Vec::new();
     let mut goes = Vec::new();
     let mut ended: HashMap<Process, u64> = HashMap::new();
-    for (_, operation) in clients(&history.operations).filter(|(_, one)| one.key == violation.key) {
-        let Some(one) = used(model, operation, &mut values)?.filter(|one| one.invoke <= until) else {
+    for (_, operation) in clients(&history.operations).filter(|(_, operation)| operation.key == violation.key)
+    {
+        let Some(call) = used(model, operation, &mut values)?.filter(|call| call.invoke <= until) else {
             continue;
         };
-        let dependency = (one.invoke, model.dependency(&one.op));
-        if kept.remove(&one.invoke) {
+        let dependency = (call.invoke, model.dependency(&call.op));
+        if kept.remove(&call.invoke) {
             if let Some(before) = ended.get(&operation.process) {
-                let event = one.invoke;
+                let event = call.invoke;
                 return refuted(format!(
                     "the process of event {event} continues after event {before}, so the completion of event {before} cannot be ignored"
                 ));
             }
-            let forget = open.remove(&one.invoke) || one.complete.is_some_and(|end| end > until);
-            ended.extend(forget.then_some((operation.process, one.invoke)));
-            uses.push(if forget { forgotten(model, operation, &mut values)? } else { one });
+
+            // The completion is ignored if the certificate says so, or if it comes after the end of the proof.
+            let forget = open.remove(&call.invoke) || call.complete.is_some_and(|end| end > until);
+            if forget {
+                ended.insert(operation.process, call.invoke);
+            }
+            uses.push(if forget { forgotten(model, operation, &mut values)? } else { call });
             stays.push(dependency);
-        } else if !model.is_observation(&one.op) {
+        } else if !model.is_observation(&call.op) {
             goes.push(dependency);
         }
     }
+
+    // The loop has removed each event that it matched with an operation, so any event that is left is invalid.
     if let Some(event) = kept.iter().chain(&open).min() {
         let object = shown(violation.key.as_ref());
         return refuted(format!(
@@ -209,28 +218,29 @@ fn unexplained(
     let mut values = Values::default();
     let Some(mut reachable) = model.reachable(&model.init(&mut values)) else { return Ok(false) };
     let mut waiting = Vec::new();
-    for (_, operation) in clients(&history.operations).filter(|(_, one)| one.key == violation.key) {
-        waiting.extend(used(model, operation, &mut values)?.filter(|one| one.invoke <= until));
+    for (_, operation) in clients(&history.operations).filter(|(_, operation)| operation.key == violation.key)
+    {
+        waiting.extend(used(model, operation, &mut values)?.filter(|call| call.invoke <= until));
     }
     let mut left = usize::MAX;
     while waiting.len() < left {
         left = waiting.len();
-        waiting.retain(|one| {
-            let allowed = reachable.allows(&one.op);
+        waiting.retain(|call| {
+            let allowed = reachable.allows(&call.op);
             if allowed {
-                reachable.note(&one.op);
+                reachable.note(&call.op);
             }
             !allowed
         });
     }
-    let ended = |one: &&Used| one.complete.is_some_and(|end| end <= until);
+    let ended = |call: &&Used| call.complete.is_some_and(|end| end <= until);
     let kept =
-        |one: &Used| violation.operations.contains(&one.invoke) && !violation.open.contains(&one.invoke);
+        |call: &Used| violation.operations.contains(&call.invoke) && !violation.open.contains(&call.invoke);
     Ok(waiting.iter().filter(ended).any(kept))
 }
 
-/// Checks that no operation that is left out, except observations, shares a value with one that stays. Each
-/// operation comes with its event.
+/// Checks that the operations that are left out (`goes`) share no value with the operations that are kept (`stays`).
+/// `goes` has no observations. Each operation is given as the event of its invocation and its dependency.
 fn apart(stays: &[(u64, Dependency)], goes: &[(u64, Dependency)]) -> Result<(), Refusal> {
     let mut gone: HashMap<ValueId, u64> = HashMap::new();
     for (event, dependency) in goes {
@@ -239,7 +249,10 @@ fn apart(stays: &[(u64, Dependency)], goes: &[(u64, Dependency)]) -> Result<(), 
         };
         gone.extend(values.iter().map(|value| (*value, *event)));
     }
-    for (event, dependency) in stays.iter().filter(|_| !goes.is_empty()) {
+    if goes.is_empty() {
+        return Ok(());
+    }
+    for (event, dependency) in stays {
         let values = match dependency {
             Dependency::Values(values) => values,
             Dependency::Kept => continue,
@@ -295,8 +308,8 @@ fn forgotten(model: &dyn ErasedModel, operation: &Operation, values: &mut Values
 /// Whether the operations have a legal order. At each completion, it tries every way in which that operation
 /// can have taken effect by then.
 fn orderable(model: &dyn ErasedModel, init: Opaque, uses: &[Used]) -> Result<bool, Refusal> {
-    let invoked = uses.iter().enumerate().map(|(at, one)| (one.invoke, at, false));
-    let completed = uses.iter().enumerate().filter_map(|(at, one)| Some((one.complete?, at, true)));
+    let invoked = uses.iter().enumerate().map(|(at, call)| (call.invoke, at, false));
+    let completed = uses.iter().enumerate().filter_map(|(at, call)| Some((call.complete?, at, true)));
     let mut events: Vec<(u64, usize, bool)> = invoked.chain(completed).collect();
     events.sort_unstable();
     let mut pending: Vec<usize> = Vec::new();
@@ -349,14 +362,14 @@ fn ways(
     let mut ways = Vec::new();
     let mut open: HashSet<&Opaque> = HashSet::new();
     for next in pending.iter().filter(|next| !done.contains(next)) {
-        let one = &uses[*next];
-        if one.complete.is_none() && !open.insert(&one.op) {
+        let call = &uses[*next];
+        if call.complete.is_none() && !open.insert(&call.op) {
             continue;
         }
-        let Some(after) = model.step(state, &one.op) else { continue };
+        let Some(after) = model.step(state, &call.op) else { continue };
         let mut done = done.to_vec();
         done.insert(done.partition_point(|other| other < next), *next);
-        if model.is_observation(&one.op) {
+        if model.is_observation(&call.op) {
             return vec![(done, after)];
         }
         ways.push((done, after));

@@ -40,8 +40,10 @@ impl Crashed {
     /// Memory for each crashed call, in bytes.
     pub(super) const BYTES_PER_CALL: usize = 2 * size_of::<Member>() + 2 * size_of::<Class>() + 2 * 24;
 
-    /// Sorts the calls into classes. Each call comes with its position in the task, and the last entry before
-    /// it. With a horizon, identical calls cannot replace each other, so each is a class of its own.
+    /// Sorts the crashed calls into classes.
+    ///
+    /// Each call comes with its position in the task. `opened` has the last entry of the timeline before each invocation.
+    /// With a horizon, identical calls cannot replace each other, so each call gets its own class.
     pub(super) fn new<Op: Eq + Hash>(
         calls: &[(usize, &Call<Op>)],
         opened: &[u32],
@@ -49,30 +51,32 @@ impl Crashed {
     ) -> Self {
         let mut class_of: HashMap<&Op, usize> = HashMap::new();
         let mut classes: Vec<Class> = Vec::new();
-        for (number, ((call, what), opened)) in calls.iter().zip(opened).enumerate() {
+        for (number, (&(position, call), &opened)) in calls.iter().zip(opened).enumerate() {
             let class = match horizon {
-                None => *class_of.entry(&what.op).or_insert(classes.len()),
+                None => *class_of.entry(&call.op).or_insert(classes.len()),
                 Some(_) => classes.len(),
             };
             if class == classes.len() {
                 classes.push(Class::default());
             }
-            classes[class].members.push(Member { call: *call, number, opened: *opened });
+            classes[class].members.push(Member { call: position, number, opened });
         }
         Self { classes, words: vec![0; calls.len().div_ceil(64)], used: 0, horizon }
     }
 
-    /// The classes that may have a call to place before that entry.
+    /// Returns the classes that may have a call to place before the entry `frontier`.
     pub(super) fn classes(&self, frontier: u32) -> Range<usize> {
         let Some(horizon) = self.horizon else {
             return 0..self.classes.len();
         };
+
+        // With a horizon, each class has one call, and the classes are in order of invocation.
         let opened_before =
             |entry: u32| self.classes.partition_point(|class| class.members[0].opened < entry);
         opened_before(frontier.saturating_sub(horizon))..opened_before(frontier)
     }
 
-    /// The next unused call of a class, if it was invoked before that entry.
+    /// Returns the next unused call of a class, if that call was invoked before the entry `frontier`.
     pub(super) fn next_unused(&self, class: usize, frontier: u32) -> Option<usize> {
         let class = &self.classes[class];
         let member = class.members.get(class.used)?;
@@ -112,6 +116,8 @@ impl Crashed {
         let end = self.words.iter().rposition(|word| *word != 0).map_or(0, |last| last + 1);
         let length_before = words.len();
         words.extend_from_slice(self.words.get(first / 64..end).unwrap_or_default());
+
+        // Clear the bits of the forgotten calls in the first word, and drop that word if nothing else is left.
         if let Some(first_word) = words.get_mut(length_before) {
             *first_word &= u64::MAX << (first % 64);
         }

@@ -36,7 +36,7 @@ pub(super) use seen::Mix;
 use seen::{Configuration, Seen};
 use timeline::{ENDS, Timeline};
 
-use super::{Algorithm, Allowance, BudgetTracker, Call, Counterexample, Effort, Finding, Limit, Model, Task};
+use super::{Algorithm, Allowance, BudgetTracker, Counterexample, Effort, Finding, Limit, Model, Task};
 
 /// The algorithm `wgl`: the depth-first search of Wing and Gong, with Lowe's cache of configurations.
 #[derive(Clone, Copy, Debug, Default)]
@@ -58,21 +58,22 @@ impl Wgl {
         Self::with_horizon(model, task, effort, None)
     }
 
-    /// Searches for an order in which each crashed call takes effect within so many events of its invocation, or never. If it
-    /// finds none, the history may be legal all the same.
+    /// Searches for an order in which each crashed call takes effect within `horizon` events of its invocation, or never.
+    ///
+    /// With a horizon, [`Finding::NotLinearizable`] does not prove that the history is illegal.
     pub(super) fn with_horizon<M: Model>(
         model: &M,
         task: &Task<M>,
         effort: &Effort<'_>,
         horizon: Option<u32>,
     ) -> Finding<M::State> {
-        let exhausted = |limit, placed| Finding::Exhausted { limit, placed, at: None };
-        match Search::begin(model, task, effort, horizon) {
-            Err(limit) => exhausted(limit, 0),
-            Ok(mut search) => match search.run() {
-                Ok(finding) => finding,
-                Err(limit) => exhausted(limit, search.deepest.completed),
-            },
+        let mut search = match Search::begin(model, task, effort, horizon) {
+            Ok(search) => search,
+            Err(limit) => return Finding::Exhausted { limit, placed: 0, at: None },
+        };
+        match search.run() {
+            Ok(finding) => finding,
+            Err(limit) => Finding::Exhausted { limit, placed: search.deepest.completed, at: None },
         }
     }
 }
@@ -83,13 +84,16 @@ const STEPS_PER_CHOICE: usize = 16;
 /// A call that may be placed next.
 struct Choice<S> {
     kind: Kind,
+    /// The position of the call in the task.
     call: usize,
+    /// The state after the call.
     after: S,
 }
 
+/// The kind of a call, which determines how the call is placed and undone.
 #[derive(Clone, Copy)]
 enum Kind {
-    /// A completed observation. It is not undone alone.
+    /// A completed observation. It is undone only together with the choice before it.
     Observation { rank: usize },
     /// A completed call.
     Completed { rank: usize },
@@ -112,21 +116,25 @@ struct Frame<S> {
     call: usize,
     state_before: S,
     unobserved_before: Option<S>,
+    /// The value that [`Placed::add`] returned, for [`Placed::remove`]. Unused for a crashed call.
     high_before: usize,
 }
 
 /// The furthest point that any order has reached.
 struct Deepest<S> {
     /// The completion that could not be passed, and the number of completed calls placed.
-    rank: (u32, usize),
+    depth: (u32, usize),
+    /// The calls of the order that reached this point.
     prefix: Vec<usize>,
     /// The length of the part of `prefix` that is still in the current order.
     shared: usize,
+    /// Some states in which the search reached that completion. The first is the state after `prefix`.
     states: Vec<S>,
-    /// The most completed calls placed at a time.
+    /// The largest number of completed calls that were placed at the same time.
     completed: usize,
 }
 
+/// The state of one depth-first search. The *rank* of a completed call is its position among the completed calls.
 struct Search<'a, M: Model> {
     model: &'a M,
     task: &'a Task<M>,
@@ -139,9 +147,11 @@ struct Search<'a, M: Model> {
     crashed: Crashed,
     placed: Placed,
     state: M::State,
+    /// The state before the last crashed call, as long as no later call has shown the effect of that call.
     unobserved: Option<M::State>,
     /// The first completion whose call is not placed.
     frontier: u32,
+    /// The placed calls in order. This is the stack of the search.
     order: Vec<Frame<M::State>>,
     deepest: Deepest<M::State>,
     seen: Seen<'a, M::State>,
@@ -150,6 +160,7 @@ struct Search<'a, M: Model> {
 }
 
 impl<'a, M: Model> Search<'a, M> {
+    /// Prepares a search in which no call is placed yet.
     fn begin(
         model: &'a M,
         task: &'a Task<M>,
@@ -157,27 +168,39 @@ impl<'a, M: Model> Search<'a, M> {
         horizon: Option<u32>,
     ) -> Result<Self, Limit> {
         effort.tracker().check_time()?;
+
+        // Reserve the memory that grows with the number of calls, before any of it is allocated.
         let mut seen = Seen::new(effort.tracker());
         let per_call = size_of::<Frame<M::State>>() + 2 * size_of::<M::Op>() + 64;
         let per_call = per_call + Timeline::BYTES_PER_CALL.max(Crashed::BYTES_PER_CALL);
-        // An entry number has 32 bits: each call has two entries, and one bit is for the kind.
+        // An entry number has 32 bits: each call has two entries, and one bit is for the kind. A task with too many calls
+        // for that is charged an amount of memory that no machine has.
         let calls = if task.calls.len() < 1 << 29 { task.calls.len() } else { usize::MAX / per_call };
         seen.reservation().charge(calls * per_call)?;
-        let numbered = || task.calls.iter().enumerate();
-        let completed: Vec<usize> =
-            numbered().filter(|(_, call)| call.complete.is_some()).map(|(at, _)| at).collect();
-        let open: Vec<(usize, &Call<M::Op>)> =
-            numbered().filter(|(_, call)| call.complete.is_none()).collect();
-        let spans: Vec<&Call<M::Op>> = completed.iter().map(|at| &task.calls[*at]).collect();
-        let opens: Vec<u64> = open.iter().map(|(_, call)| call.invoke).collect();
-        let (timeline, opened) = Timeline::new(&spans, &opens);
+
+        // Completed calls go into the timeline. Crashed calls have no completion, so they are kept apart.
+        let mut completed = Vec::new();
+        let mut completed_calls = Vec::new();
+        let mut crashed_calls = Vec::new();
+        let mut crashed_invocations = Vec::new();
+        for (position, call) in task.calls.iter().enumerate() {
+            if call.complete.is_some() {
+                completed.push(position);
+                completed_calls.push(call);
+            } else {
+                crashed_calls.push((position, call));
+                crashed_invocations.push(call.invoke);
+            }
+        }
+        let (timeline, opened) = Timeline::new(&completed_calls, &crashed_invocations);
+
         Ok(Self {
             model,
             task,
             effort,
             identity: identities(task),
             timeline,
-            crashed: Crashed::new(&open, &opened, horizon),
+            crashed: Crashed::new(&crashed_calls, &opened, horizon),
             placed: Placed::new(completed.len()),
             completed,
             state: task.init.clone(),
@@ -185,7 +208,7 @@ impl<'a, M: Model> Search<'a, M> {
             frontier: ENDS,
             order: Vec::with_capacity(task.calls.len()),
             deepest: Deepest {
-                rank: (0, 0),
+                depth: (0, 0),
                 prefix: Vec::new(),
                 shared: 0,
                 states: Vec::new(),
@@ -196,9 +219,12 @@ impl<'a, M: Model> Search<'a, M> {
         })
     }
 
+    /// Searches until all completed calls are placed, or until no choice is left.
     fn run(&mut self) -> Result<Finding<M::State>, Limit> {
         loop {
             self.spend()?;
+
+            // Place the calls that need no choice. Crashed calls are optional, so only the completed calls must all be placed.
             self.place_observations();
             self.effort.reach(self.placed.count());
             if self.placed.is_full() {
@@ -206,11 +232,15 @@ impl<'a, M: Model> Search<'a, M> {
                 return Ok(Finding::Linearizable { order });
             }
             self.note_depth();
+
+            // Find the first call that can be placed here. If this configuration was visited before, it has already failed, so
+            // it is a dead end. A configuration without a choice need not be stored.
             let mut choice = self.next_choice(Cursor::Entry(self.timeline.after(ENDS)));
-            // Without a choice the configuration need not be stored.
             if choice.is_some() && !self.remember()? {
                 choice = None;
             }
+
+            // At a dead end, undo choices until one of them has an alternative. If none has, there is no legal order.
             while choice.is_none() {
                 self.spend()?;
                 let Some(cursor) = self.go_back() else { return Ok(self.counterexample()) };
@@ -222,12 +252,14 @@ impl<'a, M: Model> Search<'a, M> {
         }
     }
 
+    /// Charges the steps for one choice. They grow with the number of calls that the choice looks at.
     fn spend(&self) -> Result<(), Limit> {
         self.effort.spend(STEPS_PER_CHOICE + self.concurrent + self.crashed.classes(self.frontier).len() / 4)
     }
 
     /// Places all observations that are legal now, and finds the frontier.
     fn place_observations(&mut self) {
+        // The calls that real time allows next are those that are invoked before the first completion in the timeline.
         let mut at = self.timeline.after(ENDS);
         while let Some(rank) = self.timeline.invoked(at) {
             let call = self.completed[rank];
@@ -236,23 +268,27 @@ impl<'a, M: Model> Search<'a, M> {
                 at = self.timeline.after(at);
                 continue;
             }
-            let ahead = self.timeline.ahead(at);
-            // It would have the same result without the last crashed call.
+
+            // If the observation is also legal without the last crashed call, the effect of that call is still unobserved.
             let legal_without = |before: &M::State| self.model.step(before, op).is_some();
             let unobserved = self.unobserved.clone().filter(legal_without);
+
+            // Placing the call removes its entries from the timeline, so the scan continues from the entry before them.
+            let previous = self.timeline.before(at);
             self.place(Choice { kind: Kind::Observation { rank }, call, after: self.state.clone() });
             self.unobserved = unobserved;
-            at = self.timeline.after(ahead);
+            at = self.timeline.after(previous);
         }
         self.frontier = at;
     }
 
     /// Whether the operation would have the same result and effect without the last crashed call.
     fn is_unaffected(&self, op: &M::Op, after: &M::State) -> bool {
-        let without = |before| self.model.step(before, op).as_ref() == Some(after);
-        self.unobserved.as_ref().is_some_and(without)
+        let Some(before) = &self.unobserved else { return false };
+        self.model.step(before, op).as_ref() == Some(after)
     }
 
+    /// Returns the first call from `cursor` on that can be placed. Completed calls are tried before crashed calls.
     fn next_choice(&self, cursor: Cursor) -> Option<Choice<M::State>> {
         let first_class = match cursor {
             Cursor::Class(class) => class,
@@ -265,6 +301,7 @@ impl<'a, M: Model> Search<'a, M> {
         (first_class.max(classes.start)..classes.end).find_map(|class| self.try_crashed(class))
     }
 
+    /// Returns the first completed call that can be placed, starting at the entry `at` of the timeline.
     fn next_completed(&self, mut at: u32) -> Option<Choice<M::State>> {
         while let Some(rank) = self.timeline.invoked(at) {
             let call = self.completed[rank];
@@ -278,12 +315,21 @@ impl<'a, M: Model> Search<'a, M> {
         None
     }
 
+    /// Returns the next unused call of a class of crashed calls, if that call is worth placing.
     fn try_crashed(&self, class: usize) -> Option<Choice<M::State>> {
         let call = self.crashed.next_unused(class, self.frontier)?;
-        let after = self.affected_step(call).filter(|after| *after != self.state)?;
-        let has_identical =
-            self.pending().any(|rank| self.identity[self.completed[rank]] == self.identity[call]);
-        (!has_identical).then_some(Choice { kind: Kind::Crashed { class }, call, after })
+
+        // A crashed call that does not change the state can be left out.
+        let after = self.affected_step(call)?;
+        if after == self.state {
+            return None;
+        }
+
+        // An identical completed call has the same effect and must be placed anyway, so it goes first.
+        if self.pending().any(|rank| self.identity[self.completed[rank]] == self.identity[call]) {
+            return None;
+        }
+        Some(Choice { kind: Kind::Crashed { class }, call, after })
     }
 
     /// The state after a call, if the call is legal and shows the effect of the last crashed call.
@@ -309,6 +355,7 @@ impl<'a, M: Model> Search<'a, M> {
         })
     }
 
+    /// Appends a call to the order, and stores what is needed to undo it.
     fn place(&mut self, choice: Choice<M::State>) {
         let mut high_before = 0;
         let state_before = std::mem::replace(&mut self.state, choice.after);
@@ -323,9 +370,13 @@ impl<'a, M: Model> Search<'a, M> {
                 self.unobserved = Some(state_before.clone());
             }
         }
-        let kind = choice.kind;
-        let call = choice.call;
-        self.order.push(Frame { kind, call, state_before, unobserved_before, high_before });
+        self.order.push(Frame {
+            kind: choice.kind,
+            call: choice.call,
+            state_before,
+            unobserved_before,
+            high_before,
+        });
     }
 
     /// Undoes all calls up to and including the last choice. Returns where to look for the next choice;
@@ -342,6 +393,8 @@ impl<'a, M: Model> Search<'a, M> {
                 }
                 Kind::Crashed { class } => self.crashed.undo_take(class),
             }
+
+            // An observation was not a choice, so it has no alternative. After any other call, try the next candidate.
             let cursor = match frame.kind {
                 Kind::Observation { .. } => continue,
                 Kind::Completed { rank } => {
@@ -355,6 +408,7 @@ impl<'a, M: Model> Search<'a, M> {
         None
     }
 
+    /// Finds the first completion in the timeline, and counts the invocations before it.
     fn find_frontier(&mut self) {
         let mut at = self.timeline.after(ENDS);
         self.concurrent = 0;
@@ -376,20 +430,31 @@ impl<'a, M: Model> Search<'a, M> {
     fn note_depth(&mut self) {
         let deepest = &mut self.deepest;
         deepest.completed = deepest.completed.max(self.placed.count());
-        let rank = (self.frontier, self.placed.count());
-        if rank.0 < deepest.rank.0 {
+
+        // The states belong to the furthest completion. They are dropped when the search gets past that completion.
+        let (deepest_frontier, _) = deepest.depth;
+        if self.frontier < deepest_frontier {
             return;
         }
-        if rank.0 > deepest.rank.0 {
+        if self.frontier > deepest_frontier {
             deepest.states.clear();
         }
+
+        // At the same completion, the order with more completed calls counts as further.
+        let depth = (self.frontier, self.placed.count());
         let known = deepest.states.iter().position(|state| *state == self.state);
-        if rank > deepest.rank {
-            deepest.rank = rank;
+        if depth > deepest.depth {
+            deepest.depth = depth;
+
+            // Copy only the part of the order that has changed since the last copy.
             deepest.prefix.truncate(deepest.shared);
             deepest.prefix.extend(self.order[deepest.shared..].iter().map(|frame| frame.call));
             deepest.shared = self.order.len();
-            known.map(|at| deepest.states.remove(at));
+
+            // The state after the prefix must be the first in the list.
+            if let Some(at) = known {
+                deepest.states.remove(at);
+            }
             deepest.states.insert(0, self.state.clone());
             deepest.states.truncate(Counterexample::<M::State>::MAX_STATES);
         } else if known.is_none() && deepest.states.len() < Counterexample::<M::State>::MAX_STATES {
@@ -397,20 +462,23 @@ impl<'a, M: Model> Search<'a, M> {
         }
     }
 
+    /// Builds the failure from the furthest point that the search has reached.
     fn counterexample(&mut self) -> Finding<M::State> {
-        let stuck = self.completed[self.timeline.rank(self.deepest.rank.0)];
+        let (frontier, _) = self.deepest.depth;
+        let stuck = self.completed[self.timeline.rank(frontier)];
         let prefix = std::mem::take(&mut self.deepest.prefix);
         let states = std::mem::take(&mut self.deepest.states);
         Finding::NotLinearizable(Counterexample { prefix, stuck, states, has_all_states: true })
     }
 }
 
-/// Equal numbers for identical operations.
+/// Returns a number for each call of the task. Calls with identical operations get the same number.
 fn identities<M: Model>(task: &Task<M>) -> Vec<u32> {
     let mut known: HashMap<&M::Op, u32> = HashMap::new();
-    let mut identity = |call| {
+    let mut numbers = Vec::with_capacity(task.calls.len());
+    for call in &task.calls {
         let next = known.len() as u32;
-        *known.entry(call).or_insert(next)
-    };
-    task.calls.iter().map(|call| identity(&call.op)).collect()
+        numbers.push(*known.entry(&call.op).or_insert(next));
+    }
+    numbers
 }

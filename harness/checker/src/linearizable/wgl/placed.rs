@@ -38,6 +38,8 @@ impl Placed {
         self.words[rank / 64] |= 1 << (rank % 64);
         self.high = former.max(rank + 1);
         self.count += 1;
+
+        // If the rank has filled the lowest gap, move `low` up to the next gap.
         while self.low < self.high && self.words[self.low / 64] >> (self.low % 64) & 1 == 1 {
             self.low += 1;
         }
@@ -57,6 +59,8 @@ impl Placed {
         let base = self.low / 64;
         let shift = self.low % 64;
         let words = (self.high - self.low).div_ceil(64).max(1);
+
+        // `low` need not be at the start of a word, so each word of the window is put together from two stored words.
         (base..base + words).map(move |at| {
             let upper = if shift == 0 { 0 } else { self.words[at + 1] << (64 - shift) };
             self.words[at] >> shift | upper

@@ -14,14 +14,17 @@ use crate::linearizable::{BudgetTracker, Limit};
 /// gap on: its size depends on the concurrency, not on the length of the history.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Configuration<S> {
+    /// The lowest rank that is not placed.
     low: u32,
     /// The number of words in `more` that belong to the window; the others are those of the crashed calls.
     window_words: u32,
+    /// The placed calls among the 64 ranks from `low` on, one bit for each.
     window: u64,
+    /// The other words of the window, followed by the bit set of the used crashed calls. `None` if there are no such words.
     more: Option<Box<[u64]>>,
     state: S,
     /// The state before the last crashed call, if no call has shown its effect yet. Such a configuration has
-    /// fewer continuations, so it differs from the one without.
+    /// fewer continuations, so it differs from the same configuration with `None` here.
     pub(super) unobserved: Option<S>,
 }
 
@@ -34,12 +37,13 @@ impl<S> Configuration<S> {
         state: S,
         unobserved: Option<S>,
     ) -> Self {
+        // The first word is stored inline, so a configuration with a short window and no crashed calls needs no allocation.
         let mut words = placed.window();
         let window = words.next().unwrap_or(0);
         let mut more: Vec<u64> = words.collect();
         let window_words = more.len() as u32;
         crashed.append_used(frontier, &mut more);
-        let more = (!more.is_empty()).then(|| more.into_boxed_slice());
+        let more = if more.is_empty() { None } else { Some(more.into_boxed_slice()) };
         Self { low: placed.low() as u32, window_words, window, more, state, unobserved }
     }
 
@@ -72,17 +76,19 @@ impl<'a, S: Clone + Eq + Hash> Seen<'a, S> {
     /// # Errors
     /// Fails if the memory budget runs out.
     pub(super) fn insert(&mut self, mut configuration: Configuration<S>) -> Result<bool, Limit> {
-        if configuration.unobserved.is_some() {
-            // If it failed with all continuations, it also fails with fewer.
-            let unobserved = configuration.unobserved.take();
+        // An unobserved crashed call only restricts the continuations. If the same configuration has failed without that
+        // restriction, it also fails with it.
+        if let Some(unobserved) = configuration.unobserved.take() {
             if self.table.contains(&configuration) {
                 return Ok(false);
             }
-            configuration.unobserved = unobserved;
+            configuration.unobserved = Some(unobserved);
         }
         if self.table.contains(&configuration) {
             return Ok(false);
         }
+
+        // Grow the table explicitly, so that its memory is charged before it is allocated.
         self.reservation.charge(configuration.heap_bytes())?;
         if self.table.len() == self.table.capacity() {
             self.grow()?;

@@ -23,8 +23,10 @@ impl Timeline {
     /// Memory for each completed call in bytes; building the list needs twice as much.
     pub(super) const BYTES_PER_CALL: usize = 2 * (2 * 3 * size_of::<u32>() + 2 * size_of::<u32>()) + 2 * 24;
 
-    /// The list of the completed calls, given in order of invocation. `opens` are the invocations of crashed
-    /// calls. Also returns the last entry before each of those.
+    /// Builds the timeline of the completed calls, which must be in order of invocation.
+    ///
+    /// `opens` holds the event indices at which the crashed calls were invoked. For each of them, the second result has the
+    /// last entry before that invocation.
     pub(super) fn new<Op>(completed: &[&Call<Op>], opens: &[u64]) -> (Self, Vec<u32>) {
         // At equal indices invocations come first, because that allows more orders. Only hand-written calls
         // have equal indices.
@@ -34,8 +36,14 @@ impl Timeline {
             marks.push((call.complete.unwrap_or(u64::MAX).max(call.invoke), true, rank));
         }
         marks.sort_unstable();
-        let ahead = |invoke: &u64| marks.partition_point(|mark| (mark.0, mark.1) < (*invoke, true)) as u32;
-        let opened = opens.iter().map(ahead).collect();
+
+        // Entries are numbered from 1, so the number of marks before an invocation is also the last entry before it.
+        let entry_before = |invoke: &u64| {
+            marks.partition_point(|&(index, completes, _)| (index, completes) < (*invoke, true)) as u32
+        };
+        let opened = opens.iter().map(entry_before).collect();
+
+        // Link the entries in a ring that includes `ENDS`, and record where the two entries of each call are.
         let size = marks.len() as u32 + 1;
         let mut list = Self {
             next: (0..size).map(|at| (at + 1) % size).collect(),
@@ -58,7 +66,7 @@ impl Timeline {
     }
 
     /// The previous entry.
-    pub(super) fn ahead(&self, at: u32) -> u32 {
+    pub(super) fn before(&self, at: u32) -> u32 {
         self.prev[at as usize]
     }
 

@@ -244,7 +244,7 @@ impl Model for Kv {
         task: &Task<Self>,
         reservation: &mut MemoryReservation<'_>,
     ) -> Result<Box<dyn Guide>, Limit> {
-        guides::of_kv(task, reservation)
+        guides::kv_guide(task, reservation)
     }
 
     fn reduced(&self, task: &Task<Self>) -> Option<Self> {

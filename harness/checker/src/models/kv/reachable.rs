@@ -22,22 +22,22 @@ pub(super) struct EverHeld {
 /// Strings and their lengths.
 #[derive(Default)]
 struct Strings {
-    all: HashSet<Arc<str>>,
+    texts: HashSet<Arc<str>>,
     lengths: BTreeSet<usize>,
 }
 
 impl Strings {
     fn add(&mut self, text: Arc<str>) {
-        if !self.all.contains(&text) {
+        if !self.texts.contains(&text) {
             self.lengths.insert(text.len());
-            self.all.insert(text);
+            self.texts.insert(text);
         }
     }
 
     /// The lengths of the strings that the text begins with.
     fn at<'a>(&'a self, text: &'a str) -> impl Iterator<Item = usize> + 'a {
         let lengths = self.lengths.iter().copied().take_while(|length| *length <= text.len());
-        lengths.filter(|length| text.get(..*length).is_some_and(|part| self.all.contains(part)))
+        lengths.filter(|length| text.get(..*length).is_some_and(|part| self.texts.contains(part)))
     }
 }
 
@@ -72,7 +72,7 @@ impl EverHeld {
         let mut tried = HashSet::new();
         while let Some(end) = ends.pop() {
             // A missing key is not the empty string.
-            let is_string = end > 0 || self.begins.all.contains("") || self.ends.all.contains("");
+            let is_string = end > 0 || self.begins.texts.contains("") || self.ends.texts.contains("");
             if end == text.len() && is_string {
                 return true;
             }
@@ -96,7 +96,7 @@ impl Reachable<KvOp> for EverHeld {
         match op {
             KvOp::Put(value) | KvOp::Delete(value) | KvOp::Cas(_, value) => self.put(value),
             KvOp::Append(text) => self.ends.add(text.whole()),
-            KvOp::Get(Datum { held: Held::Text(text), .. }) if !self.ends.all.is_empty() => {
+            KvOp::Get(Datum { held: Held::Text(text), .. }) if !self.ends.texts.is_empty() => {
                 if self.recent.len() == RECENT {
                     self.recent.remove(0);
                 }

@@ -69,10 +69,10 @@ impl Node {
     }
 
     /// Joins two nodes with different prefixes.
-    fn join(one: (u32, Arc<Node>), other: (u32, Arc<Node>)) -> Node {
-        let bit = 1 << (one.0 ^ other.0).max(1).ilog2();
-        let prefix = above(one.0, bit);
-        let sides = if one.0 & bit == 0 { [one.1, other.1] } else { [other.1, one.1] };
+    fn join(left: (u32, Arc<Node>), right: (u32, Arc<Node>)) -> Node {
+        let bit = 1 << (left.0 ^ right.0).max(1).ilog2();
+        let prefix = above(left.0, bit);
+        let sides = if left.0 & bit == 0 { [left.1, right.1] } else { [right.1, left.1] };
         Node::branch(bit, prefix, sides)
     }
 
@@ -112,11 +112,11 @@ impl Node {
         }
     }
 
-    fn equals(one: &Arc<Node>, other: &Arc<Node>) -> bool {
-        if Arc::ptr_eq(one, other) {
+    fn equals(left: &Arc<Node>, right: &Arc<Node>) -> bool {
+        if Arc::ptr_eq(left, right) {
             return true;
         }
-        match (&**one, &**other) {
+        match (&**left, &**right) {
             (Node::Leaf { value: a, count: m }, Node::Leaf { value: b, count: n }) => a == b && m == n,
             (Node::Branch(a), Node::Branch(b)) => {
                 (a.hash, a.len, a.bit, a.prefix) == (b.hash, b.len, b.bit, b.prefix)
@@ -213,7 +213,7 @@ impl FromIterator<ValueId> for Multiset {
 impl PartialEq for Multiset {
     fn eq(&self, other: &Self) -> bool {
         match (&self.root, &other.root) {
-            (Some(one), Some(other)) => Node::equals(one, other),
+            (Some(left), Some(right)) => Node::equals(left, right),
             (None, None) => true,
             _ => false,
         }

@@ -112,7 +112,10 @@ impl Sequence {
 
     /// The first value; `None` if the sequence is empty.
     pub fn first(&self) -> Option<ValueId> {
-        let mut link = self.last.as_ref().filter(|_| self.len > 0)?;
+        if self.len == 0 {
+            return None;
+        }
+        let mut link = self.last.as_ref()?;
         let target = link.depth + 1 - self.len;
         while link.depth > target {
             link = match &link.jump {
@@ -126,7 +129,10 @@ impl Sequence {
     /// Removes the last value; `None` if it is empty.
     #[must_use]
     pub fn without_last(&self) -> Option<Self> {
-        let last = self.last.as_ref().filter(|_| self.len > 0)?;
+        if self.len == 0 {
+            return None;
+        }
+        let last = self.last.as_ref()?;
         if self.len == 1 {
             return Some(Self::default());
         }
@@ -187,11 +193,11 @@ impl PartialEq for Sequence {
         if (self.len, self.hash) != (other.len, other.hash) {
             return false;
         }
-        for (one, other) in self.links().zip(other.links()) {
-            if Arc::ptr_eq(one, other) {
+        for (link, other) in self.links().zip(other.links()) {
+            if Arc::ptr_eq(link, other) {
                 return true;
             }
-            if one.value != other.value {
+            if link.value != other.value {
                 return false;
             }
         }

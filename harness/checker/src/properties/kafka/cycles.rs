@@ -36,7 +36,7 @@ pub(super) fn check(logs: &Logs<'_>, anomalies: &mut Anomalies) {
 
 fn explain(logs: &Logs<'_>, cycle: &[Edge]) -> Message {
     let history = logs.history;
-    let operation = |at: usize| history.all[at].operation;
+    let operation = |at: usize| history.list[at].operation;
     let step = |edge: &Edge| {
         let first = describe(operation(edge.from));
         let second = describe(operation(edge.to));

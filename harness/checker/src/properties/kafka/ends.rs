@@ -51,7 +51,9 @@ impl Consumer {
     /// The keys that an ok transaction has polled, each with the first offset that it has asked for.
     fn asked(&self, txn: &Transaction<'_>, history: &Transactions<'_>) -> Vec<(usize, i64)> {
         let Operation { f, input, output, .. } = txn.operation;
-        if let Some(offsets) = input.as_object().filter(|_| *f == "poll") {
+        if *f == "poll"
+            && let Some(offsets) = input.as_object()
+        {
             let known = |(name, from): (&String, &Value)| Some((history.position(name)?, from.as_i64()?));
             return offsets.iter().filter_map(known).collect();
         }
@@ -66,11 +68,11 @@ impl Consumer {
 
 impl<'a> Ends<'a> {
     pub fn new(history: &Transactions<'a>) -> Self {
-        let sends = history.all.iter().filter(|txn| txn.is_ok() && !txn.sends.is_empty());
+        let sends = history.list.iter().filter(|txn| txn.is_ok() && !txn.sends.is_empty());
         let last_send = sends.filter_map(|txn| txn.operation.complete_index).max();
         let mut consumers: HashMap<Process, Consumer> = HashMap::default();
         let mut last_polls = BTreeMap::new();
-        for txn in &history.all {
+        for txn in &history.list {
             let process = txn.operation.process;
             let consumer = consumers.entry(process).or_default();
             consumer.follow(txn);

@@ -38,8 +38,8 @@ pub(super) struct Graph {
 
 impl Graph {
     pub fn new(logs: &Logs<'_>) -> Self {
-        let all = &logs.history.all;
-        let count = logs.history.all.len();
+        let txns = &logs.history.list;
+        let count = logs.history.list.len();
         let mut graph = Self {
             transactions: count,
             outgoing: vec![Vec::new(); 2 * count],
@@ -50,13 +50,13 @@ impl Graph {
                 graph.add(logs.sender(first.message), Kind::Ww, logs.sender(second.message), second.message);
             }
         }
-        for (at, txn) in all.iter().enumerate() {
+        for (at, txn) in txns.iter().enumerate() {
             for record in txn.polled() {
                 graph.add(logs.sender(record.message), Kind::Wr, Some(at), record.message)
             }
             let invocation = |at: usize| (at < count).then_some(count + at);
-            let end = txn.operation.complete_index.filter(|_| txn.is_ok());
-            let next = end.map(|end| all.partition_point(|other| other.operation.invoke_index < end));
+            let end = if txn.is_ok() { txn.operation.complete_index } else { None };
+            let next = end.map(|end| txns.partition_point(|other| other.operation.invoke_index < end));
             graph.add(Some(at), Kind::Realtime, next.and_then(invocation), 0);
             graph.add(invocation(at), Kind::Realtime, Some(at), 0);
             graph.add(invocation(at), Kind::Realtime, invocation(at + 1), 0);
@@ -128,9 +128,14 @@ impl Graph {
 
     /// The cycle through an edge with the fewest transactions.
     fn close(&self, first: Edge, is_inside: &dyn Fn(&Edge) -> bool) -> Vec<Edge> {
+        // Search breadth-first until the source of the first edge is reached. An invocation is not a transaction and adds
+        // nothing to the length of the cycle, so edges to invocations go to the front of the queue.
         let mut reached_by = HashMap::default();
         let mut waiting = VecDeque::from([first]);
-        while let Some(edge) = waiting.pop_front().filter(|_| !reached_by.contains_key(&first.from)) {
+        while let Some(edge) = waiting.pop_front() {
+            if reached_by.contains_key(&first.from) {
+                break;
+            }
             if reached_by.contains_key(&edge.to) {
                 continue;
             }
@@ -139,12 +144,17 @@ impl Graph {
                 if next.to < self.transactions { waiting.push_back(*next) } else { waiting.push_front(*next) }
             }
         }
+
+        // Walk back along the cycle. An edge to an invocation is merged with the edge that follows it.
         let mut cycle: Vec<Edge> = Vec::new();
-        let back = |edge: &&Edge| reached_by.get(&edge.from).filter(|_| edge.to != first.to);
+        let back = |edge: &&Edge| if edge.to == first.to { None } else { reached_by.get(&edge.from) };
         for edge in std::iter::successors(reached_by.get(&first.from), back) {
-            match cycle.last_mut().filter(|_| edge.to >= self.transactions) {
-                Some(later) => later.from = edge.from,
-                None => cycle.push(*edge),
+            if edge.to >= self.transactions
+                && let Some(later) = cycle.last_mut()
+            {
+                later.from = edge.from;
+            } else {
+                cycle.push(*edge);
             }
         }
         cycle.reverse();

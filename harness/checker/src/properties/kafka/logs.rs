@@ -57,12 +57,14 @@ impl<'a> Logs<'a> {
     /// Puts the logs together, and reports offsets with several messages and messages with several offsets.
     pub fn new(history: &'a Transactions<'a>, anomalies: &mut Anomalies) -> Self {
         let mut traces = vec![Trace::default(); history.messages.len()];
-        for (at, txn) in history.all.iter().enumerate() {
+        for (at, txn) in history.list.iter().enumerate() {
             for send in &txn.sends {
                 traces[send.message].senders.push(at);
             }
-            for record in txn.polled().filter(|_| txn.is_ok()) {
-                traces[record.message].reader.get_or_insert(txn.operation);
+            if txn.is_ok() {
+                for record in txn.polled() {
+                    traces[record.message].reader.get_or_insert(txn.operation);
+                }
             }
         }
         let is_shown =
@@ -70,16 +72,16 @@ impl<'a> Logs<'a> {
         let has_committed = |txn: &Transaction<'_>| {
             txn.is_ok() || txn.operation.outcome == Outcome::Info && txn.sends.iter().any(is_shown)
         };
-        let is_committed = history.all.iter().map(has_committed).collect();
+        let is_committed = history.list.iter().map(has_committed).collect();
         let mut logs =
             Self { history, entries: vec![BTreeMap::new(); history.keys.len()], traces, is_committed };
-        for (at, txn) in history.all.iter().enumerate() {
+        for (at, txn) in history.list.iter().enumerate() {
             let sends = if logs.is_committed[at] { txn.sends.as_slice() } else { &[] };
             for send in sends {
                 logs.place(txn.operation, send, anomalies);
             }
         }
-        for txn in &history.all {
+        for txn in &history.list {
             for record in txn.polled() {
                 logs.place(txn.operation, record, anomalies);
             }
@@ -95,7 +97,12 @@ impl<'a> Logs<'a> {
         trace.offsets.push(offset);
         let shows = || {
             let content = found(history.messages[message].1);
-            message!("{}{} has message {} at offset {offset}", history.of_key(key), wrong(witness), content)
+            message!(
+                "{}{} has message {} at offset {offset}",
+                history.key_prefix(key),
+                wrong(witness),
+                content
+            )
         };
         let first = *self.entries[key].entry(offset).or_insert(Entry { message, witness });
         if first.message != message {
@@ -115,8 +122,10 @@ impl<'a> Logs<'a> {
 
     /// The position of the transaction that sent a message; `None` unless it was sent exactly once.
     pub fn sender(&self, message: usize) -> Option<usize> {
-        let senders = &self.traces[message].senders;
-        senders.first().copied().filter(|_| senders.len() == 1)
+        match self.traces[message].senders[..] {
+            [sender] => Some(sender),
+            _ => None,
+        }
     }
 
     /// The offset of a polled message, if the poll or another operation shows it.
@@ -126,12 +135,15 @@ impl<'a> Logs<'a> {
 
     /// The offset of a message that the transaction at this position sent, if the message is certainly in the log.
     pub fn sent_offset(&self, txn: usize, send: &Record) -> Option<i64> {
-        send.offset.filter(|_| self.is_committed[txn]).or_else(|| self.only_offset(send.message))
+        match send.offset {
+            Some(offset) if self.is_committed[txn] => Some(offset),
+            _ => self.only_offset(send.message),
+        }
     }
 
     fn only_offset(&self, message: usize) -> Option<i64> {
         let offsets = &self.traces[message].offsets;
-        self.sender(message).and(offsets.first().copied()).filter(|_| offsets.len() == 1)
+        if self.sender(message).is_some() && offsets.len() == 1 { offsets.first().copied() } else { None }
     }
 
     /// The first message of a key within these offsets.
@@ -143,25 +155,25 @@ impl<'a> Logs<'a> {
     /// Reports polled messages that no committed transaction can have sent.
     pub fn check_polled(&self, anomalies: &mut Anomalies) {
         let history = self.history;
-        for (at, txn) in history.all.iter().enumerate() {
+        for (at, txn) in history.list.iter().enumerate() {
             for record in txn.polled() {
                 let returned = || {
                     let content = found(history.messages[record.message].1);
                     message!(
                         "{}{} returned message {}",
-                        history.of_key(record.key),
+                        history.key_prefix(record.key),
                         wrong(txn.operation),
                         content
                     )
                 };
-                let sender = |at: usize| history.all[at].operation;
+                let sender = |at: usize| history.list[at].operation;
                 match self.traces[record.message].senders[..] {
                     [] => anomalies.add("garbage-read", || message!("{}, which nobody sent", returned())),
                     [own] if own == at => anomalies.add("precommitted-read", || {
                         message!("{}, which it had sent itself and not yet committed", returned())
                     }),
-                    ref all @ [first, ..]
-                        if txn.is_ok() && all.iter().all(|at| sender(*at).outcome == Outcome::Fail) =>
+                    ref senders @ [first, ..]
+                        if txn.is_ok() && senders.iter().all(|at| sender(*at).outcome == Outcome::Fail) =>
                     {
                         anomalies.add("G1a", || {
                             message!("{}, but {} failed", returned(), describe(sender(first)))
@@ -180,7 +192,7 @@ impl<'a> Logs<'a> {
         let mut unseen = Vec::new();
         let mut acknowledged = 0;
         let ends = Ends::new(history);
-        for (_, txn) in history.all.iter().enumerate().filter(|(at, _)| self.is_committed[*at]) {
+        for (_, txn) in history.list.iter().enumerate().filter(|(at, _)| self.is_committed[*at]) {
             acknowledged += if txn.is_ok() { txn.sends.len() } else { 0 };
             for send in txn.sends.iter().filter(|send| self.traces[send.message].reader.is_none()) {
                 let offset = self.traces[send.message].offsets.iter().max();
@@ -188,7 +200,7 @@ impl<'a> Logs<'a> {
                     Some((offset, (_, &(later, reader)))) if *offset <= later => anomalies.add("lost-write", || {
                         message!(
                             "{}{} sent {} to offset {offset}; no poll returned it, although {} reached offset {later}",
-                            history.of_key(send.key),
+                            history.key_prefix(send.key),
                             wrong(txn.operation),
                             history.show(send.message),
                             describe(reader)
@@ -216,7 +228,7 @@ impl<'a> Logs<'a> {
         anomalies.add("lost-write", || {
             message!(
                 "{}{} sent {}; no poll returned it, although {} reached the end of the log after all sends",
-                self.history.of_key(send.key),
+                self.history.key_prefix(send.key),
                 wrong(sender),
                 self.history.show(send.message),
                 describe(poll)
@@ -227,7 +239,7 @@ impl<'a> Logs<'a> {
     /// For each key, how far ok transactions have polled. A poll that asks for an offset says nothing about earlier ones.
     fn covered(&self) -> Vec<Covered<'a>> {
         let mut covered = vec![Covered::new(); self.entries.len()];
-        for txn in self.history.all.iter().filter(|txn| txn.is_ok()) {
+        for txn in self.history.list.iter().filter(|txn| txn.is_ok()) {
             for batch in &txn.batches {
                 let certain = |record: &Record| self.traces[record.message].offsets.iter().min().copied();
                 let Some(offset) = batch.records.iter().filter_map(certain).max() else { continue };
@@ -245,6 +257,7 @@ impl<'a> Logs<'a> {
         covered
     }
 
+    /// Reports the gaps in the history that make the verdict unknown, and adds the counts of messages.
     fn check_evidence(&self, unseen: &[&Operation], acknowledged: usize, anomalies: &mut Anomalies) {
         let history = self.history;
         let findings = &mut anomalies.findings;
@@ -252,11 +265,13 @@ impl<'a> Logs<'a> {
         if polled == 0 {
             findings.unknown("nothing", || "no poll returned a message");
         }
+
+        // A completed poll step without a second element has lost its result.
         let is_bare = |step: &Value| step[0] == "poll" && step.get(1).is_none();
         let lacks_result = |txn: &&Transaction<'_>| {
             txn.is_ok() && txn.operation.output.as_array().is_some_and(|steps| steps.iter().any(is_bare))
         };
-        if let Some(txn) = history.all.iter().find(lacks_result) {
+        if let Some(txn) = history.list.iter().find(lacks_result) {
             findings.unknown("no-result", || {
                 message!(
                     "{} is ok, but its result is not recorded; in a directory of Maelstrom, history.txt has it",
@@ -273,15 +288,17 @@ impl<'a> Logs<'a> {
                 )
             });
         }
+
+        // If a message was sent twice, a poll does not show which of the sends it has seen.
         for (message, trace) in self.traces.iter().enumerate() {
             let [first, second, ..] = trace.senders[..] else { continue };
             findings.unknown("repeated-message", || {
                 message!(
                     "{}message {} is in {} and in {}; only unique messages show whether one is lost or duplicated",
-                    history.of_key(history.messages[message].0),
+                    history.key_prefix(history.messages[message].0),
                     history.show(message),
-                    describe(history.all[first].operation),
-                    describe(history.all[second].operation)
+                    describe(history.list[first].operation),
+                    describe(history.list[second].operation)
                 )
             });
         }

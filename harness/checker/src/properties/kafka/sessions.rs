@@ -35,7 +35,7 @@ struct Session<'a> {
 /// Reports sends that go back, and polls that go back or skip a message.
 pub(super) fn check(logs: &Logs<'_>, anomalies: &mut Anomalies) {
     let mut sessions: HashMap<Process, Session<'_>> = HashMap::default();
-    for (at, txn) in logs.history.all.iter().enumerate() {
+    for (at, txn) in logs.history.list.iter().enumerate() {
         let session = sessions.entry(txn.operation.process).or_default();
         if let Some(keys) = &txn.assigned {
             session.assign(keys, txn.operation.f == "subscribe");
@@ -78,7 +78,7 @@ impl<'a> Step<'a, '_> {
             let Some(offset) = logs.sent_offset(at, send) else { continue };
             let inner = own.insert(send.key, Some(Position { offset, by, may_have_moved: false })).flatten();
             let Some(last) = inner.or(session.sent.get(&send.key).copied().flatten()) else { continue };
-            let got = || message!("{}{} got offset {offset}", logs.history.of_key(send.key), wrong(by));
+            let got = || message!("{}{} got offset {offset}", logs.history.key_prefix(send.key), wrong(by));
             if offset <= last.offset {
                 let kind = if inner.is_some() { "int-nonmonotonic-send" } else { "nonmonotonic-send" };
                 self.anomalies.add(kind, || message!("{}{}", got(), after(last, by)));
@@ -110,12 +110,9 @@ impl<'a> Step<'a, '_> {
                 let inner = own.insert(batch.key, offset.map(position));
                 let last = inner.or(session.polled.get(&batch.key).copied()).flatten();
                 if let Some(offset) = offset {
-                    self.poll(
-                        batch,
-                        offset,
-                        last.filter(|_| inner.is_some() || batch.from.is_none()),
-                        inner.is_some(),
-                    );
+                    // A poll that names its first offset need not continue where an earlier transaction stopped.
+                    let last = if inner.is_some() || batch.from.is_none() { last } else { None };
+                    self.poll(batch, offset, last, inner.is_some());
                 }
             }
         }
@@ -131,7 +128,12 @@ impl<'a> Step<'a, '_> {
             || !is_internal && last.is_some_and(|last| last.may_have_moved);
         let returned = || {
             let context = last.map_or_else(|| message!(" when asked for {due}"), |last| after(last, by));
-            message!("{}{} returned offset {offset}{}", logs.history.of_key(batch.key), wrong(by), context)
+            message!(
+                "{}{} returned offset {offset}{}",
+                logs.history.key_prefix(batch.key),
+                wrong(by),
+                context
+            )
         };
         if offset < due {
             let kind = if is_internal { "int-nonmonotonic-poll" } else { "nonmonotonic-poll" };

@@ -57,7 +57,7 @@ impl Transaction<'_> {
 /// The transactions of a history in order of invocation, with its keys and messages.
 #[derive(Default)]
 pub(super) struct Transactions<'a> {
-    pub all: Vec<Transaction<'a>>,
+    pub list: Vec<Transaction<'a>>,
     /// The names of the keys. They are texts, because they are the names of members in the result of a poll.
     pub keys: Vec<Value>,
     /// The key and the content of each message.
@@ -74,7 +74,7 @@ impl<'a> Transactions<'a> {
     /// Fails at the first operation that has neither form. The message names its event and what was expected.
     pub fn read(operations: &'a [Operation]) -> Result<Self, Message> {
         let mut history = Self::default();
-        for operation in operations.iter().filter(|one| !IGNORED.contains(&one.f.as_str())) {
+        for operation in operations.iter().filter(|operation| !IGNORED.contains(&operation.f.as_str())) {
             let at = operation.invoke_index;
             let f = operation.f.as_str();
             if !["send", "poll", "txn", "assign", "subscribe"].contains(&f) {
@@ -84,13 +84,13 @@ impl<'a> Transactions<'a> {
             let transaction = history.transaction(operation).map_err(|(expected, found)| {
                 message!("{}: kafka expected {f} with {expected}, found {}", event(at), show(found))
             })?;
-            history.all.push(transaction);
+            history.list.push(transaction);
         }
         Ok(history)
     }
 
     /// The start of a sentence about a key.
-    pub fn of_key(&self, key: usize) -> Message {
+    pub fn key_prefix(&self, key: usize) -> Message {
         of_key(self.keys.get(key))
     }
 
@@ -110,10 +110,14 @@ impl<'a> Transactions<'a> {
         let mut txn = Transaction { operation, sends, batches, rebalanced, assigned: None };
         match (operation.f.as_str(), &operation.key) {
             ("assign" | "subscribe", _) => {
-                txn.assigned = Some(self.keys(input)?).filter(|_| operation.outcome != Outcome::Fail);
+                let keys = self.keys(input)?;
+                if operation.outcome != Outcome::Fail {
+                    txn.assigned = Some(keys);
+                }
             }
             ("send", Some(key)) => {
-                let offset = txn.is_ok().then(|| output.as_i64().ok_or(("an offset", output))).transpose()?;
+                let offset =
+                    if txn.is_ok() { Some(output.as_i64().ok_or(("an offset", output))?) } else { None };
                 let key = self.key(key);
                 txn.sends.push(self.record(key, input, offset));
             }
@@ -138,7 +142,7 @@ impl<'a> Transactions<'a> {
                 (Some("send"), [_, key, result]) => {
                     // A message may itself look like a pair, and a send without a result repeats it.
                     let is_repeated = invoked_sends.next().is_some_and(|sent| sent[2] == *result);
-                    let pair = pair(result).filter(|_| txn.is_ok() || !is_repeated);
+                    let pair = if txn.is_ok() || !is_repeated { pair(result) } else { None };
                     let key = self.key(key);
                     let (offset, message) = pair.unwrap_or((None, result));
                     txn.sends.push(self.record(key, message, offset));

@@ -24,10 +24,10 @@ impl Shown<'_> {
 pub(super) struct Floors<'a>(Vec<Shown<'a>>);
 
 impl<'a> Floors<'a> {
-    pub fn new(mut all: Vec<Shown<'a>>) -> Self {
-        all.sort_by_key(|shown| shown.by.complete_index);
+    pub fn new(mut revisions: Vec<Shown<'a>>) -> Self {
+        revisions.sort_by_key(|shown| shown.by.complete_index);
         let mut rising: Vec<Shown<'a>> = Vec::new();
-        for shown in all {
+        for shown in revisions {
             if rising.last().is_none_or(|last| last.revision < shown.revision) {
                 rising.push(shown);
             }

@@ -106,6 +106,8 @@ impl<M: Model> Checker for Sequential<M> {
         };
         judgement.detail("sessions", program.sessions.len());
         judgement.detail("operations", program.required);
+
+        // If no operation shows a state, a legal order would prove nothing.
         if program.observed == 0 {
             let completed = seen.operations.iter().filter(|operation| is_completed(operation)).count();
             let reason = format!(
@@ -114,6 +116,8 @@ impl<M: Model> Checker for Sequential<M> {
             judgement.unknown("nothing", reason);
             return judgement;
         }
+
+        // A broken session already decides the verdict, so the search is not needed then.
         if let Some(reason) = self.broken_session(seen, budget) {
             judgement.broken("session-order", reason);
             return judgement;

@@ -214,7 +214,8 @@ impl<'s, M: Model> Search<'s, M> {
         let legal = |session: &usize| {
             let step = self.next_of(*session)?;
             self.model.step(&self.now.states[step.key], &step.op)?;
-            let due = step.operation.complete_index.filter(|_| step.required).unwrap_or(u64::MAX);
+            let due =
+                if step.required { step.operation.complete_index.unwrap_or(u64::MAX) } else { u64::MAX };
             Some((due, *session))
         };
         let mut legal: Vec<(u64, usize)> =

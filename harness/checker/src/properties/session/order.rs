@@ -54,6 +54,8 @@ impl Order<'_, '_> {
             if index[root] != NONE {
                 continue;
             }
+
+            // The path replaces the call stack. Each entry is a version and the number of its edges that were followed.
             let mut path: Vec<(usize, usize)> = vec![(root, 0)];
             while let Some((version, taken)) = path.last_mut() {
                 let version = *version;
@@ -62,6 +64,8 @@ impl Order<'_, '_> {
                     visited += 1;
                     stack.push(version);
                 }
+
+                // Follow the next edge. A visited version without a component is still on the stack.
                 if let Some(to) = next[version].get(*taken).copied() {
                     *taken += 1;
                     if index[to] == NONE {
@@ -71,10 +75,14 @@ impl Order<'_, '_> {
                     }
                     continue;
                 }
+
+                // All edges were followed. The parent reaches whatever this version reaches.
                 path.pop();
                 if let Some((parent, _)) = path.last() {
                     low[*parent] = low[*parent].min(low[version]);
                 }
+
+                // A version that reaches no earlier version on the stack forms a component with all versions above it.
                 if low[version] == index[version] {
                     while let Some(member) = stack.pop() {
                         component[member] = version;

@@ -98,9 +98,13 @@ impl<'a> Traces<'a> {
                 recorded.session_count += 1;
                 recorded.session_count - 1
             });
+
+            // An operation with unknown outcome ends its session. Later operations of the process begin a new session.
             if operation.outcome == Outcome::Info {
                 of_process.remove(&operation.process);
             }
+
+            // Record the reads and writes of the operation. With an unknown outcome, only its write is recorded.
             let mut add =
                 |value, wrote| recorded.steps.push(RecordedStep { operation, session, key, value, wrote });
             match (operation.f.as_str(), operation.outcome) {

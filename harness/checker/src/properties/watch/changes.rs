@@ -39,7 +39,7 @@ impl<'a> KeyChanges<'a> {
             return self.deletes.remove(&event.revision);
         }
         let writes = self.unplaced.get_mut(&event.value)?;
-        writes.front().is_some_and(|write| is_in_time(write)).then(|| writes.pop_front())?
+        if writes.front().is_some_and(|write| is_in_time(write)) { writes.pop_front() } else { None }
     }
 
     /// Adds the deletes that have certainly found the key. A delete with an unknown revision may have come first, but a watch that
@@ -80,7 +80,8 @@ impl<'a> Changes<'a> {
                 changes.add_event(stream, event, violations);
             }
         }
-        let spans: Vec<_> = input.streams.iter().filter_map(|one| Some((one, covered(one)?))).collect();
+        let spans: Vec<_> =
+            input.streams.iter().filter_map(|stream| Some((stream, covered(stream)?))).collect();
         let mut is_listed = HashSet::default();
         let Self { by_key, in_order } = &mut changes;
         for key in input.writes.iter().map(|write| write.key).filter(|key| is_listed.insert(*key)) {

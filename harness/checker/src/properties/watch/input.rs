@@ -110,11 +110,15 @@ impl<'a> Input<'a> {
     pub fn read(operations: &'a [Operation]) -> Result<Self, Message> {
         let mut input = Self::default();
         // Many tools complete a write with its own argument.
-        let is_result =
-            |one: &Operation| one.outcome == Outcome::Ok && one.output.is_u64() && one.output != one.input;
-        let has_numbers =
-            operations.iter().any(|one| ["write", "put"].contains(&one.f.as_str()) && is_result(one));
-        for operation in operations.iter().filter(|one| !IGNORED.contains(&one.f.as_str())) {
+        let is_result = |operation: &Operation| {
+            operation.outcome == Outcome::Ok
+                && operation.output.is_u64()
+                && operation.output != operation.input
+        };
+        let has_numbers = operations
+            .iter()
+            .any(|operation| ["write", "put"].contains(&operation.f.as_str()) && is_result(operation));
+        for operation in operations.iter().filter(|operation| !IGNORED.contains(&operation.f.as_str())) {
             let at = operation.invoke_index;
             let f = operation.f.as_str();
             let read = match f {
@@ -139,9 +143,17 @@ impl<'a> Input<'a> {
 
     fn write(&mut self, operation: &'a Operation, is_number_a_revision: bool) -> Result<(), Mismatch<'a>> {
         let Operation { input, output, .. } = operation;
-        let named = output["revision"].as_u64().filter(|_| output != input);
-        let revision = named.or(output.as_u64().filter(|_| is_number_a_revision));
-        let revision = revision.filter(|_| operation.outcome == Outcome::Ok);
+        let revision = if operation.outcome != Outcome::Ok {
+            None
+        } else if output != input
+            && let Some(named) = output["revision"].as_u64()
+        {
+            Some(named)
+        } else if is_number_a_revision {
+            output.as_u64()
+        } else {
+            None
+        };
         let mut add = |key, value, revision| self.writes.push(Write { operation, key, value, revision });
         let key = operation.key.as_ref().unwrap_or(&NO_KEY);
         match operation.f.as_str() {
@@ -171,7 +183,10 @@ impl<'a> Input<'a> {
         let prefix = optional(&input["prefix"], Value::as_str);
         let from = optional(&input["from"], Value::as_u64);
         let is_known = input.is_null() || has_only(input, &["key", "prefix", "from"]);
-        let (prefix, from) = prefix.zip(from).filter(|_| is_known).ok_or(request)?;
+        if !is_known {
+            return Err(request);
+        }
+        let (prefix, from) = prefix.zip(from).ok_or(request)?;
         let key = present(&input["key"]).or(operation.key.as_ref());
         let is_plain = |list: &&Vec<Value>| list.first().is_some_and(|first| !first.is_object());
         if let Some(values) = output["log"].as_array().or(output.as_array().filter(is_plain)) {
@@ -186,25 +201,27 @@ impl<'a> Input<'a> {
             return Ok(());
         }
         let responses = output.as_array().ok_or(("a list of responses, or a log of values", output))?;
-        let responses = responses.iter().map(|one| response(one, key)).collect::<Result<_, _>>()?;
+        let responses = responses.iter().map(|value| response(value, key)).collect::<Result<_, _>>()?;
         self.streams.push(Stream { operation, key, prefix, from: from.filter(|from| *from > 0), responses });
         Ok(())
     }
 }
 
 fn response<'a>(value: &'a Value, key: Option<&'a Value>) -> Result<Response<'a>, Mismatch<'a>> {
-    if let Some(revision) = value["progress"].as_u64().filter(|_| has_only(value, &["progress"])) {
+    if let Some(revision) = value["progress"].as_u64()
+        && has_only(value, &["progress"])
+    {
         return Ok(Response::Progress(revision));
     }
-    match value["events"].as_array().filter(|_| has_only(value, &["events", "revision"])) {
-        Some(events) => {
-            events.iter().map(|one| change(one, key)).collect::<Result<_, _>>().map(Response::Batch)
+    match value["events"].as_array() {
+        Some(events) if has_only(value, &["events", "revision"]) => {
+            events.iter().map(|event| change(event, key)).collect::<Result<_, _>>().map(Response::Batch)
         }
-        None => change(value, key).map(Response::Single),
+        _ => change(value, key).map(Response::Single),
     }
 }
 
-/// Reads an event. Without a key, it is about that of its watch.
+/// Parses an event. An event that names no key gets `key`, the key of its watch.
 fn change<'a>(value: &'a Value, key: Option<&'a Value>) -> Result<Event<'a>, Mismatch<'a>> {
     let read = || {
         let written = match optional(&value["type"], Value::as_str)? {
@@ -221,9 +238,10 @@ fn change<'a>(value: &'a Value, key: Option<&'a Value>) -> Result<Event<'a>, Mis
         })
     };
     let expected = r#"{"events": […]}, {"progress": revision}, or an event with a revision, a value or the type delete, and any of key, prev and created"#;
-    read()
-        .filter(|_| has_only(value, &["revision", "key", "type", "value", "prev", "created"]))
-        .ok_or((expected, value))
+    if !has_only(value, &["revision", "key", "type", "value", "prev", "created"]) {
+        return Err((expected, value));
+    }
+    read().ok_or((expected, value))
 }
 
 fn present(value: &Value) -> Option<&Value> {

@@ -37,7 +37,7 @@ pub(super) fn covered(stream: &Stream<'_>) -> Option<(u64, u64)> {
             .zip(response.events().iter().map(|event| event.revision).max()),
     };
     let (first, last) =
-        stream.responses.iter().filter_map(bounds).reduce(|all, one| (all.0, all.1.max(one.1)))?;
+        stream.responses.iter().filter_map(bounds).reduce(|range, next| (range.0, range.1.max(next.1)))?;
     Some((stream.from.unwrap_or(first), last))
 }
 
@@ -74,8 +74,9 @@ fn check_complete(
             demand(*revision, key);
         }
     } else {
-        let all = &changes.in_order[changes.in_order.partition_point(|(revision, _)| *revision < first)..];
-        for (revision, key) in all.iter().take_while(|(revision, _)| *revision <= last) {
+        let from_first =
+            &changes.in_order[changes.in_order.partition_point(|(revision, _)| *revision < first)..];
+        for (revision, key) in from_first.iter().take_while(|(revision, _)| *revision <= last) {
             demand(*revision, key);
         }
     }

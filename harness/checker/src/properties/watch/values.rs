@@ -83,7 +83,8 @@ impl<'a, 'v> Order<'a, 'v> {
                 });
                 return None;
             }
-            let done = write.complete_index.filter(|_| write.outcome == Outcome::Ok).map(|index| index + 2);
+            let done =
+                if write.outcome == Outcome::Ok { write.complete_index.map(|index| index + 2) } else { None };
             items.push(Item {
                 write: Some((value, write)),
                 invoked: write.invoke_index + 2,
@@ -192,7 +193,8 @@ impl<'a, 'v> Order<'a, 'v> {
         let runs: Vec<Vec<usize>> = firsts.map(run).collect();
         let in_runs: HashSet<usize> = runs.iter().flatten().copied().collect();
         let in_cycle = (0..self.items.len())
-            .find_map(|at| Some((at, self.items[at].next.filter(|_| !in_runs.contains(&at))?)));
+            .filter(|at| !in_runs.contains(at))
+            .find_map(|at| Some((at, self.items[at].next?)));
         if let Some((at, (next, watch))) = in_cycle {
             let text = message!(
                 "{} reported {}, but other logs have them in the opposite order",
@@ -213,7 +215,9 @@ impl<'a, 'v> Order<'a, 'v> {
         for &at in run {
             let item = self.items[at];
             let latest = self.items[zone.last_invoked];
-            if let Some((_, watch)) = item.previous.filter(|_| item.done < Some(latest.invoked)) {
+            if let Some((_, watch)) = item.previous
+                && item.done < Some(latest.invoked)
+            {
                 let early = self.written(at);
                 let late = self.written(zone.last_invoked);
                 self.add(

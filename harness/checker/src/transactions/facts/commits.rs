@@ -35,11 +35,11 @@ impl Facts<'_> {
             return;
         }
         let stamped = |(_, (key, version))| Some((key, self.timestamp(version)?, version));
-        let mut all: Vec<_> = self.writes.pairs().filter_map(stamped).collect();
+        let mut commits: Vec<_> = self.writes.pairs().filter_map(stamped).collect();
         // Versions with one timestamp stay in the order of their writers.
-        all.sort_by_key(|(key, timestamp, _)| (*key, *timestamp));
+        commits.sort_by_key(|(key, timestamp, _)| (*key, *timestamp));
         let mut ties = Groups::new();
-        for tie in all.chunk_by(|one, other| (one.0, one.1) == (other.0, other.1)) {
+        for tie in commits.chunk_by(|left, right| (left.0, left.1) == (right.0, right.1)) {
             for (.., version) in tie {
                 ties.push(*version);
             }

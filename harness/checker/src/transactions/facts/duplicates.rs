@@ -64,7 +64,10 @@ impl Facts<'_> {
             return;
         }
         values.entry(op.version).or_default().writes += 1;
-        if let Some(read) = own.read.filter(|_| is_first && outcome == Outcome::Ok) {
+        if let Some(read) = own.read
+            && is_first
+            && outcome == Outcome::Ok
+        {
             values.entry(read.version).or_default().updaters.push(txn);
         }
     }
@@ -73,7 +76,10 @@ impl Facts<'_> {
         let history = self.history;
         let sources = uses.writes + usize::from(history.is_initial(version));
         // A value without a source is reported as such.
-        let Some(&last) = uses.updaters.get(sources).filter(|_| sources > 0) else {
+        if sources == 0 {
+            return;
+        }
+        let Some(&last) = uses.updaters.get(sources) else {
             return;
         };
         let key = history.key_of(version);

@@ -105,8 +105,8 @@ impl<'h> Facts<'h> {
         let committed = writers.iter().filter(|txn| self.is_committed[**txn as usize]).count();
         (writers.len() >= MANY_WRITERS).then(|| {
             let committed = count(committed as u64);
-            let all = many(writers.len(), "writing transaction");
-            format!("nothing was observed: {committed} of {all} committed, and no other transaction read their writes")
+            let total = many(writers.len(), "writing transaction");
+            format!("nothing was observed: {committed} of {total} committed, and no other transaction read their writes")
         })
     }
 
@@ -131,7 +131,11 @@ impl<'h> Facts<'h> {
     pub fn absence(&self, txn: Id, version: Id) -> Option<Id> {
         let mut kinds = self.reads.get(txn).iter().zip(self.kinds(txn)).filter(|(item, _)| item.1 == version);
         let is_absent = |(_, kind): (&Item, &Access)| matches!(kind, Access::Absent(_));
-        kinds.clone().all(is_absent).then(|| kinds.next()?.1.query())?
+        if !kinds.clone().all(is_absent) {
+            return None;
+        }
+        let (_, kind) = kinds.next()?;
+        kind.query()
     }
 
     /// The version of a key after which no read shows an order: the last element that was read, or the initial version.
@@ -225,6 +229,7 @@ impl<'h> Facts<'h> {
         });
     }
 
+    /// Checks the writers of the versions that `reader` has seen, and reports versions that no committed transaction wrote.
     fn observe(&mut self, reader: Id, seen: &[Id]) {
         let history = self.history;
         let mut aborted = None;
@@ -258,8 +263,10 @@ impl<'h> Facts<'h> {
                         format!("{}, but its writer {} was aborted", read(), h.name(writer))
                     });
                 }
+                // A writer with unknown outcome counts as committed once its write has been read.
                 Some(Outcome::Info) => self.is_committed[writer as usize] = true,
                 Some(Outcome::Ok) => {
+                    // The first committed version after an aborted version was built on top of that version.
                     let Some(dirty) = aborted.take() else { continue };
                     self.report(
                         "dirty-update",
@@ -283,6 +290,7 @@ impl<'h> Facts<'h> {
 
     /// The anomalies that need all transactions to be replayed.
     fn check_versions(&mut self) {
+        // Report reads of a version that its own writer has overwritten later (G1b).
         let is_overwritten: Vec<bool> =
             self.versions.iter().map(|known| known.overwritten_by != NONE).collect();
         let is_intermediate = |(_, (_, version)): &(Id, Item)| is_overwritten[*version as usize];
@@ -303,6 +311,9 @@ impl<'h> Facts<'h> {
                 )
             });
         }
+
+        // Follow the parents from each version, and mark the visited versions with the start of the walk. A walk that meets its
+        // own mark has found a cycle.
         let mut walked = vec![NONE; self.versions.len()];
         for start in 0..walked.len() as Id {
             let mut at = start;

@@ -65,6 +65,7 @@ impl<'g> Tangle<'g> {
     /// Returns the edges whose target reaches their source in this view, or enough of them. One pass in topological order
     /// answers that for 128 edges.
     fn closed(&self, edges: impl Iterator<Item = (Id, Id)>) -> Vec<(Id, Id)> {
+        // A path never leads to a component with a higher number, so the other edges cannot be closed.
         let mut edges: Vec<_> =
             edges.filter(|(from, to)| self.component(*to) >= self.component(*from)).collect();
         edges.sort_unstable_by_key(|(_, to)| std::cmp::Reverse(self.component(*to)));
@@ -82,20 +83,23 @@ impl<'g> Tangle<'g> {
             for component in span.clone() {
                 reached[component as usize] = 0;
             }
+
+            // Each edge of the batch has one bit. The bit starts at the target of the edge, and spreads along all paths.
             for (bit, (_, to)) in batch.iter().enumerate() {
                 reached[self.component(*to) as usize] |= 1 << bit;
             }
             for component in span.rev() {
                 let bits = reached[component as usize];
-                let next = members
-                    .get(component)
-                    .iter()
-                    .filter(|_| bits != 0)
-                    .flat_map(|vertex| self.view.hops(*vertex));
-                for next in next.map(|hop| self.component(hop.to)).filter(|next| *next != NONE) {
+                if bits == 0 {
+                    continue;
+                }
+                let hops = members.get(component).iter().flat_map(|vertex| self.view.hops(*vertex));
+                for next in hops.map(|hop| self.component(hop.to)).filter(|next| *next != NONE) {
                     reached[next as usize] |= bits;
                 }
             }
+
+            // An edge lies on a cycle if its bit has arrived at its source.
             closed.extend(
                 batch
                     .iter()
@@ -119,37 +123,38 @@ fn simple(edges: Vec<Edge>) -> Vec<Edge> {
     repeated.map(|part| edges[part].to_vec()).unwrap_or(edges)
 }
 
-/// A few cycles of each class. One with processes or real time is left out if there is one as bad without them.
+/// Returns a few cycles of each class. A cycle that needs process order or real time is left out if an equally bad cycle
+/// exists without that order.
 pub(crate) fn cycles(graph: &Graph) -> Vec<Proof> {
-    let all = Tangle::new(graph, Level::STRICT, |_| true);
-    if all.components.iter().max().is_none_or(|last| last + 1 == all.view.vertices()) {
+    let whole = Tangle::new(graph, Level::STRICT, |_| true);
+    if whole.components.iter().max().is_none_or(|last| last + 1 == whole.view.vertices()) {
         return Vec::new();
     }
     let is_inside: Vec<bool> =
-        (0..all.view.vertices()).map(|node| all.inner(node).next().is_some()).collect();
+        (0..whole.view.vertices()).map(|node| whole.inner(node).next().is_some()).collect();
     let mut found: Vec<Proof> = Vec::new();
     for order in [Order::Any, Order::Session, Order::RealTime] {
         let worst = found.iter().map(|proof| proof.class().0).min();
         let tangle = |base| Tangle::new(graph, Level(base, order), |node| is_inside[node as usize]);
-        let mut new = of_order(tangle, worst);
+        let mut new = find_worse_cycles(tangle, worst);
         new.retain(|proof| worst.is_none_or(|worst| proof.class().0 < worst));
         new.sort_by_cached_key(|proof| {
             (proof.class(), proof.cycle.len(), proof.cycle.iter().map(|edge| edge.from).max())
         });
-        new.dedup_by(|one, other| {
-            one.class() == other.class()
-                && one.cycle.iter().all(|edge| other.cycle.iter().any(|known| known.from == edge.from))
+        new.dedup_by(|proof, other| {
+            proof.class() == other.class()
+                && proof.cycle.iter().all(|edge| other.cycle.iter().any(|known| known.from == edge.from))
         });
         found.extend(
-            new.chunk_by(|one, other| one.class() == other.class())
+            new.chunk_by(|proof, other| proof.class() == other.class())
                 .flat_map(|class| class.iter().take(EXAMPLES).cloned()),
         );
     }
     found
 }
 
-/// Cycles of all shapes that are worse than a known one.
-fn of_order<'g>(tangle: impl Fn(Base) -> Tangle<'g>, known: Option<Shape>) -> Vec<Proof> {
+/// Finds cycles of all shapes that are worse than the shape `known`.
+fn find_worse_cycles<'g>(tangle: impl Fn(Base) -> Tangle<'g>, known: Option<Shape>) -> Vec<Proof> {
     let writes = tangle(Base::ReadUncommitted);
     let dependencies = tangle(Base::ReadCommitted);
     let mut found = writes.through(Kind::Ww, writes.edges(Kind::Ww), false);
@@ -158,12 +163,12 @@ fn of_order<'g>(tangle: impl Fn(Base) -> Tangle<'g>, known: Option<Shape>) -> Ve
         return found;
     }
     let snapshots = tangle(Base::SnapshotIsolation);
-    let all = tangle(Base::Serializable);
-    found.extend(all.through(Kind::Rw, dependencies.closed(snapshots.edges(Kind::Rw)).into_iter(), true));
+    let serial = tangle(Base::Serializable);
+    found.extend(serial.through(Kind::Rw, dependencies.closed(snapshots.edges(Kind::Rw)).into_iter(), true));
     found.extend(snapshots.through(Kind::Rw, snapshots.edges(Kind::Rw), false));
     let needs_adjacent = |(from, to): &(Id, Id)| {
         snapshots.component(snapshots.view.start(*from)) != snapshots.component(snapshots.view.commit(*to))
     };
-    found.extend(all.through(Kind::Rw, all.edges(Kind::Rw).filter(needs_adjacent), false));
+    found.extend(serial.through(Kind::Rw, serial.edges(Kind::Rw).filter(needs_adjacent), false));
     found
 }

@@ -25,7 +25,7 @@ pub(crate) struct Graph {
 pub(crate) struct Edges<'a> {
     facts: &'a Facts<'a>,
     nodes: Id,
-    all: Vec<(Id, u32)>,
+    list: Vec<(Id, u32)>,
 }
 
 impl<'a> Edges<'a> {
@@ -35,7 +35,7 @@ impl<'a> Edges<'a> {
         let mut edges = Self {
             facts,
             nodes: history.count(),
-            all: Vec::with_capacity(history.ops.items() + history.txns.len()),
+            list: Vec::with_capacity(history.ops.items() + history.txns.len()),
         };
         for key in (0..history.keys.len() as Id).filter(|key| facts.is_ordered_list(*key)) {
             let mut last = NONE;
@@ -47,9 +47,7 @@ impl<'a> Edges<'a> {
             }
         }
         for [earlier, later] in facts.successions() {
-            for (earlier, later) in
-                earlier.iter().flat_map(|one| later.iter().map(move |other| (*one, *other)))
-            {
+            for (earlier, later) in earlier.iter().flat_map(|from| later.iter().map(move |to| (*from, *to))) {
                 edges.add(history.writer(earlier), Kind::Ww, history.writer(later));
             }
         }
@@ -64,7 +62,7 @@ impl<'a> Edges<'a> {
 
     pub fn add(&mut self, from: Id, kind: Kind, to: Id) {
         if from != to && from != NONE {
-            push(&mut self.all, (from, to << 3 | kind as u32));
+            push(&mut self.list, (from, to << 3 | kind as u32));
         }
     }
 
@@ -117,7 +115,9 @@ impl<'a> Edges<'a> {
             // Through the junction, a writer would follow itself.
             let writes_too =
                 || versions.binary_search_by_key(&reader, |version| history.writer(*version)).is_ok();
-            if let Some(junction) = junction.filter(|_| !writes_too()) {
+            if let Some(junction) = junction
+                && !writes_too()
+            {
                 self.add(reader, Kind::Rw, junction);
             } else {
                 // A second such writer is a lost update, which rules out all levels that these edges could. If it has read by a
@@ -150,7 +150,9 @@ impl<'a> Edges<'a> {
             {
                 self.add(moment, Kind::Onward, later);
             }
-            if let Some(next) = next.filter(|_| history.txn(txn).outcome == Outcome::Ok) {
+            if let Some(next) = next
+                && history.txn(txn).outcome == Outcome::Ok
+            {
                 self.add(txn, Kind::Realtime, next);
             }
         }
@@ -159,7 +161,7 @@ impl<'a> Edges<'a> {
     pub fn graph(&self) -> Graph {
         Graph {
             txns: self.facts.history.count(),
-            edges: Groups::from_pairs(self.nodes as usize, self.all.iter().copied()),
+            edges: Groups::from_pairs(self.nodes as usize, self.list.iter().copied()),
         }
     }
 }

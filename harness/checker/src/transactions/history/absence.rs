@@ -45,6 +45,8 @@ type Summaries<'a> = HashMap<(Atom, &'a Predicate), Vec<Summary>>;
 /// Adds the writes of these transactions, the rows of all queries, and the reads of absent rows.
 pub(super) fn infer(tables: &mut Tables, writes: &BTreeMap<Id, Vec<Op>>, results: &[Vec<Op>]) {
     let keys = tables.history.keys.len() as Id;
+
+    // Find the version that stands for a missing row of each key. If the key starts as nil, this is its initial version.
     let missing = |key| match tables.history.value(tables.history.key(key).initial).is_null() {
         true => tables.history.key(key).initial,
         false => tables.version(key, Atom::MISSING),
@@ -54,6 +56,8 @@ pub(super) fn infer(tables: &mut Tables, writes: &BTreeMap<Id, Vec<Op>>, results
     let dirty;
     (history.installable, dirty) = sort_versions(history);
     let mut inference = Inference { history, dirty, missing, registers: registers(history), work: 0 };
+
+    // Rebuild the operations of each transaction. A query becomes reads of the rows that it returned and of the absent rows.
     let mut ops = Groups::new();
     let mut ranges = Vec::new();
     let mut summaries = Summaries::default();
@@ -223,7 +227,7 @@ impl<'a> Inference<'a> {
     /// what no committed state has, and the replay reports it.
     fn read(&self, txn: Id, key: Id, query: Id, mut versions: impl Iterator<Item = Id>) -> Op {
         let history = self.history;
-        let kind = Access::of_absent(query);
+        let kind = Access::for_absent_row(query);
         let version = match (versions.next(), versions.next()) {
             (Some(version), None) => version,
             (Some(_), Some(_)) => {

@@ -18,7 +18,7 @@ impl Atom {
     pub const DEAD: Self = Self(FIRST_INTEGER - 2);
 
     /// An integer of at most 18 digits.
-    pub fn of_short(integer: i64) -> Self {
+    pub fn from_short(integer: i64) -> Self {
         Self(integer)
     }
 
@@ -44,7 +44,7 @@ impl Atoms {
         })
     }
 
-    pub fn of_integer(&mut self, integer: i64) -> Atom {
+    pub fn intern_integer(&mut self, integer: i64) -> Atom {
         if integer >= FIRST_INTEGER { Atom(integer) } else { self.intern(&integer.into()) }
     }
 

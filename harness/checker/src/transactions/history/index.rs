@@ -83,11 +83,11 @@ mod tests {
             || (0..).zip(integers().map(|integer| (0, integer)).chain((1..50).map(|scope| (scope, 70_000))));
         let mut index = Index::default();
         for (id, (scope, integer)) in entries() {
-            assert_eq!(index.get(scope, Atom::of_short(integer)), None);
-            index.insert(scope, Atom::of_short(integer), id);
+            assert_eq!(index.get(scope, Atom::from_short(integer)), None);
+            index.insert(scope, Atom::from_short(integer), id);
         }
         assert!(
-            entries().all(|(id, (scope, integer))| index.get(scope, Atom::of_short(integer)) == Some(id))
+            entries().all(|(id, (scope, integer))| index.get(scope, Atom::from_short(integer)) == Some(id))
         );
         assert!(index.scopes[0].small.len() > 600_000 && index.slots <= SLOTS.0 + SLOTS.1 * index.entries);
     }

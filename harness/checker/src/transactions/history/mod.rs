@@ -122,7 +122,7 @@ pub(crate) enum Access {
 
 impl Access {
     /// The read of a row that a query, or with `NONE` a read of its key, did not find.
-    pub fn of_absent(query: Id) -> Self {
+    pub fn for_absent_row(query: Id) -> Self {
         if query == NONE { Self::Read } else { Self::Absent(query) }
     }
 

@@ -45,8 +45,8 @@ impl Rows {
     /// Takes the values of the invocation and the completion of the last transaction, which is an `init`.
     pub fn init(&mut self, history: &mut Transactions, object: Option<&Value>, values: [&Value; 2]) {
         let object = history.atoms.intern(object.unwrap_or(&Value::Null));
-        let all: BTreeMap<_, _> = values.into_iter().filter_map(Value::as_object).flatten().collect();
-        let rows = all.into_iter().map(|(key, value)| (key.as_str().into(), value));
+        let merged: BTreeMap<_, _> = values.into_iter().filter_map(Value::as_object).flatten().collect();
+        let rows = merged.into_iter().map(|(key, value)| (key.as_str().into(), value));
         let rows = self.rows(history, object, true, rows);
         self.inits.push(Init { txn: history.count() - 1, object, rows });
     }
@@ -106,10 +106,16 @@ impl Rows {
             let object = tables.history.atoms.value(name.object);
             let key = tables.history.atoms.value(name.key);
             let scoped = |key: Value| if object.is_null() { key } else { json!([object, key]) };
-            let parsed =
-                key.as_str().filter(|_| name.is_of_map).and_then(|text| serde_json::from_str(text).ok());
+            let parsed = if name.is_of_map {
+                key.as_str().and_then(|text| serde_json::from_str::<Value>(text).ok())
+            } else {
+                None
+            };
             let key = scoped(key);
-            let key = parsed.filter(|_| !tables.has_key(&key)).map_or(key, scoped);
+            let key = match parsed {
+                Some(parsed) if !tables.has_key(&key) => scoped(parsed),
+                _ => key,
+            };
             let key = tables.history.atoms.intern(&key);
             tables.key(key)
         })

@@ -46,7 +46,7 @@ impl Tables {
     /// Does what [`add`](Self::add) does, without looking at a [`Value`].
     pub fn add_integers(&mut self, MicroOp { verb, key: name, operand }: MicroOp<'_>) {
         let verb = Verb::from(verb);
-        let key = self.history.atoms.of_integer(name);
+        let key = self.history.atoms.intern_integer(name);
         let key = self.key(key);
         match operand {
             _ if !self.history.assumptions.initial.is_null() => {
@@ -54,13 +54,13 @@ impl Tables {
             }
             Operand::Nil => self.access(verb, key, Atom::NIL),
             Operand::Integer(value) => {
-                let atom = self.history.atoms.of_integer(value);
+                let atom = self.history.atoms.intern_integer(value);
                 self.access(verb, key, atom);
             }
             Operand::List(elements)
                 if verb == Verb::Read && self.history.are_lists[key as usize] != Some(false) =>
             {
-                self.read_list(key, elements.iter().map(|element| Atom::of_short(*element)))
+                self.read_list(key, elements.iter().map(|element| Atom::from_short(*element)))
             }
             Operand::List(_) => self.add(verb, &name.into(), &operand.to_value()),
         }

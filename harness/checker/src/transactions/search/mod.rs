@@ -98,8 +98,8 @@ pub(crate) fn search(
     };
     let chains_of = |key| {
         // The anti-dependencies in the graph say what follows the part of a list that was read. Without them, a chain must.
-        let root =
-            Some(facts.root(key)).filter(|_| !facts.history.is_list(key) || !view.has_anti_dependencies());
+        let needs_root_chain = !facts.history.is_list(key) || !view.has_anti_dependencies();
+        let root = if needs_root_chain { Some(facts.root(key)) } else { None };
         let is_first = |version: &Id| root.is_none_or(|root| facts.known(root).child != *version);
         let firsts = root.into_iter().chain(unplaced.get(key).iter().copied().filter(is_first));
         firsts.map(|first| Chain::from(facts, first)).collect()
@@ -125,11 +125,11 @@ fn ranks(facts: &Facts<'_>) -> Vec<u32> {
     }
     let is_by_session = !history.has_invocations && history.txns.is_sorted_by_key(|txn| txn.process);
     let rank = |id| {
-        let (done, all) = &mut sessions[history.txn(id).process as usize];
+        let (done, total) = &mut sessions[history.txn(id).process as usize];
         *done += 1;
         match history.txn(id) {
             _ if facts.writes.get(id).is_empty() => 0,
-            _ if is_by_session => Id::MAX / *all * *done,
+            _ if is_by_session => Id::MAX / *total * *done,
             txn if txn.outcome == Outcome::Info => txn.after + 1,
             _ => id + 1,
         }

@@ -54,7 +54,9 @@ fn correct(rng: &mut ChaCha8Rng) -> Vec<Txn> {
             .map(|message| (usize::from(rng.random_bool(0.3)), message, message))
             .collect();
         next += count;
-        log.extend(sent.iter().filter(|_| commits));
+        if commits {
+            log.extend(sent.iter());
+        }
         Txn { polled, sent, has_offsets: outcome == Outcome::Ok || rng.random_bool(0.5), operation }
     };
     (0..5).map(transaction).collect()

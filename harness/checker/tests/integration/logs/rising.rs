@@ -76,9 +76,10 @@ fn history(rng: &mut ChaCha8Rng, object: Object, is_lease: bool) -> Vec<Operatio
         .clone();
         let known = states[rng.random_range(states.len().saturating_sub(2)..states.len())].1;
         let value = rng.random_range(0..2);
+        let token = if value == 0 { known } else { None };
         let (f, input) = match (is_lease, rng.random_range(0..5)) {
-            (true, 0) => ("renew", json!(known.filter(|_| value == 0))),
-            (true, 1) => ("release", json!(known.filter(|_| value == 0))),
+            (true, 0) => ("renew", json!(token)),
+            (true, 1) => ("release", json!(token)),
             (true, _) => ("acquire", Value::Null),
             (false, 0 | 1) => ("read", Value::Null),
             (false, 2) => ("write", json!(value)),

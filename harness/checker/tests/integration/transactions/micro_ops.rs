@@ -13,9 +13,11 @@ use super::differential::histories::{events, mutate, random};
 fn judged(events: &[Event], initial: &Value, mut is_flat: impl FnMut() -> bool) -> Result<Value, EventError> {
     let mut builder = Builder::assuming(Assumptions { initial: initial.clone(), ..Assumptions::default() });
     for event in events.iter().cloned() {
-        match MicroOps::from_json(event.value.to_string().as_bytes()).filter(|_| is_flat()) {
-            Some((ops, _)) => builder.push_micro_ops(Event { value: Value::Null, ..event }, ops)?,
-            None => builder.push(event)?,
+        match MicroOps::from_json(event.value.to_string().as_bytes()) {
+            Some((ops, _)) if is_flat() => {
+                builder.push_micro_ops(Event { value: Value::Null, ..event }, ops)?
+            }
+            _ => builder.push(event)?,
         }
     }
     Ok(json!(Analysis::new(&builder.finish(), Level::STRICT, &Budget::default()).judgement()))

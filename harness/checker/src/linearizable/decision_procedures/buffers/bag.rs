@@ -94,14 +94,14 @@ fn by_rank(history: &BufferHistory<'_>) -> Result<Pairs, Decision> {
 /// The calls of each value; puts are in order of invocation.
 fn value_calls(history: &BufferHistory<'_>) -> Vec<ValueCalls> {
     let mut indices = vec![NO_CALL; history.values()];
-    let mut all: Vec<ValueCalls> = Vec::new();
+    let mut by_value: Vec<ValueCalls> = Vec::new();
     let mut of = |value: ValueId, span: Span, is_put: bool| {
         let index = &mut indices[value.number() as usize];
         if *index == NO_CALL {
-            *index = all.len() as u32;
-            all.push(ValueCalls { value, puts: Vec::new(), takes: Vec::new() });
+            *index = by_value.len() as u32;
+            by_value.push(ValueCalls { value, puts: Vec::new(), takes: Vec::new() });
         }
-        let value_calls = &mut all[*index as usize];
+        let value_calls = &mut by_value[*index as usize];
         if is_put { value_calls.puts.push(span) } else { value_calls.takes.push(span) }
     };
     for value in history.initial {
@@ -115,7 +115,7 @@ fn value_calls(history: &BufferHistory<'_>) -> Vec<ValueCalls> {
             BufferOp::Take(_) | BufferOp::Empty | BufferOp::TakeUnknown => {}
         }
     }
-    all
+    by_value
 }
 
 /// Pairs the calls of one value; returns false if that is impossible.

@@ -114,13 +114,16 @@ impl BufferHistory<'_> {
             BufferOp::Empty | BufferOp::TakeUnknown => None,
         });
         let initial = self.initial.iter().map(|value| value.number());
-        named.chain(initial).max().map_or(0, |most| most as usize + 1)
+        named.chain(initial).max().map_or(0, |highest| highest as usize + 1)
     }
 
     /// The decision that these values and empty takes are illegal, with all takes of unknown values added to the proof.
     pub(super) fn illegal_with_unknown_takes(&self, values: &[ValueId], empties: &[u32]) -> Decision {
-        let unknown = (0u32..).zip(self.calls).filter(|(_, call)| call.op == BufferOp::TakeUnknown);
-        let extra: Vec<u32> = unknown.map(|(at, _)| at).filter(|_| self.initial.is_empty()).collect();
+        let mut extra: Vec<u32> = Vec::new();
+        if self.initial.is_empty() {
+            let unknown = (0u32..).zip(self.calls).filter(|(_, call)| call.op == BufferOp::TakeUnknown);
+            extra.extend(unknown.map(|(at, _)| at));
+        }
         self.illegal(values, &[empties, &extra].concat())
     }
 
@@ -253,7 +256,7 @@ impl<'a> Pairing<'a> {
             pair.is_taken() && (!**has_put || (!self.duplicates && pair.take_by < pair.put_from))
         });
         let first = unfounded.min_by_key(|(pair, _)| pair.take_by).map(|(pair, _)| pair.value);
-        first.or(self.twice_taken.filter(|_| !self.duplicates))
+        if self.duplicates { first } else { first.or(self.twice_taken) }
     }
 
     fn finish(mut self) -> Result<Pairs, Decision> {

@@ -164,16 +164,16 @@ fn order(pairs: &Pairs, moments: &[u64], arrangement: &[u32]) -> Vec<usize> {
 
 /// The verdict if there is no arrangement.
 fn refuse(history: &BufferHistory<'_>, pairs: &Pairs) -> Decision {
-    let Some((one, other)) = inversion(&pairs.pairs) else {
+    let Some((first, second)) = inversion(&pairs.pairs) else {
         return Decision::Abstain("no two values prove the violation");
     };
-    let one = &pairs.pairs[one];
-    let other = &pairs.pairs[other];
+    let first = &pairs.pairs[first];
+    let second = &pairs.pairs[second];
     let is_certain = |pair: &Pair| pair.is_taken() && !pair.is_taken_unknown(pairs);
-    if pairs.crashed_takes && !(is_certain(one) && is_certain(other)) {
+    if pairs.crashed_takes && !(is_certain(first) && is_certain(second)) {
         return Decision::Abstain("a crashed operation may have removed a value");
     }
-    history.illegal(&[one.value, other.value], &[])
+    history.illegal(&[first.value, second.value], &[])
 }
 
 /// Two values that were put in one order and taken in the other; the pair whose failure is visible first.

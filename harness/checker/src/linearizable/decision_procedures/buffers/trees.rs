@@ -26,24 +26,24 @@ impl Greatest {
         let mut left = self.leaves + start;
         let mut right = self.leaves + end.min(self.leaves);
         let mut best = 0;
-        let mut most = 0;
+        let mut maximum = 0;
         while left < right {
             for (take, node) in [(left % 2 == 1, left), (right % 2 == 1, right - 1)] {
-                if take && self.nodes[node] > most {
+                if take && self.nodes[node] > maximum {
                     best = node;
-                    most = self.nodes[node];
+                    maximum = self.nodes[node];
                 }
             }
             left = left.div_ceil(2);
             right /= 2;
         }
-        if most == 0 {
+        if maximum == 0 {
             return None;
         }
         while best < self.leaves {
-            best = if self.nodes[2 * best] == most { 2 * best } else { 2 * best + 1 };
+            best = if self.nodes[2 * best] == maximum { 2 * best } else { 2 * best + 1 };
         }
-        Some((best - self.leaves, most))
+        Some((best - self.leaves, maximum))
     }
 }
 
@@ -51,7 +51,7 @@ impl Greatest {
 pub(super) struct Coverage {
     leaves: usize,
     /// The minimum of the subtree, without what is added to the nodes above.
-    least: Vec<i64>,
+    minima: Vec<i64>,
     added: Vec<i64>,
 }
 
@@ -61,7 +61,7 @@ const STRUCK_OUT: i64 = 1 << 40;
 impl Coverage {
     pub(super) fn new(count: usize) -> Self {
         let leaves = count.next_power_of_two();
-        let mut coverage = Self { leaves, least: vec![0; 2 * leaves], added: vec![0; 2 * leaves] };
+        let mut coverage = Self { leaves, minima: vec![0; 2 * leaves], added: vec![0; 2 * leaves] };
         coverage.add(count, leaves, STRUCK_OUT);
         coverage
     }
@@ -94,7 +94,7 @@ impl Coverage {
     }
 
     fn apply(&mut self, node: usize, change: i64) {
-        self.least[node] += change;
+        self.minima[node] += change;
         self.added[node] += change;
     }
 
@@ -102,7 +102,7 @@ impl Coverage {
     fn gather(&mut self, mut node: usize) {
         while node > 1 {
             node /= 2;
-            self.least[node] = self.least[2 * node].min(self.least[2 * node + 1]) + self.added[node];
+            self.minima[node] = self.minima[2 * node].min(self.minima[2 * node + 1]) + self.added[node];
         }
     }
 
@@ -121,7 +121,7 @@ impl Coverage {
         within: (usize, usize),
         above: i64,
     ) -> Option<usize> {
-        if high <= within.0 || within.1 <= low || self.least[node] + above > 0 {
+        if high <= within.0 || within.1 <= low || self.minima[node] + above > 0 {
             return None;
         }
         if node >= self.leaves {
@@ -177,9 +177,9 @@ mod tests {
             for (at, number) in numbers.iter().enumerate() { greatest.set(at, *number); }
             for start in 0..numbers.len() {
                 for end in start..=numbers.len() {
-                    let most = numbers[start..end].iter().copied().max().filter(|most| *most > 0);
+                    let maximum = numbers[start..end].iter().copied().max().filter(|maximum| *maximum > 0);
                     let found = greatest.greatest(start, end);
-                    prop_assert_eq!(found.map(|(_, number)| number), most);
+                    prop_assert_eq!(found.map(|(_, number)| number), maximum);
                     if let Some((at, number)) = found {
                         prop_assert!(start <= at && at < end && numbers[at] == number);
                     }

@@ -34,7 +34,7 @@ fn follow<M: Model>(
 ) -> Result<Option<Vec<usize>>, Limit> {
     let mut reservation = tracker.reservation();
     reservation.charge(task.calls.len().saturating_mul(BYTES_PER_CALL))?;
-    let ends = task.calls.iter().map(|call| call.complete.filter(|_| is_needed(&call.op)));
+    let ends = task.calls.iter().map(|call| if is_needed(&call.op) { call.complete } else { None });
     let state = task.init.clone();
     let schedule = Schedule::new(ends.collect(), updates);
     let mut pass =

@@ -67,15 +67,17 @@ impl DecisionProcedure<RevisionRegister> for RevisionOrder {
 /// The marks of all completed calls, in order.
 fn marks(calls: &[Call<RevisionOp>]) -> Vec<Mark> {
     let mut marks = Vec::new();
-    for (call, one) in calls.iter().enumerate().filter(|(_, one)| one.complete.is_some()) {
+    for (call, completed) in calls.iter().enumerate().filter(|(_, completed)| completed.complete.is_some()) {
         let mut add = |revision, role, value| marks.push(Mark { revision, role, call, value });
-        if let RevisionOp::Read(found) = one.op {
+        if let RevisionOp::Read(found) = completed.op {
             add(found.map(|(_, revision)| revision), Role::Reads, found.map(|(value, _)| value));
         }
-        if let RevisionOp::Cas(at, ..) = one.op {
+        if let RevisionOp::Cas(at, ..) = completed.op {
             add(at, Role::Replaces, None);
         }
-        if let RevisionOp::Write(value, made @ Some(_)) | RevisionOp::Cas(_, value, made @ Some(_)) = one.op {
+        if let RevisionOp::Write(value, made @ Some(_)) | RevisionOp::Cas(_, value, made @ Some(_)) =
+            completed.op
+        {
             add(made, Role::Makes, Some(value));
         }
     }
@@ -96,7 +98,7 @@ fn contradict(marks: &[Mark], calls: &[Call<RevisionOp>]) -> bool {
         let is_same = first.revision == second.revision;
         let is_versioned_cas = matches!(calls[first.call].op, RevisionOp::Cas(_, _, Some(_)));
         is_same && first.role == second.role && first.role != Role::Reads
-            || is_same && first.value.zip(second.value).is_some_and(|(one, other)| one != other)
+            || is_same && first.value.zip(second.value).is_some_and(|(left, right)| left != right)
             || first.role == Role::Replaces && is_versioned_cas && second.call != first.call
     };
     marks.iter().any(is_too_late) || marks.windows(2).any(clash)
@@ -109,7 +111,7 @@ fn updates(marks: &[Mark]) -> Vec<usize> {
         [marks.first(), replacing].map(|mark| mark.map(|mark| mark.call))
     };
     let mut updates: Vec<usize> =
-        marks.chunk_by(|one, next| one.revision == next.revision).flat_map(of_revision).flatten().collect();
+        marks.chunk_by(|mark, next| mark.revision == next.revision).flat_map(of_revision).flatten().collect();
     updates.dedup();
     updates
 }

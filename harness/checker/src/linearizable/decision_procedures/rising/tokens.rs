@@ -20,8 +20,9 @@ impl DecisionProcedure<Lease> for TokenOrder {
 
     fn decide(&self, model: &Lease, task: &Task<Lease>, tracker: &BudgetTracker) -> Result<Decision, Limit> {
         let calls = &task.calls;
-        let Some(updates) = updates(calls).filter(|_| task.init == LeaseState::default()) else {
-            return Ok(Decision::Abstain("a lease is used whose acquire did not complete"));
+        let updates = match updates(calls) {
+            Some(updates) if task.init == LeaseState::default() => updates,
+            _ => return Ok(Decision::Abstain("a lease is used whose acquire did not complete")),
         };
         if let Some(order) = follow(model, task, &updates, |_| true, tracker)? {
             tracker.advance(task.completed() as u64);
@@ -76,12 +77,15 @@ fn updates(calls: &[Call<LeaseOp>]) -> Option<Vec<usize>> {
             }
             (LeaseOp::Renew(name) | LeaseOp::Release(name) | LeaseOp::Expired(name), Some(_)) => {
                 let token = match name {
-                    LeaseName::Token(token) => (!uncertain.contains(&token)).then_some(token.number)?,
+                    LeaseName::Token(token) if uncertain.contains(&token) => return None,
+                    LeaseName::Token(token) => token.number,
+                    LeaseName::Process(process) if has_crashed.contains(&process) => return None,
                     // A process that has acquired nothing fails wherever it is placed.
-                    LeaseName::Process(process) => (!has_crashed.contains(&process))
-                        .then(|| last_tokens.get(&process).copied().unwrap_or(0))?,
+                    LeaseName::Process(process) => last_tokens.get(&process).copied().unwrap_or(0),
                 };
-                updates.extend(matches!(call.op, LeaseOp::Release(_)).then_some((token, true, at)));
+                if matches!(call.op, LeaseOp::Release(_)) {
+                    updates.push((token, true, at));
+                }
             }
             _ => {}
         }

@@ -37,18 +37,21 @@ impl Bounds {
         loop {
             let below: Limit = limits[level - 1];
             let late = |refusal: &&Span| refusal.from > below.time;
-            let refused = levels.all[level - 1].refused.iter().filter(late);
+            let refused = levels.by_number[level - 1].refused.iter().filter(late);
             let limit = refused.fold(Limit::NONE, |limit, refusal| limit.sooner(refusal, true));
-            if level == levels.all.len() {
+            if level == levels.by_number.len() {
                 // There is another level above the highest one only if a refused call needs it.
                 if limit.by.is_none() {
                     break;
                 }
                 levels.grow();
             }
-            let one = &levels.all[level];
-            let limit =
-                one.writer.iter().chain(&one.reads).fold(limit, |limit, span| limit.sooner(span, false));
+            let current = &levels.by_number[level];
+            let limit = current
+                .writer
+                .iter()
+                .chain(&current.reads)
+                .fold(limit, |limit, span| limit.sooner(span, false));
             limits.push(limit);
             level += 1;
         }
@@ -82,8 +85,8 @@ fn ordered(levels: &Levels, limits: &[Limit]) -> Result<Bounds, Stop> {
 
 /// The call that determines the earliest begin of a level: its writer, or a read of the level below.
 fn first(levels: &Levels, level: usize) -> Option<Span> {
-    let below: &Level = &levels.all[level - 1];
-    below.reads.iter().chain(&levels.all[level].writer).max_by_key(|span| span.from).copied()
+    let below: &Level = &levels.by_number[level - 1];
+    below.reads.iter().chain(&levels.by_number[level].writer).max_by_key(|span| span.from).copied()
 }
 
 /// The calls that determine the latest time of a level, and the call that requires a later begin.

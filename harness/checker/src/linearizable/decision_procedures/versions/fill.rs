@@ -36,11 +36,11 @@ pub(super) fn fill(levels: &Levels, bounds: &Bounds) -> Result<Vec<usize>, Stop>
     for (value, write) in &levels.free {
         equal.entry(*value).or_default().writes.push(write);
     }
-    let mut writers: Vec<Option<usize>> = vec![None; levels.all.len()];
-    for (level, one) in levels.all.iter().enumerate().skip(1) {
+    let mut writers: Vec<Option<usize>> = vec![None; levels.by_number.len()];
+    for (level, current) in levels.by_number.iter().enumerate().skip(1) {
         let latest = bounds.latest[level];
-        let certain = one.writer.map(|writer| writer.call).or_else(|| bound(one, latest));
-        writers[level] = match (certain, one.value) {
+        let certain = current.writer.map(|writer| writer.call).or_else(|| bound(current, latest));
+        writers[level] = match (certain, current.value) {
             (Some(call), _) => Some(call),
             (None, None) => None,
             (None, Some((value, _))) => {
@@ -60,15 +60,15 @@ pub(super) fn fill(levels: &Levels, bounds: &Bounds) -> Result<Vec<usize>, Stop>
 }
 
 /// A crashed cas that can write this level.
-fn bound(one: &Level, latest: u64) -> Option<usize> {
+fn bound(level: &Level, latest: u64) -> Option<usize> {
     let fits = |(value, span): &&(ValueId, Span)| {
-        span.from <= latest && one.value.is_none_or(|(held, _)| held == *value)
+        span.from <= latest && level.value.is_none_or(|(held, _)| held == *value)
     };
-    one.bound.iter().find(fits).map(|(_, span)| span.call)
+    level.bound.iter().find(fits).map(|(_, span)| span.call)
 }
 
 /// Nobody wrote some level. All observations are part of the proof.
 fn vacant(levels: &Levels) -> Stop {
-    let seen = levels.all.iter().flat_map(|one| one.reads.iter().chain(&one.refused));
+    let seen = levels.by_number.iter().flat_map(|level| level.reads.iter().chain(&level.refused));
     Stop::Illegal(seen.chain(&levels.refused_elsewhere).map(|span| span.call).collect())
 }

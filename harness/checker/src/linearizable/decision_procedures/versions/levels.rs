@@ -48,7 +48,7 @@ pub(super) struct Level {
 /// All levels, from the initial one to the highest one that is certainly reached.
 #[derive(Debug)]
 pub(super) struct Levels {
-    pub(super) all: Vec<Level>,
+    pub(super) by_number: Vec<Level>,
     /// The crashed writes, which can create any level, in order of invocation.
     pub(super) free: Vec<(ValueId, Span)>,
     /// The cas operations that were refused at versions that the register never had.
@@ -129,9 +129,9 @@ impl Levels {
         if count > writes {
             return Err(Stop::Illegal(highest.1.into_iter().collect()));
         }
-        let mut all = vec![Level::default(); count + 1];
-        all[0].value = task.init.map(|(value, _)| (value, usize::MAX));
-        Ok(Self { all, free: Vec::new(), refused_elsewhere: Vec::new(), above: BTreeMap::new() })
+        let mut by_number = vec![Level::default(); count + 1];
+        by_number[0].value = task.init.map(|(value, _)| (value, usize::MAX));
+        Ok(Self { by_number, free: Vec::new(), refused_elsewhere: Vec::new(), above: BTreeMap::new() })
     }
 
     fn add(&mut self, at: usize, call: &Call<VersionedOp>, base: u64) -> Result<(), Stop> {
@@ -150,8 +150,8 @@ impl Levels {
             Err(()) => None,
         };
         match (call.op, level, completed) {
-            (VersionedOp::Refused(_), Some(level), true) => match self.all.get_mut(level) {
-                Some(one) => one.refused.push(span),
+            (VersionedOp::Refused(_), Some(level), true) => match self.by_number.get_mut(level) {
+                Some(entry) => entry.refused.push(span),
                 None => self.above.entry(level).or_default().push(Above::Refused(span)),
             },
             (VersionedOp::Refused(_), None, true) => self.refused_elsewhere.push(span),
@@ -174,40 +174,40 @@ impl Levels {
 
     fn read(&mut self, level: usize, found: Option<ValueId>, span: Span) -> Result<(), Stop> {
         // Completed calls name no level above the highest one.
-        let Some(one) = self.all.get_mut(level) else { return Ok(()) };
-        one.reads.push(span);
+        let Some(entry) = self.by_number.get_mut(level) else { return Ok(()) };
+        entry.reads.push(span);
         match found {
-            Some(value) => one.holds(value, span.call),
+            Some(value) => entry.holds(value, span.call),
             None => Ok(()),
         }
     }
 
     fn write(&mut self, level: usize, value: ValueId, span: Span, completed: bool) -> Result<(), Stop> {
-        let Some(one) = self.all.get_mut(level) else {
+        let Some(entry) = self.by_number.get_mut(level) else {
             self.above.entry(level).or_default().push(Above::Bound(value, span));
             return Ok(());
         };
         if !completed {
-            one.bound.push((value, span));
+            entry.bound.push((value, span));
             return Ok(());
         }
-        if let Some(other) = one.writer.replace(span) {
+        if let Some(other) = entry.writer.replace(span) {
             return Err(Stop::Illegal(vec![other.call, span.call]));
         }
-        one.holds(value, span.call)
+        entry.holds(value, span.call)
     }
 
     /// Adds a level above the highest one, with the calls that name it.
     pub(super) fn grow(&mut self) {
-        let level = self.all.len();
-        let mut one = Level::default();
+        let level = self.by_number.len();
+        let mut entry = Level::default();
         for above in self.above.remove(&level).unwrap_or_default() {
             match above {
-                Above::Bound(value, span) => one.bound.push((value, span)),
-                Above::Refused(span) => one.refused.push(span),
+                Above::Bound(value, span) => entry.bound.push((value, span)),
+                Above::Refused(span) => entry.refused.push(span),
             }
         }
-        self.all.push(one);
+        self.by_number.push(entry);
     }
 
     /// Collects the cas operations that were refused above the highest level.

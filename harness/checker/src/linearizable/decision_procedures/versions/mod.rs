@@ -70,13 +70,13 @@ fn arrange(task: &Task<VersionedRegister>) -> Result<Vec<usize>, Stop> {
 
 /// All calls in order. Each level begins at its latest time, followed by the calls that observe it.
 fn order(levels: &Levels, bounds: &Bounds, writers: &[usize]) -> Vec<usize> {
-    let mut seen: Vec<Vec<(u64, usize)>> = vec![Vec::new(); levels.all.len()];
-    for (level, one) in levels.all.iter().enumerate() {
-        seen[level].extend(one.reads.iter().map(|read| (read.from, read.call)));
-        for refusal in &one.refused {
+    let mut seen: Vec<Vec<(u64, usize)>> = vec![Vec::new(); levels.by_number.len()];
+    for (level, current) in levels.by_number.iter().enumerate() {
+        seen[level].extend(current.reads.iter().map(|read| (read.from, read.call)));
+        for refusal in &current.refused {
             let at = bounds.level_at(refusal.from);
             // It was invoked during this level, so the next level began before its completion.
-            let at = if at == level { (at + 1).min(levels.all.len() - 1) } else { at };
+            let at = if at == level { (at + 1).min(levels.by_number.len() - 1) } else { at };
             seen[at].push((refusal.from, refusal.call));
         }
     }

@@ -98,6 +98,7 @@ impl Clusters {
                     clusters.cas.push((from, to & !WRITES));
                     to
                 }
+                // The remaining operations change nothing, so they can be ignored if they never completed.
                 _ if end == NEVER => NONE,
                 RegisterOp::Read(value) | RegisterOp::Cas(value, _) => {
                     clusters.add(value, begin, end, reservation)?

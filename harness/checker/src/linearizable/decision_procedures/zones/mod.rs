@@ -74,7 +74,7 @@ impl DecisionProcedure<Register> for Zones {
         let mut order = clusters.order(placed as usize, &mut reservation)?;
         if clusters.refused > 0 {
             match refused::insert(&task.calls, clock, &clusters, &order, &mut reservation)? {
-                Some(all) => order = all,
+                Some(full_order) => order = full_order,
                 None => {
                     return Ok(Decision::Abstain("no order that was tried has room for a refused cas"));
                 }
@@ -149,11 +149,11 @@ struct Blocks(Vec<u32>);
 impl Blocks {
     fn swept(
         zones: impl Iterator<Item = Zone>,
-        most: usize,
+        max_len: usize,
         reservation: &mut MemoryReservation<'_>,
     ) -> Result<Result<Self, Conflict>, Limit> {
-        reservation.charge(most * size_of::<u32>())?;
-        let mut heads = Vec::with_capacity(most);
+        reservation.charge(max_len * size_of::<u32>())?;
+        let mut heads = Vec::with_capacity(max_len);
         Ok(match sweep(zones, |head| heads.push(head)) {
             Some(conflict) => Err(conflict),
             None => Ok(Self(heads)),

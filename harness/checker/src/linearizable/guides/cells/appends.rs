@@ -57,8 +57,11 @@ impl Search<'_> {
                 self.plan(observer, Means { held: after, without: Some(call), ..before }, appends)
             {
                 // Observers compete for calls. So if the search is stuck, it also tries to build a string while that is cheaper.
-                (self.waiting.len() == 1 && self.order.is_invoked(observer) && self.deviates())
-                    .then_some(())?;
+                let may_build_now =
+                    self.waiting.len() == 1 && self.order.is_invoked(observer) && self.deviates();
+                if !may_build_now {
+                    return None;
+                }
                 let now = self.plan(observer, before, appends)?;
                 let is_cheaper = now.iter().filter(|other| **other != call).count() < later.len();
                 let is_ready = now.iter().all(|other| self.order.is_invoked(*other));

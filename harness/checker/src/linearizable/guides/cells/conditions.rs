@@ -51,7 +51,10 @@ impl Latest {
 /// explains any one return of its value, but not two.
 pub(super) fn too_few_sources(cells: &Cells) -> Option<u64> {
     let windows = windows(cells);
-    windows.chunk_by(|one, next| one.value == next.value).filter_map(|same| unmatched(cells, same)).min()
+    windows
+        .chunk_by(|window, next| window.value == next.value)
+        .filter_map(|same| unmatched(cells, same))
+        .min()
 }
 
 /// The windows of all observers, sorted by value and then by end. With unique values, a list for each would take more memory.
@@ -65,7 +68,8 @@ fn windows(cells: &Cells) -> Vec<Window> {
             let produced = earlier.op.produces();
             for value in if produced.is_some() { produced.as_slice() } else { earlier.op.needs() } {
                 // A value is not held before its first source is invoked.
-                let source = cells.sources[*value as usize].first().filter(|_| !cells.is_initial(*value));
+                let source =
+                    if cells.is_initial(*value) { None } else { cells.sources[*value as usize].first() };
                 let time = source.map(|at| cells.calls[*at].invoke).max(Some(earlier.invoke));
                 latest[cells.cell(*value)].note(time, *value);
             }

@@ -12,7 +12,7 @@ mod set;
 
 use foldhash::HashMap;
 use lists::Lists;
-pub(crate) use set::of_set;
+pub(crate) use set::set_guide;
 
 use super::{Guide, Guided, reserve};
 use crate::linearizable::partition::sorted_by;
@@ -112,7 +112,7 @@ pub(super) fn order_with_appends(
 }
 
 /// The guide for a register.
-pub(crate) fn of_register(
+pub(crate) fn register_guide(
     task: &Task<Register>,
     reservation: &mut MemoryReservation<'_>,
 ) -> Result<Box<dyn Guide>, Limit> {

@@ -165,12 +165,14 @@ impl<'a> Search<'a> {
         self.order.is_placed(call)
     }
 
-    /// Places the call, or one that must come before it.
+    /// Places the call, or another call that must come before it.
     fn approach(&mut self, call: usize) -> bool {
         self.tries += 1;
         self.order.steps += 4 + self.order.pending().len() / 4;
         let access = &self.cells.calls[call].op;
-        if let Some(appends) = self.appends.filter(|_| !matches!(access, Access::Differs(_))) {
+        if let Some(appends) = self.appends
+            && !matches!(access, Access::Differs(_))
+        {
             return self.approach_string(call, appends);
         }
         if let Some(value) = self.order.unmet(call) {

@@ -14,7 +14,7 @@ fn value(element: ValueId, is_present: bool) -> u32 {
 }
 
 /// The guide for a set.
-pub(crate) fn of_set(
+pub(crate) fn set_guide(
     task: &Task<Set>,
     reservation: &mut MemoryReservation<'_>,
 ) -> Result<Box<dyn Guide>, Limit> {

@@ -17,7 +17,7 @@ use crate::linearizable::{Call, Limit, MemoryReservation, Task};
 use crate::models::{Kv, Text};
 
 /// The guide for one key.
-pub(crate) fn of_kv(
+pub(crate) fn kv_guide(
     task: &Task<Kv>,
     reservation: &mut MemoryReservation<'_>,
 ) -> Result<Box<dyn Guide>, Limit> {

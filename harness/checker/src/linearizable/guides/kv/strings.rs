@@ -60,7 +60,7 @@ impl Name {
 impl PartialEq for Name {
     fn eq(&self, other: &Self) -> bool {
         match (self, other) {
-            (Self::Other(one), Self::Other(other)) => one == other,
+            (Self::Other(left), Self::Other(right)) => left == right,
             (Self::Prefix(..), Self::Prefix(..)) => self.bytes() == other.bytes(),
             _ => false,
         }
@@ -164,7 +164,9 @@ impl Strings {
     fn find_ways(&mut self, lengths: &BTreeSet<usize>) -> Option<()> {
         let mut open = Vec::from_iter((0..self.states.len()).filter(|at| self.states[*at].is_observed));
         while let Some(at) = open.pop() {
-            (self.states.len() <= MAX_STATES_PER_CALL * (self.calls.len() + 1)).then_some(())?;
+            if self.states.len() > MAX_STATES_PER_CALL * (self.calls.len() + 1) {
+                return None;
+            }
             let Name::Prefix(text, end) = self.states[at].name.clone() else { continue };
             for start in lengths.iter().map_while(|length| end.checked_sub(*length)) {
                 let Some(&piece) = self.piece_numbers.get(&text.as_bytes()[start..end]) else { continue };

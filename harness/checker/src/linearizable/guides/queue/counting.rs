@@ -38,8 +38,8 @@ fn sorted(spans: Vec<&Span>, time: fn(&Span) -> u64) -> impl Iterator<Item = &Sp
 
 /// The first completion of a take at which the numbers do not fit.
 pub(super) fn contradiction(queue: &Queue) -> Option<u64> {
-    let all = queue.puts.iter().chain(&queue.takes).chain(queue.crashed.iter().flatten());
-    let (puts, takes): (Vec<&Span>, Vec<&Span>) = all.partition(|span| matches!(span.op, BufferOp::Put(_)));
+    let spans = queue.puts.iter().chain(&queue.takes).chain(queue.crashed.iter().flatten());
+    let (puts, takes): (Vec<&Span>, Vec<&Span>) = spans.partition(|span| matches!(span.op, BufferOp::Put(_)));
     // For each value the invocations of its puts, the first one last.
     let mut invocations = vec![Vec::new(); queue.values];
     for put in sorted(puts, |put| u64::MAX - put.from) {

@@ -54,7 +54,7 @@ struct Queue {
 }
 
 /// The guide for a FIFO queue.
-pub(crate) fn of_queue(
+pub(crate) fn queue_guide(
     task: &Task<FifoQueue>,
     reservation: &mut MemoryReservation<'_>,
 ) -> Result<Box<dyn Guide>, Limit> {

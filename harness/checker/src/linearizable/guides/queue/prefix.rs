@@ -206,7 +206,7 @@ impl<'a> Successors<'a> {
         let put_deadline = prefix.puts.deadline(&self.queue.puts);
         let empties = prefix.takes.spans(&queue.takes).filter(|(_, take)| take.op == BufferOp::Empty);
         let next_empty =
-            empties.fold(self.next_empty[prefix.takes.next as usize], |first, it| first.min(it.1.from));
+            empties.fold(self.next_empty[prefix.takes.next as usize], |first, empty| first.min(empty.1.from));
         for (at, take) in prefix.takes.spans(&queue.takes) {
             let BufferOp::Take(value) = take.op else { continue };
             let choice = self.choice(take);

@@ -55,7 +55,10 @@ impl Checker for EtcdRequests {
         if !requests.answered.iter().any(|answered| answered.revision > 1) {
             findings.unknown("nothing", || "no response shows a change of the store");
         }
-        let shown = requests.answered.iter().map(|one| Shown { revision: one.revision, by: one.operation });
+        let shown = requests
+            .answered
+            .iter()
+            .map(|request| Shown { revision: request.revision, by: request.operation });
         let floors = Floors::new(shown.collect());
         for answered in &requests.answered {
             check_real_time(answered, &floors, &mut findings);

@@ -93,7 +93,7 @@ impl<'a> Replay<'a> {
             return Err(Stop::Violation("wrong-response", why));
         }
         order.sort_by_key(|answered| (answered.seen_revision, !answered.is_change));
-        for group in order.chunk_by(|one, next| one.seen_revision == next.seen_revision) {
+        for group in order.chunk_by(|request, next| request.seen_revision == next.seen_revision) {
             self.tracker.check_time()?;
             self.advance_to(group)?;
             for answered in group {
@@ -106,7 +106,8 @@ impl<'a> Replay<'a> {
     /// Makes the revisions that no response claims, up to that of a group of responses. A change comes first in its group.
     fn advance_to(&mut self, group: &[&'a Answered<'a>]) -> Result<(), Stop> {
         let first = group[0];
-        let is_start = self.revision == 1 && self.requests.answered.iter().all(|one| one.seen_revision > 1);
+        let is_start =
+            self.revision == 1 && self.requests.answered.iter().all(|request| request.seen_revision > 1);
         while self.revision < first.seen_revision - u64::from(first.is_change) {
             self.revision += 1;
             self.states = self.guess_change(group)?;

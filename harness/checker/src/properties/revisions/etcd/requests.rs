@@ -122,13 +122,13 @@ impl<'a> Answered<'a> {
 
     /// The keys that the response shows, each with its value if that was asked for.
     pub fn found(&self) -> Vec<(&KeyValue, Option<&Content>)> {
-        let mut all = Vec::new();
+        let mut pairs = Vec::new();
         for (step, result) in steps(&self.request, &self.response).iter().zip(&self.response.results) {
             for found in &result.found {
-                all.push((found, (!step.range.keys_only).then_some(&found.value)));
+                pairs.push((found, (!step.range.keys_only).then_some(&found.value)));
             }
         }
-        all
+        pairs
     }
 }
 

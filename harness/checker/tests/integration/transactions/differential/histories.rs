@@ -48,8 +48,9 @@ impl Txn {
     }
 
     pub fn reads(&self) -> impl Iterator<Item = (u64, &[u64])> {
-        let ops = self.ops.iter().filter(|_| self.outcome == EventType::Ok);
-        ops.filter_map(|op| if let Op::Read(key, seen) = op { Some((*key, seen.as_slice())) } else { None })
+        let ops = if self.outcome == EventType::Ok { &self.ops[..] } else { &[] };
+        ops.iter()
+            .filter_map(|op| if let Op::Read(key, seen) = op { Some((*key, seen.as_slice())) } else { None })
     }
 }
 
@@ -66,7 +67,8 @@ pub fn events(txns: &[Txn]) -> Vec<Event> {
 /// The events of transactions, each with the micro-operations that are given for its position.
 pub fn events_with(txns: &[Txn], ops: impl Fn(usize) -> Vec<Value>) -> Vec<Event> {
     let event = |at: usize, time, kind| {
-        let commit = txns[at].timestamp.filter(|_| kind != EventType::Invoke).map(|at| json!(["commit", at]));
+        let commit =
+            if kind == EventType::Invoke { None } else { txns[at].timestamp.map(|at| json!(["commit", at])) };
         let value = ops(at).into_iter().chain(commit).collect();
         Event::new(time, time, Process::Client(txns[at].process), kind, "txn".into(), value)
     };
@@ -120,9 +122,11 @@ fn fill(txns: &mut [Txn], position: usize, visit: &mut dyn FnMut(&[Txn])) {
     let Some(Op::Read(key, seen)) = txns[position / 2].ops.get(position % 2).cloned() else { return };
     let values: Vec<u64> =
         txns.iter().flat_map(|txn| txn.written(key)).filter(|value| !seen.contains(value)).collect();
-    for value in values.into_iter().filter(|_| is_list(key) || seen.is_empty()) {
-        txns[position / 2].ops[position % 2] = Op::Read(key, [seen.as_slice(), &[value]].concat());
-        fill(txns, position, visit);
+    if is_list(key) || seen.is_empty() {
+        for value in values {
+            txns[position / 2].ops[position % 2] = Op::Read(key, [seen.as_slice(), &[value]].concat());
+            fill(txns, position, visit);
+        }
     }
     txns[position / 2].ops[position % 2] = Op::Read(key, seen);
 }

@@ -125,7 +125,10 @@ impl Execution<'_> {
         let mut reads = Vec::new();
         let mut sees_own = true;
         let mut foresees = false;
-        for (at, op) in ops.iter().enumerate().filter(|_| self.all[txn].outcome == EventType::Ok) {
+        for (at, op) in ops.iter().enumerate() {
+            if self.all[txn].outcome != EventType::Ok {
+                break;
+            }
             let Op::Read(key, seen) = op else { continue };
             let own: Vec<u64> = ops[..at].iter().filter_map(|op| op.value_for(*key)).collect();
             match seen.strip_suffix(own.as_slice()).map(|others| others.last().copied()) {
