@@ -31,7 +31,10 @@ impl AssertionLog {
     /// Writes assertions with one system call, so that they survive a crash of the process. After an error no more are
     /// written, because the node itself does not depend on them.
     pub(crate) fn write(&mut self, asserted: Vec<Asserted>) {
-        let Some(file) = self.0.as_mut().filter(|_| !asserted.is_empty()) else { return };
+        if asserted.is_empty() {
+            return;
+        }
+        let Some(file) = self.0.as_mut() else { return };
         let mut bytes = Vec::new();
         for antithesis_assert in asserted {
             let time = antithesis_assert.assertion().is_violated().then(std::time::SystemTime::now);

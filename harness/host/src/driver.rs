@@ -110,16 +110,21 @@ impl<D: Disk, O: FnMut(Vec<Outbound>) -> Result<(), HostError>> Driver<D, O> {
         outlet: O,
     ) -> Result<Self, HostError> {
         let (storage, recovered) = Storage::open(disk, |json| program.read_record(json))?;
+
+        // The environment must be complete before the node starts, because the start may already make assertions.
         let mut env = Env::new(seed);
         env.set_now(clock.now());
         let assertions = AssertionLog::open(program.points());
         if assertions.is_open() {
             env.record_assertions();
         }
+
+        // Start the node from the recovered state. Its effects are only collected for now.
         let mut effects = Effects::new();
         let process = program
             .start(config, &recovered, &mut env, &mut effects)
             .map_err(|source| HostError::Start { node: config.id, source })?;
+
         let immediate = Vec::new();
         let held = Vec::new();
         let id = config.id;
@@ -142,6 +147,8 @@ impl<D: Disk, O: FnMut(Vec<Outbound>) -> Result<(), HostError>> Driver<D, O> {
             immediate,
             held,
         };
+
+        // Carry out the effects of the start before the node gets its first input.
         driver.accept_effects()?;
         driver.flush()?;
         Ok(driver)

@@ -91,9 +91,12 @@ impl Faults {
         if self.file.is_none() { rest } else { scaled(rest, MILLION as u64, self.rate).min(INTERVAL) }
     }
 
-    /// Reads the file, if that is due.
+    /// Reads the file of faults again, unless the last read was less than `INTERVAL` ago.
     pub(crate) fn update(&mut self, now: Time) {
-        let Some(file) = self.file.clone().filter(|_| now >= self.next_read) else { return };
+        if now < self.next_read {
+            return;
+        }
+        let Some(file) = self.file.clone() else { return };
         self.next_read = now + INTERVAL;
         let ordered: BTreeMap<u64, HostFault> =
             fs::read(&file).ok().and_then(|bytes| serde_json::from_slice(&bytes).ok()).unwrap_or_default();

@@ -54,8 +54,10 @@ impl HttpClient {
 /// Sends one call over a new connection. `sent` is set before the first byte is written.
 async fn send(url: &str, body: &Value, sent: &Cell<bool>) -> Result<u16, String> {
     let uri: Uri = url.parse().map_err(|error| format!("{url:?} is not a URL: {error}"))?;
-    let authority = uri.authority().filter(|_| uri.scheme_str() == Some("http"));
-    let authority = authority.ok_or_else(|| format!("expected http://HOST/PATH, found {url:?}"))?;
+    let authority = match uri.authority() {
+        Some(authority) if uri.scheme_str() == Some("http") => authority,
+        _ => return Err(format!("expected http://HOST/PATH, found {url:?}")),
+    };
     let address = (authority.host().trim_matches(['[', ']']), authority.port_u16().unwrap_or(80));
     let stream = TcpStream::connect(address).await.map_err(|error| format!("{authority}: {error}"))?;
     let failed = |error: hyper::Error| format!("{authority}: {error}");

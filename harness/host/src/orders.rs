@@ -26,7 +26,9 @@ impl Orders {
     }
 
     pub(crate) fn current(&mut self, now: Time) -> Option<Order> {
-        if let Some(file) = self.file.as_ref().filter(|_| now >= self.next_read) {
+        if let Some(file) = &self.file
+            && now >= self.next_read
+        {
             self.next_read = now + INTERVAL;
             self.current = fs::read(file).ok().and_then(|bytes| serde_json::from_slice(&bytes).ok());
         }

@@ -196,7 +196,10 @@ impl Asserted {
     /// The facts and the [rule](crate::InvariantInfo::rule) of an invariant that the node has
     /// [violated](crate::Env::violated). The name of the invariant is the message.
     pub fn violation(&self) -> Option<(&str, Option<&str>)> {
-        let facts = self.details.get(VIOLATION)?.as_str().filter(|_| self.assertion().is_violated())?;
+        let facts = self.details.get(VIOLATION)?.as_str()?;
+        if !self.assertion().is_violated() {
+            return None;
+        }
         Some((facts, self.details.get(RULE).and_then(Value::as_str)))
     }
 

@@ -52,28 +52,28 @@ impl OptionInfo {
     ) -> Result<u64, StartError> {
         self.text(options).parse().ok().filter(|number| bounds.contains(number)).ok_or_else(|| {
             let mut expected = "a whole number".to_owned();
-            if let Bound::Included(least) = bounds.start_bound() {
-                expected += &format!(" from {least}");
+            if let Bound::Included(min) = bounds.start_bound() {
+                expected += &format!(" from {min}");
             }
-            if let Bound::Included(most) = bounds.end_bound() {
-                expected += &format!(" to {most}");
+            if let Bound::Included(max) = bounds.end_bound() {
+                expected += &format!(" to {max}");
             }
             self.refuse(options, &expected)
         })
     }
 
-    /// The value of an option that takes one of several names: the element of `all` with that name.
+    /// The value of an option that takes one of several names: the element of `choices` with that name.
     ///
     /// # Errors
     /// Fails if no element has that name. The message names the option and what was expected.
     pub fn read_name<T: Copy>(
         &self,
         options: &BTreeMap<String, String>,
-        all: &[T],
+        choices: &[T],
         name: impl Fn(T) -> &'static str,
     ) -> Result<T, StartError> {
         let text = self.text(options);
-        all.iter().copied().find(|value| name(*value) == text).ok_or_else(|| {
+        choices.iter().copied().find(|value| name(*value) == text).ok_or_else(|| {
             let (last, others) = self.values.split_last().unwrap_or((&"nothing", &[]));
             self.refuse(options, &format!("{} or {last}", others.join(", ")))
         })
@@ -242,7 +242,7 @@ macro_rules! joined {
 /// Concatenates lists at compile time, for [`joined!`](crate::joined). `first` must not be empty, and `N` must be the
 /// total length.
 pub const fn concat<T: Copy, const N: usize>(first: &[T], others: &[&[T]]) -> [T; N] {
-    let mut all = [first[0]; N];
+    let mut joined = [first[0]; N];
     let mut list = first;
     let mut next = 0;
     let mut index = 0;
@@ -254,11 +254,11 @@ pub const fn concat<T: Copy, const N: usize>(first: &[T], others: &[&[T]]) -> [T
             from = 0;
             continue;
         }
-        all[index] = list[from];
+        joined[index] = list[from];
         index = index + 1;
         from = from + 1;
     }
-    all
+    joined
 }
 
 #[cfg(test)]

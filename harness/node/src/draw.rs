@@ -30,25 +30,25 @@ impl OptionInfo {
         }
     }
 
-    /// Why the option cannot be drawn like this.
+    /// Returns the reason why `draw` is not valid for this option, or `None` if it is valid.
     fn why_not(&self, draw: Draw) -> Option<String> {
-        let (least, most, widest) = match draw {
+        let (min, max, widest) = match draw {
             Draw::OneOf([]) => return Some("expected at least one value to draw, found none".to_owned()),
             Draw::OneOf(values) => {
                 let wrong = values.iter().find(|value| !self.takes(value))?;
                 return Some(format!("{wrong:?} is drawn, but is not a value of this option"));
             }
-            Draw::Uniform(least, most) => (least, most, WIDEST_UNIFORM),
-            Draw::LogUniform(least, most) => (least, most, WIDEST_LOG),
+            Draw::Uniform(min, max) => (min, max, WIDEST_UNIFORM),
+            Draw::LogUniform(min, max) => (min, max, WIDEST_LOG),
         };
-        let range = format!("the range from {least} to {most}");
+        let range = format!("the range from {min} to {max}");
         if !self.values.is_empty() {
             return Some(format!("expected some of {} to draw, found {range}", self.values.join(", ")));
         }
         match draw {
-            _ if least >= most => Some(format!("{range} is empty")),
+            _ if min >= max => Some(format!("{range} is empty")),
             Draw::LogUniform(0, _) => Some(format!("{range} cannot be logarithmic, because it begins at 0")),
-            _ if most / least.max(1) > widest => Some(format!("{range} is too wide to be drawn from")),
+            _ if max / min.max(1) > widest => Some(format!("{range} is too wide to be drawn from")),
             _ => None,
         }
     }

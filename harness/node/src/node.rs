@@ -170,12 +170,16 @@ pub trait Node: Sized + Debug + 'static {
     }
 }
 
-/// For [`Node::check_size`]: checks that a cluster has at least this number of nodes.
+/// For [`Node::check_size`]: checks that a cluster has at least `min_nodes` nodes.
 ///
 /// # Errors
-/// Fails if `nodes` is less than `least`. The message ends with the reason `why`.
-pub fn at_least(least: u16, nodes: u16, why: &str) -> Result<(), String> {
-    if nodes < least { Err(format!("expected at least {least} nodes, found {nodes}: {why}")) } else { Ok(()) }
+/// Fails if `nodes` is less than `min_nodes`. The message ends with the reason `why`.
+pub fn at_least(min_nodes: u16, nodes: u16, why: &str) -> Result<(), String> {
+    if nodes < min_nodes {
+        Err(format!("expected at least {min_nodes} nodes, found {nodes}: {why}"))
+    } else {
+        Ok(())
+    }
 }
 
 /// An input of a node.

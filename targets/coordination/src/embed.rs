@@ -30,11 +30,11 @@ pub fn groups(
     others: &'static str,
     others_take_clients: bool,
 ) -> Vec<Group> {
-    let all = NodeId::all(nodes);
+    let ids = NodeId::all(nodes);
     // An invalid value is rejected when the nodes start.
     let ensemble = options::ensemble(options).unwrap_or(3);
-    let members = options::members(&all, ensemble);
-    let rest = all.get(members.len()..).unwrap_or_default().to_vec();
+    let members = options::members(&ids, ensemble);
+    let rest = ids.get(members.len()..).unwrap_or_default().to_vec();
     let takes_clients = rest.is_empty() || !others_take_clients;
     let mut groups = vec![Group { takes_clients, elects: true, ..Group::new("ensemble", members.to_vec()) }];
     if !rest.is_empty() {
@@ -52,8 +52,8 @@ pub fn check_others(nodes: u16, options: &BTreeMap<String, String>, other: &str)
     if u64::from(nodes) > ensemble {
         return Ok(());
     }
-    let least = ensemble.saturating_add(1);
+    let min_nodes = ensemble.saturating_add(1);
     Err(format!(
-        "expected at least {least} nodes, {ensemble} for the ensemble and one {other}; found {nodes}"
+        "expected at least {min_nodes} nodes, {ensemble} for the ensemble and one {other}; found {nodes}"
     ))
 }

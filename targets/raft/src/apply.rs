@@ -28,10 +28,14 @@ impl<S: StateMachine> Raft<S> {
                 self.answer_entry(&entry, response, &mut answers, cx);
             }
         }
+
         for ((node, incarnation), list) in answers {
             cx.out.send(node, Message::Answers(Answers { incarnation, list }));
         }
+
+        // Reads may have waited for these entries.
         self.serve_reads(cx);
+
         if self.applied_index.saturating_sub(self.snapshot.index) >= self.settings.snapshot_every {
             self.compact(cx);
         }
@@ -45,6 +49,7 @@ impl<S: StateMachine> Raft<S> {
         if self.settings.bugs.has(Bug::ApplyTwice) {
             return Some(self.machine.apply(&proposal.command));
         }
+        // A retried command can be in the log more than once. The sessions ensure that it is executed only once.
         self.sessions.apply(proposal, index, &mut self.machine)
     }
 

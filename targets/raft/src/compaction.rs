@@ -40,6 +40,9 @@ impl<S: StateMachine> Raft<S> {
         let is_off_by_one = self.settings.bugs.has(Bug::SnapshotOffByOne);
         let index = applied + u64::from(is_off_by_one);
         let term = self.log.term(index).unwrap_or(self.log.last_term());
+
+        // The snapshot includes the sessions and the configuration, because the entries from which they were built are
+        // removed.
         let sessions = match self.settings.bugs.has(Bug::LostSession) {
             true => &Sessions::default(),
             false => &self.sessions,
@@ -51,7 +54,9 @@ impl<S: StateMachine> Raft<S> {
                 .out
                 .trace("snapshot-failed", format!("at {applied}: the state cannot be written as JSON"));
         };
+
         self.snapshot = Snapshot { index, term, text: Arc::from(text) };
+        // Keep the last few applied entries for followers that are only a little behind.
         self.log.compact(applied.saturating_sub(self.settings.retained).max(self.log.base_index()));
         cx.out.trace("snapshot", format!("{index}, log from {}", self.log.base_index() + 1));
         self.store_snapshot(cx);
@@ -62,6 +67,7 @@ impl<S: StateMachine> Raft<S> {
 
     /// Replaces the storage by the snapshot and the remaining log.
     fn store_snapshot(&self, cx: &mut Cx<'_, S>) {
+        // The snapshot replaces all earlier records, so the term, the vote and the remaining entries are written again.
         let mut records = vec![Record::Base { index: self.log.base_index(), term: self.log.base_term() }];
         if !self.settings.bugs.has(Bug::ForgetVote) {
             records.push(Record::Hard { term: self.term, vote: self.voted_for });
@@ -80,6 +86,9 @@ impl<S: StateMachine> Raft<S> {
         let chunk = self.settings.chunk_bytes;
         let Role::Leader(leader) = &mut self.role else { return };
         let Some(progress) = leader.peers.get_mut(&to) else { return };
+
+        // The progress keeps its own reference to the snapshot, so that all chunks are from the same snapshot even if
+        // the leader takes a new one meanwhile.
         if !matches!(progress.mode, Mode::Snapshot { .. }) {
             progress.install(self.snapshot.clone());
         }
@@ -87,6 +96,7 @@ impl<S: StateMachine> Raft<S> {
         if !progress.has_room() || snapshot.index == 0 {
             return;
         }
+
         let index = snapshot.index;
         let index_term = snapshot.term;
         let offset = *offset;
@@ -117,6 +127,9 @@ impl<S: StateMachine> Raft<S> {
             return;
         }
         progress.last_contact = now;
+
+        // Continue at the offset that the follower asks for. A response with the current offset is ignored, so that
+        // duplicates do not multiply the chunks in flight.
         let Mode::Snapshot { snapshot, offset } = &progress.mode else { return };
         let is_valid = snapshot.text.is_char_boundary(response.offset);
         if snapshot.index == response.index && is_valid && *offset != response.offset {
@@ -136,11 +149,15 @@ impl<S: StateMachine> Raft<S> {
         if !self.hear_leader(from, install.term, cx) {
             return;
         }
+
+        // This node has already committed all that the snapshot covers. Installing it could move the state backwards.
         if install.index <= self.commit_index {
             cx.reachable("a snapshot arrived that was not needed any more");
             self.incoming = None;
             return self.answer_complete(from, install.index, cx);
         }
+
+        // Until the snapshot is complete, tell the leader how many bytes have arrived. It continues from there.
         let term = self.term;
         let index = install.index;
         let index_term = install.index_term;
@@ -149,6 +166,8 @@ impl<S: StateMachine> Raft<S> {
             let offset = self.incoming.as_ref().map_or(0, |incoming| incoming.text.len());
             return cx.out.send(from, Message::InstallResponse(InstallResponse { term, index, offset }));
         }
+
+        // The last chunk has arrived.
         let text = self.incoming.take().map_or_else(String::new, |incoming| incoming.text);
         match parse_state::<S>(&text) {
             Ok(state) if state.index == index && state.term == index_term => {
@@ -160,13 +179,16 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 
-    /// Adds a chunk, if it is the next one.
+    /// Appends a chunk to the incoming snapshot. Returns false if it is not the next chunk, or if the snapshot would
+    /// become too large.
     fn collect(&mut self, from: NodeId, install: InstallSnapshot) -> bool {
         let InstallSnapshot { term, index, offset, data, .. } = install;
+        // Chunks of different snapshots must not be mixed, so a chunk of another snapshot discards what has arrived.
         let is_same = |held: &Incoming| (held.from, held.term, held.index) == (from, term, index);
         if !self.incoming.as_ref().is_some_and(is_same) {
             self.incoming = Some(Incoming { from, term, index, text: String::new() });
         }
+
         match &mut self.incoming {
             Some(held) if held.text.len() == offset && offset + data.len() <= MAX_SNAPSHOT_BYTES => {
                 held.text.push_str(&data);
@@ -188,6 +210,7 @@ impl<S: StateMachine> Raft<S> {
         let index = state.index;
         let term = state.term;
         cx.out.trace("install-snapshot", format!("{index}"));
+
         let fits = self.log.term(index) == Some(term);
         cx.sometimes(
             "an installed snapshot left later entries in the log",
@@ -199,6 +222,8 @@ impl<S: StateMachine> Raft<S> {
             self.log = Log::new(index, term);
         }
         self.log.restore_configuration(index, state.configuration);
+
+        // A snapshot contains only committed entries, and they are already applied in its state.
         self.machine = S::restore(state.machine);
         self.sessions = state.sessions;
         self.commit_index = index;
@@ -218,7 +243,7 @@ impl<S: StateMachine> Raft<S> {
     }
 }
 
-/// The end of a chunk: the first character boundary at or after `least`.
-fn chunk_end(text: &str, least: usize) -> usize {
-    (least..text.len()).find(|end| text.is_char_boundary(*end)).unwrap_or(text.len())
+/// The end of a chunk: the first character boundary at or after `min_end`.
+fn chunk_end(text: &str, min_end: usize) -> usize {
+    (min_end..text.len()).find(|end| text.is_char_boundary(*end)).unwrap_or(text.len())
 }

@@ -56,12 +56,14 @@ impl<'a, S: StateMachine> Cx<'a, S> {
         self.env.now()
     }
 
-    pub(crate) fn draw(&mut self, shortest: Duration) -> Duration {
+    /// Returns a random duration between `shortest` and twice `shortest`.
+    pub(crate) fn sample_timeout(&mut self, shortest: Duration) -> Duration {
         let shortest = u64::try_from(shortest.as_nanos()).unwrap_or(u64::MAX / 2);
         Duration::from_nanos(self.env.rng().random_range(shortest..=shortest.saturating_mul(2)))
     }
 
-    pub(crate) fn draw_incarnation(&mut self) -> u64 {
+    /// Returns a random number of 53 bits, which identifies this start of the node.
+    pub(crate) fn sample_incarnation(&mut self) -> u64 {
         self.env.rng().random::<u64>() >> 11
     }
 }

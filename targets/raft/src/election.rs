@@ -17,8 +17,8 @@ use crate::role::{Leader, Role};
 use crate::{Cx, Raft, StateMachine, Timer};
 
 impl<S: StateMachine> Raft<S> {
-    /// Whether the node has the votes of a majority in its current election. Only those of members count, and the node
-    /// itself may be none (thesis §4.2.2).
+    /// Returns true if a majority has voted for this node in its current election. Only the votes of members count, and
+    /// the node itself is not necessarily a member (thesis §4.2.2).
     fn has_won(&self, cx: &Cx<'_, S>) -> bool {
         let (Role::PreCandidate(votes) | Role::Candidate(votes)) = &self.role else { return false };
         votes.iter().filter(|voter| self.is_voter(**voter)).count() >= self.quorum(cx)
@@ -31,9 +31,9 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 
-    /// Resets the election time-out.
+    /// Resets the election time-out. Its length is random, so that nodes rarely become candidates at the same time.
     pub(crate) fn reset_election(&mut self, cx: &mut Cx<'_, S>) {
-        let after = cx.draw(self.settings.election_timeout);
+        let after = cx.sample_timeout(self.settings.election_timeout);
         self.election_deadline = cx.now() + after;
         // A running timer is not replaced. When it fires, it is set for the remaining time. This saves one timer per
         // message.
@@ -48,24 +48,32 @@ impl<S: StateMachine> Raft<S> {
         if self.is_leader() {
             return;
         }
+
+        // The deadline was moved after the timer was set, so wait for the remaining time.
         if cx.now() < self.election_deadline {
             self.election_armed = true;
             cx.out.set_timer(Timer::Election, self.election_deadline.since(cx.now()));
             return;
         }
+
+        // A node that has been removed from the cluster does not start elections.
         if self.is_removed() {
             self.leader = None;
             return self.reset_election(cx);
         }
+
         self.become_pre_candidate(cx);
     }
 
+    /// Asks the voters whether they would elect this node in the next term. Neither its term nor its vote changes.
     fn become_pre_candidate(&mut self, cx: &mut Cx<'_, S>) {
         cx.out.trace("become-pre-candidate", format!("term {}", self.term));
         cx.sometimes("an election had no winner", matches!(self.role, Role::Candidate(_)));
         self.leader = None;
         self.role = Role::PreCandidate(BTreeSet::from([self.id]));
         self.reset_election(cx);
+
+        // If this node is the only voter, its own vote is a majority.
         if self.has_won(cx) {
             return self.become_candidate(false, cx);
         }
@@ -73,16 +81,20 @@ impl<S: StateMachine> Raft<S> {
         self.ask_for_votes(term, true, false, cx);
     }
 
-    /// Starts an election.
+    /// Starts an election in the next term. `transfer` is true if the leader has asked this node to take over.
     pub(crate) fn become_candidate(&mut self, transfer: bool, cx: &mut Cx<'_, S>) {
+        // The node votes for itself. Term and vote are persisted before the requests are sent, so that it cannot vote
+        // for another node in this term after a restart.
         let Some(term) = self.term.checked_add(1) else { return };
         self.term = term;
-        self.voted_for = (!self.settings.bugs.has(Bug::ForgetVote)).then_some(self.id);
+        self.voted_for = if self.settings.bugs.has(Bug::ForgetVote) { None } else { Some(self.id) };
         self.leader = None;
         self.role = Role::Candidate(BTreeSet::from([self.id]));
         cx.out.trace("become-candidate", format!("term {term}"));
         self.save_hard_state(cx);
         self.reset_election(cx);
+
+        // If this node is the only voter, its own vote is a majority.
         if self.has_won(cx) {
             return self.become_leader(cx);
         }
@@ -101,6 +113,8 @@ impl<S: StateMachine> Raft<S> {
     }
 
     pub(crate) fn on_request_vote(&mut self, from: NodeId, vote: &RequestVote, cx: &mut Cx<'_, S>) {
+        // Reject a candidate from an old term. Also reject a candidate while the current leader seems to be alive,
+        // without adopting the candidate's term, unless the leader has asked for this election.
         let heard_lately = cx.now().since(self.heard_leader) < self.settings.election_timeout
             && !self.settings.bugs.has(Bug::ForgetVote);
         let has_leader = !vote.transfer && (self.is_leader() || heard_lately);
@@ -108,22 +122,31 @@ impl<S: StateMachine> Raft<S> {
         if vote.term < self.term || has_leader {
             return self.answer_vote(from, vote.pre, false, cx);
         }
-        let complete = self.is_up_to_date(vote);
+
+        // A pre-vote is only a question, so it changes no state of the voter.
+        let is_up_to_date = self.is_up_to_date(vote);
         if vote.pre {
-            return self.answer_pre_vote(from, vote, complete, cx);
+            return self.answer_pre_vote(from, vote, is_up_to_date, cx);
         }
+
+        // A new term clears the vote of the previous term.
         if vote.term > self.term {
             self.become_follower(vote.term, None, cx);
         }
-        let free = self.voted_for.is_none_or(|voted| voted == from);
-        let granted = free && complete;
-        cx.sometimes("a vote was refused because the candidate's log was behind", !complete);
-        cx.sometimes("a vote was refused because the voter had voted for another", !free);
+
+        // A node votes for at most one candidate per term, but it repeats its vote if the same candidate asks again.
+        // The check of the candidate's log ensures that the winner has all committed entries.
+        let can_vote = self.voted_for.is_none_or(|voted| voted == from);
+        let granted = can_vote && is_up_to_date;
+        cx.sometimes("a vote was refused because the candidate's log was behind", !is_up_to_date);
+        cx.sometimes("a vote was refused because the voter had voted for another", !can_vote);
         if granted {
+            // The vote is persisted before the response is sent, so that a restart cannot lead to a second vote.
             if self.voted_for.is_none() && !self.settings.bugs.has(Bug::ForgetVote) {
                 self.voted_for = Some(from);
                 self.save_hard_state(cx);
             }
+            // Give the candidate time to win before this node starts an election of its own.
             self.reset_election(cx);
         }
         self.answer_vote(from, false, granted, cx);
@@ -139,19 +162,25 @@ impl<S: StateMachine> Raft<S> {
         cx.out.send(to, Message::VoteResponse(VoteResponse { term: self.term, pre, granted }));
     }
 
-    fn answer_pre_vote(&self, to: NodeId, vote: &RequestVote, complete: bool, cx: &mut Cx<'_, S>) {
-        let granted = vote.term > self.term && complete;
+    fn answer_pre_vote(&self, to: NodeId, vote: &RequestVote, is_up_to_date: bool, cx: &mut Cx<'_, S>) {
+        let granted = vote.term > self.term && is_up_to_date;
+        // A granted pre-vote carries the proposed term, so that the candidate can match it with its request. A refusal
+        // carries the term of the voter, so that a candidate that is behind can catch up.
         let term = if granted { vote.term } else { self.term };
         cx.out.send(to, Message::VoteResponse(VoteResponse { term, pre: true, granted }));
     }
 
     pub(crate) fn on_vote_response(&mut self, from: NodeId, response: &VoteResponse, cx: &mut Cx<'_, S>) {
+        // A refusal only matters if it shows that there is a later term.
         if !response.granted {
             if response.term > self.term {
                 self.become_follower(response.term, None, cx);
             }
             return;
         }
+
+        // Count the vote only if it belongs to the election that is running. A pre-vote is for the next term, and a
+        // real vote is for the current term.
         let term = self.term;
         match &mut self.role {
             Role::PreCandidate(votes) if response.pre && response.term.checked_sub(1) == Some(term) => {
@@ -171,13 +200,18 @@ impl<S: StateMachine> Raft<S> {
     }
 
     fn become_leader(&mut self, cx: &mut Cx<'_, S>) {
+        // The leader first assumes that each follower has its whole log. Conflicts move the next index back later.
         let next_index = self.log.last_index() + 1;
         cx.out.trace("become-leader", format!("term {} from index {next_index}", self.term));
         let leader = Leader::new(&self.peers, next_index, self.settings.max_in_flight, cx.now());
         self.role = Role::Leader(leader);
         self.update_standings(cx.now());
         self.leader = Some(self.id);
+
         cx.out.set_timer(Timer::Heartbeat, self.settings.heartbeat());
+
+        // The no-op announces the new leader and lets it commit the entries of earlier terms. After it come the
+        // unanswered requests of its own clients.
         self.append_noop(cx);
         self.resend_all(cx);
     }
@@ -187,31 +221,41 @@ impl<S: StateMachine> Raft<S> {
         if matches!(self.role, Role::Follower) && term == self.term && leader == self.leader {
             return;
         }
+
+        // A vote is only valid for one term, so the node is free to vote again in the new term.
         if term > self.term {
             cx.sometimes("a leader stepped down because of a higher term", self.is_leader());
             self.term = term;
             self.voted_for = None;
             self.save_hard_state(cx);
         }
+
         if !matches!(self.role, Role::Follower) || leader.is_some() {
             let leader = leader.map_or("unknown".to_owned(), |leader| leader.to_string());
             cx.out.trace("become-follower", format!("leader {leader}, term {term}"));
         }
+
         self.role = Role::Follower;
         let has_new_leader = leader.is_some() && leader != self.leader;
         self.leader = leader;
         self.reset_election(cx);
+
+        // The previous leader may never answer the pending requests of the clients, so the new leader gets them too.
         if has_new_leader {
             self.resend_all(cx);
         }
     }
 
-    /// Handles the term of a leader's message: follows the sender. Returns false if the message must be rejected.
+    /// Makes this node a follower of `from`, which has sent a message as the leader of `term`. Returns false if the
+    /// message must be rejected.
     pub(crate) fn hear_leader(&mut self, from: NodeId, term: u64, cx: &mut Cx<'_, S>) -> bool {
         if self.is_leader() && term == self.term {
             cx.reject(format!("{from} also claims to be the leader of term {term}"));
             return false;
         }
+
+        // The callers have rejected older terms, unless a planted defect ignores them. Even then the term must not
+        // decrease.
         let accepted = term.max(self.term);
         self.become_follower(accepted, Some(from), cx);
         self.heard_leader = cx.now();
@@ -227,10 +271,12 @@ impl<S: StateMachine> Raft<S> {
         if [Bug::StaleRead, Bug::LeaseForever, Bug::IgnoreTerm].iter().any(|bug| bugs.has(*bug)) {
             return true;
         }
+
         let Role::Leader(leader) = &self.role else { return false };
         let window = self.settings.longest_timeout();
         let voters = leader.peers.values().filter(|peer| peer.is_voter());
         let reachable = voters.filter(|peer| cx.now().since(peer.last_contact) < window);
+        // The leader counts itself, unless it is removing itself from the cluster.
         reachable.count() + usize::from(self.is_voter(self.id)) >= self.quorum(cx)
     }
 }

@@ -17,6 +17,7 @@ impl<S: StateMachine> Raft<S> {
         append: AppendEntries<S::Command>,
         cx: &mut Cx<'_, S>,
     ) {
+        // The response tells a leader of an old term about the current term, so that it steps down.
         if append.term < self.term && !self.settings.bugs.has(Bug::IgnoreTerm) {
             return self.answer_append(from, self.term, AppendResult::Stale, cx);
         }
@@ -26,6 +27,7 @@ impl<S: StateMachine> Raft<S> {
         if !self.hear_leader(from, append.term, cx) {
             return;
         }
+
         let AppendEntries { term, mut prev_index, mut prev_term, mut entries, commit } = append;
         let end = prev_index + entries.len() as u64;
         if prev_index < self.log.base_index() {
@@ -36,12 +38,19 @@ impl<S: StateMachine> Raft<S> {
             prev_index = self.log.base_index();
             prev_term = self.log.base_term();
         }
+
+        // If the logs have the same term at `prev_index`, they are equal up to that index (Log Matching). Otherwise the
+        // leader must try again at an earlier index.
         if self.log.term(prev_index) != Some(prev_term) {
             cx.sometimes("a follower had another entry than the leader", prev_index <= self.log.last_index());
             return self.answer_append(from, term, self.conflict(prev_index), cx);
         }
+
         self.merge(prev_index, entries, cx);
         self.answer_append(from, term, AppendResult::Match(end), cx);
+
+        // Entries after `end` may be left over from another leader, so the leader's commit index does not apply to
+        // them.
         self.learn_commit(commit.min(end), cx);
     }
 
@@ -51,6 +60,8 @@ impl<S: StateMachine> Raft<S> {
 
     /// The response to an AppendEntries whose entry at `prev_index` does not match the log.
     fn conflict(&self, prev_index: u64) -> AppendResult {
+        // Name the first index of the conflicting term, or the end of a log that is too short. The leader can then skip
+        // many entries in one step.
         let conflict_term = self.log.term(prev_index);
         let conflict_index = match conflict_term {
             Some(_) => self.log.first_of_term_at(prev_index),
@@ -61,14 +72,20 @@ impl<S: StateMachine> Raft<S> {
 
     /// Appends the new entries. Only a conflict truncates the log, because a delayed message must not undo a later one.
     fn merge(&mut self, prev_index: u64, mut entries: Vec<Arc<Entry<S::Command>>>, cx: &mut Cx<'_, S>) {
-        let known = entries.iter().zip(prev_index + 1..);
-        let same = known.take_while(|(entry, index)| self.log.term(*index) == Some(entry.term)).count();
-        entries.drain(..same);
-        let first = prev_index + same as u64 + 1;
-        let drops = !entries.is_empty() || self.settings.bugs.has(Bug::TruncateAlways);
-        if drops && first <= self.log.last_index() && !self.drop_from(first, cx) {
+        // Skip the entries that the log already has.
+        let indexed = entries.iter().zip(prev_index + 1..);
+        let known_count =
+            indexed.take_while(|(entry, index)| self.log.term(*index) == Some(entry.term)).count();
+        entries.drain(..known_count);
+
+        // If the log has an entry at the index of the first remaining entry, the two conflict. That entry and all later
+        // ones are removed.
+        let first = prev_index + known_count as u64 + 1;
+        let must_truncate = !entries.is_empty() || self.settings.bugs.has(Bug::TruncateAlways);
+        if must_truncate && first <= self.log.last_index() && !self.drop_from(first, cx) {
             return;
         }
+
         if entries.is_empty() {
             return;
         }
@@ -86,6 +103,9 @@ impl<S: StateMachine> Raft<S> {
     fn drop_from(&mut self, index: u64, cx: &mut Cx<'_, S>) -> bool {
         cx.out.trace("truncate", format!("{index} to {}", self.log.last_index()));
         cx.reachable("a follower truncated a conflict");
+
+        // A correct leader never overwrites a committed entry. If a planted defect does, report it and rebuild the
+        // state machine from the entries that remain.
         if index <= self.commit_index.max(self.applied_index) {
             cx.lose_committed(format!("{index}, committed {}", self.commit_index));
             if index <= self.snapshot.index {
@@ -111,9 +131,12 @@ impl<S: StateMachine> Raft<S> {
         {
             self.drop_from(heartbeat.match_index + 1, cx);
         }
+
         let term = heartbeat.term;
         let round = heartbeat.round;
         cx.out.send(from, Message::HeartbeatResponse(HeartbeatResponse { term, round }));
+
+        // Only the entries up to the match index are known to be equal to those of the leader.
         self.learn_commit(heartbeat.commit.min(heartbeat.match_index), cx);
     }
 
@@ -133,7 +156,9 @@ fn check<C>(append: &AppendEntries<C>) -> Result<(), &'static str> {
     }
     let mut term = append.prev_term;
     for (entry, index) in append.entries.iter().zip(append.prev_index + 1..) {
-        if entry.configuration.as_ref().is_some_and(|it| it.index != index || it.voters.is_empty()) {
+        if let Some(configuration) = &entry.configuration
+            && (configuration.index != index || configuration.voters.is_empty())
+        {
             return Err("a configuration for another index, or without members");
         }
         if entry.term < term {

@@ -226,8 +226,8 @@ impl<S: StateMachine> Raft<S> {
 
     /// Sends all unanswered requests to a new leader.
     pub(crate) fn resend_all(&mut self, cx: &mut Cx<'_, S>) {
-        let all: Vec<u64> = self.gateway.pending.keys().copied().collect();
-        for seq in all {
+        let unanswered: Vec<u64> = self.gateway.pending.keys().copied().collect();
+        for seq in unanswered {
             self.submit(seq, cx);
         }
     }

@@ -159,7 +159,7 @@ impl<S: StateMachine> Raft<S> {
             stored.log.forget_configurations();
         }
         let now = cx.now();
-        let session = SessionId { node: id.number(), incarnation: cx.draw_incarnation() };
+        let session = SessionId { node: id.number(), incarnation: cx.sample_incarnation() };
         let heard = peers.iter().map(|peer| (*peer, now)).collect();
         let mut raft = Self {
             id,

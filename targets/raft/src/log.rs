@@ -72,7 +72,7 @@ impl<C> Log<C> {
         self.configurations.iter().rfind(|configuration| configuration.index <= index)
     }
 
-    /// Takes the configuration of a snapshot in the place of those that the snapshot covers.
+    /// Replaces the configurations up to index `covered` by the configuration of the snapshot that covers them.
     pub(crate) fn restore_configuration(&mut self, covered: u64, configuration: Option<Configuration>) {
         self.configurations.retain(|later| later.index > covered);
         self.configurations.splice(..0, configuration);
@@ -99,17 +99,18 @@ impl<C> Log<C> {
         self.configurations.retain(|configuration| configuration.index <= last);
     }
 
-    /// Entries from an index on: at most `most` entries and `bytes` bytes, but at least one entry.
+    /// Returns the entries from index `from` on, limited to `max_entries` entries and `bytes` bytes. The first entry is
+    /// returned even if it is larger than `bytes`.
     pub fn slice(
         &self,
         from: u64,
-        most: usize,
+        max_entries: usize,
         bytes: usize,
         weight: impl Fn(&Entry<C>) -> usize,
     ) -> Vec<Arc<Entry<C>>> {
         let mut room = bytes;
         let mut taken = Vec::new();
-        for entry in self.after(from.saturating_sub(1)).take(most) {
+        for entry in self.after(from.saturating_sub(1)).take(max_entries) {
             let weight = weight(entry);
             if weight > room && !taken.is_empty() {
                 break;

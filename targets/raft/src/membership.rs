@@ -32,7 +32,7 @@ use crate::{Cx, Raft, StateMachine};
 pub(crate) struct Change {
     number: u64,
     members: BTreeSet<NodeId>,
-    /// Who waits for it, by node and number of the request.
+    /// The requests that wait for this change, by node and request number.
     requesters: BTreeMap<(NodeId, u64), Requester>,
 }
 
@@ -61,6 +61,8 @@ impl<S: StateMachine> Raft<S> {
             self.answer(requester, Outcome::Refused(refusal), cx);
             return true;
         }
+
+        // A request with a higher number replaces the current change. A request with the same number joins it.
         let Role::Leader(leader) = &mut self.role else { return false };
         let superseded = leader.change.take_if(|change| change.number < number);
         let change = leader.change.get_or_insert(Change { number, members, requesters: BTreeMap::new() });
@@ -68,6 +70,7 @@ impl<S: StateMachine> Raft<S> {
             return false;
         }
         change.requesters.insert((requester.node, requester.seq), requester);
+
         if let Some(superseded) = superseded {
             // The code is an indefinite one, because a part of the change may be done.
             let refusal = Refusal::new(ErrorCode::Timeout, format!("change {number} has superseded it"));
@@ -86,6 +89,9 @@ impl<S: StateMachine> Raft<S> {
         if let Some(node) = members.iter().find(|node| **node != self.id && !self.peers.contains(node)) {
             return Err(Refusal::new(ErrorCode::NodeNotFound, format!("{node} is not in this cluster")));
         }
+
+        // Refuse a request that is older than the latest change, or that reuses the number of the current change for
+        // other members.
         let current = match &self.role {
             Role::Leader(leader) => leader.change.as_ref(),
             _ => None,
@@ -102,24 +108,35 @@ impl<S: StateMachine> Raft<S> {
         self.log.configuration().map_or(0, |configuration| configuration.number)
     }
 
-    /// What the node must do now, if it leads.
+    /// Returns the next step of a membership change, or `None` if this node does not lead or must wait.
     pub(crate) fn next_action(&self, now: Time) -> Option<Action> {
         let Role::Leader(leader) = &self.role else { return None };
+
+        // A leader whose own removal is committed must step down.
         if self.is_removed() {
             return Some(Action::Conclude);
         }
+
         let change = leader.change.as_ref()?;
-        if leader
+        // The standings come first, because the next configuration depends on which learners have caught up.
+        let has_outdated_standing = leader
             .peers
             .iter()
-            .any(|(peer, progress)| self.standing(leader, *peer, progress, now) != progress.standing)
-        {
+            .any(|(peer, progress)| self.standing(leader, *peer, progress, now) != progress.standing);
+        if has_outdated_standing {
             return Some(Action::UpdateLearners);
         }
+
+        // The change is complete when its last configuration is committed.
         if self.has_reached(change) {
             return self.is_configuration_committed().then_some(Action::Conclude);
         }
-        let voters = self.may_append_configuration(leader).then(|| self.next_voters(leader, change))??;
+
+        // Otherwise move one server closer to the wanted members.
+        if !self.may_append_configuration(leader) {
+            return None;
+        }
+        let voters = self.next_voters(leader, change)?;
         Some(Action::Append(Configuration {
             index: self.log.last_index() + 1,
             number: change.number,
@@ -127,27 +144,35 @@ impl<S: StateMachine> Raft<S> {
         }))
     }
 
-    /// A change that alters nothing gets an entry too. Its commit shows that this node still leads, and its number keeps
-    /// older requests out.
+    /// Returns true if the latest configuration has the members and the number of the change. Because the number must
+    /// match, a change that alters nothing gets an entry too. The commit of that entry shows that this node still
+    /// leads, and its number keeps older requests out.
     fn has_reached(&self, change: &Change) -> bool {
         self.configuration_number() == change.number && self.voters() == change.members
     }
 
+    /// Returns true if the previous configuration and an entry of the leader's own term are committed, and no
+    /// leadership transfer is running.
     fn may_append_configuration(&self, leader: &Leader<S>) -> bool {
         let bugs = self.settings.membership_bugs;
-        let is_alone = self.is_configuration_committed() || bugs.has(Bug::OverlappingChanges);
-        let has_committed = self.commit_index >= leader.noop_index || bugs.has(Bug::ChangeBeforeCommit);
-        is_alone && has_committed && leader.transfer.is_none()
+        let is_previous_committed = self.is_configuration_committed() || bugs.has(Bug::OverlappingChanges);
+        let is_noop_committed = self.commit_index >= leader.noop_index || bugs.has(Bug::ChangeBeforeCommit);
+        is_previous_committed && is_noop_committed && leader.transfer.is_none()
     }
 
     /// The voters after the next step. `None` while servers must join, and none has caught up.
     fn next_voters(&self, leader: &Leader<S>, change: &Change) -> Option<BTreeSet<NodeId>> {
         let mut voters = self.voters();
+
+        // Servers are added before any are removed. Only a learner that has caught up may become a voter.
         if !change.members.is_subset(&voters) {
-            voters.insert(*leader.peers.iter().find(|(_, progress)| progress.has_ended_round())?.0);
+            let (learner, _) = leader.peers.iter().find(|(_, progress)| progress.has_ended_round())?;
+            voters.insert(*learner);
             return Some(voters);
         }
-        // The server that was silent for the longest time leaves first, so that a majority keeps working.
+
+        // The server that was silent for the longest time leaves first, so that a majority keeps working. The leader
+        // leaves last.
         let last_contact = |node: &NodeId| leader.peers.get(node).map(|progress| progress.last_contact);
         let leaving = voters.difference(&change.members).copied();
         if let Some(node) = leaving.min_by_key(|node| (*node == self.id, last_contact(node))) {
@@ -156,7 +181,8 @@ impl<S: StateMachine> Raft<S> {
         Some(voters)
     }
 
-    /// What a peer should be now. A learner whose round took an election time-out or more gets another round.
+    /// Returns the standing that a peer should have now. A learner whose round of catching up took an election time-out
+    /// or more gets another round.
     fn standing(&self, leader: &Leader<S>, peer: NodeId, progress: &Progress, now: Time) -> Standing {
         let is_wanted = leader.change.as_ref().is_some_and(|change| change.members.contains(&peer));
         let is_slow =
@@ -169,7 +195,7 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 
-    /// Makes the leader's view of its peers follow the configuration and the change.
+    /// Updates the standing of each peer from the latest configuration and the current change.
     pub(crate) fn update_standings(&mut self, now: Time) {
         let Role::Leader(leader) = &self.role else { return };
         let standings: Vec<Standing> =

@@ -26,10 +26,10 @@ pub(crate) enum Mode {
 pub(crate) enum Standing {
     /// A member of the latest configuration.
     Voter,
-    /// It gets the log, but does not count. Its current round of catching up began at `since`, and ends when it has the
-    /// entry at `goal` (thesis §4.2.1).
+    /// A peer that gets the log, but is not part of any majority. Its current round of catching up began at `since`, and
+    /// ends when it has the entry at `goal` (thesis §4.2.1).
     Learner { goal: u64, since: Time },
-    /// It gets neither entries nor heartbeats.
+    /// A peer that gets neither entries nor heartbeats.
     Outside,
 }
 
@@ -46,7 +46,7 @@ struct InFlight {
 #[derive(Clone, Debug)]
 pub(crate) struct Progress {
     pub standing: Standing,
-    /// The highest index up to which its log is known to match and to be durable.
+    /// The highest index up to which the follower's log is known to match and to be durable.
     pub match_index: u64,
     /// The index of the next entry to send.
     pub next_index: u64,
@@ -54,7 +54,7 @@ pub(crate) struct Progress {
     in_flight: VecDeque<InFlight>,
     /// The maximum of unanswered AppendEntries.
     max_in_flight: usize,
-    /// The last round of heartbeats that it answered.
+    /// The last round of heartbeats that the follower has answered.
     pub acked_round: u64,
     /// When the follower's last response of this term arrived.
     pub last_contact: Time,
@@ -82,7 +82,7 @@ impl Progress {
         self.standing == Standing::Outside
     }
 
-    /// Whether it is a learner that has responded in its round, and has reached the goal.
+    /// Returns true if the peer is a learner that has responded during its current round and has reached the goal.
     pub fn has_ended_round(&self) -> bool {
         matches!(self.standing, Standing::Learner { goal, since } if self.match_index >= goal && self.last_contact >= since)
     }
@@ -106,11 +106,15 @@ impl Progress {
 
     /// The follower acknowledged the log up to `match_index`.
     pub fn acked(&mut self, match_index: u64) {
+        // Responses can arrive late, so the indices only move forward.
         self.match_index = self.match_index.max(match_index);
         self.next_index = self.next_index.max(self.match_index + 1);
         while self.in_flight.front().is_some_and(|sent| sent.last_index <= match_index) {
             self.in_flight.pop_front();
         }
+
+        // An acknowledgement shows where the logs match, which ends probing. It ends the sending of a snapshot only if
+        // it covers the whole snapshot.
         let done = match &self.mode {
             Mode::Snapshot { snapshot, .. } => self.match_index >= snapshot.index,
             Mode::Probe | Mode::Replicate => true,
@@ -132,7 +136,9 @@ impl Progress {
     /// Whether a conflict at `prev_index` is still relevant, and not a late response.
     pub fn is_current_conflict(&self, prev_index: u64) -> bool {
         match self.mode {
+            // Only the response to the latest probe counts.
             Mode::Probe => prev_index == self.next_index - 1,
+            // The conflict must concern an entry that was sent and is not acknowledged yet.
             Mode::Replicate => prev_index > self.match_index && prev_index < self.next_index,
             Mode::Snapshot { .. } => false,
         }

@@ -36,7 +36,8 @@ pub(crate) struct Waiting<Q> {
     pub number: u64,
 }
 
-/// How many reads this node got as the leader, and the highest number of one that it answered. For the invariants.
+/// Counters for the invariants: how many reads this node has received as the leader, and the highest number among
+/// the reads that it has answered.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ReadCounts {
     pub arrived: u64,
@@ -51,11 +52,17 @@ impl<S: StateMachine> Raft<S> {
         if leader.reads.len() >= self.settings.max_reads {
             return false;
         }
+
+        // A round that was sent before the read arrived does not prove that this node still leads, so the read waits
+        // for the next round. A read under a lease gets round 0, which always counts as confirmed.
         let is_round_under_way = leader.reads.back().is_some_and(|read| read.round <= leader.round)
             || leader.reads.front().is_some_and(|read| read.round <= leader.round);
         let round = if at_once { 0 } else { leader.round + 1 };
         self.read_counts.arrived += 1;
         leader.reads.push_back(Waiting { requester, query, round, number: self.read_counts.arrived });
+
+        // If earlier reads still wait for a round, the next round is not sent yet. `confirm_rounds` or the heartbeat
+        // timer sends it later.
         if at_once {
             cx.reachable("a read did not wait, thanks to a lease");
             self.serve_reads(cx);
@@ -65,14 +72,17 @@ impl<S: StateMachine> Raft<S> {
         true
     }
 
+    /// Returns true if the leader holds a lease, so that a read does not have to wait for a round.
     fn may_read_at_once(&self, cx: &Cx<'_, S>) -> bool {
         let bugs = self.settings.bugs;
         if bugs.has(Bug::StaleRead) {
             return true;
         }
+
         let Role::Leader(leader) = &self.role else { return false };
         let Some((_, sent)) = leader.confirmed else { return false };
         let is_recent = cx.now().since(sent) < self.settings.lease() || bugs.has(Bug::LeaseForever);
+        // A leadership transfer ends the lease, because voters take part in that election although they have a leader.
         let is_void = (leader.lease_void || leader.transfer.is_some()) && !bugs.has(Bug::LeaseKept);
         self.settings.reads == Reads::Lease && is_recent && !is_void
     }
@@ -82,11 +92,14 @@ impl<S: StateMachine> Raft<S> {
         let quorum = self.quorum(cx);
         let is_voter = self.is_voter(self.id);
         let Role::Leader(leader) = &mut self.role else { return };
-        let round =
-            majority_of(leader, is_voter.then_some(leader.round), quorum, |progress| progress.acked_round);
+
+        // Find the latest round that a majority has answered. There is nothing to do if it was confirmed before.
+        let own_round = is_voter.then_some(leader.round);
+        let round = majority_of(leader, own_round, quorum, |progress| progress.acked_round);
         let Some(sent) = sent_at(&mut leader.rounds, round) else { return };
         leader.confirmed = Some((round, sent));
         self.serve_reads(cx);
+
         let Role::Leader(leader) = &self.role else { return };
         // Reads that arrived in the meantime share the next round.
         let waits_for_next = leader.reads.back().is_some_and(|read| read.round > leader.round);
@@ -101,6 +114,9 @@ impl<S: StateMachine> Raft<S> {
     pub(crate) fn serve_reads(&mut self, cx: &mut Cx<'_, S>) {
         let bugs = self.settings.bugs;
         let Role::Leader(leader) = &mut self.role else { return };
+
+        // A read must see every committed entry. A new leader only knows which entries are committed once its no-op is
+        // committed.
         let has_applied_noop = self.applied_index >= leader.noop_index || bugs.has(Bug::NoNoopRead);
         let is_all_applied = self.applied_index >= self.commit_index;
         if !has_applied_noop || !is_all_applied || leader.reads.is_empty() {
@@ -109,6 +125,9 @@ impl<S: StateMachine> Raft<S> {
             }
             return;
         }
+
+        // Take the reads with a confirmed round out of the queue. They are not always at its front, because a read
+        // under a lease can overtake earlier reads.
         let confirmed = leader.confirmed.map_or(0, |(round, _)| round);
         let ready = leader.reads.iter().filter(|read| read.round <= confirmed).count();
         if ready == 0 {
@@ -122,6 +141,8 @@ impl<S: StateMachine> Raft<S> {
             }
             !is_ready
         });
+
+        // Answer them from the applied state.
         for Waiting { requester, query, number, .. } in served {
             self.read_counts.served = self.read_counts.served.max(number);
             let response = self.machine.query(&query);

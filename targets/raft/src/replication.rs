@@ -39,15 +39,20 @@ impl<S: StateMachine> Raft<S> {
         self.append_own(Entry { proposal: Some(proposal), ..Entry::noop(self.term) }, cx);
     }
 
+    /// Appends an entry to the leader's log, sends it to the followers, and persists it.
     pub(crate) fn append_own(&mut self, entry: Entry<S::Command>, cx: &mut Cx<'_, S>) {
         let entry = Arc::new(entry);
         self.log.push(Arc::clone(&entry));
+
+        // A configuration takes effect as soon as it is in the log, before it is committed (thesis §4.1).
         if entry.configuration.is_some() {
             self.update_standings(cx.now());
         }
-        // Before the leader's own write, so that all nodes write at the same time.
+
+        // The entry is sent before the leader's own write, so that all nodes write at the same time.
         self.replicate_to_all(cx);
         self.store_entries(self.log.last_index(), vec![entry], cx);
+
         // The leader counts itself already: no effect of a commit is released before the write is durable.
         self.advance_commit(cx);
     }
@@ -62,12 +67,15 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 
+    /// Sends each peer the entries that it lacks, or the snapshot if these entries are compacted away.
     pub(crate) fn replicate_to_all(&mut self, cx: &mut Cx<'_, S>) {
         let Role::Leader(leader) = &mut self.role else { return };
         let term = self.term;
         let commit = self.commit_index;
         let round = leader.round;
         let head = Head { term, commit, round, settings: &self.settings };
+
+        // Snapshots are sent in a second loop, because `send_snapshot` borrows the whole node.
         let mut need_snapshot = Vec::new();
         for (peer, progress) in &mut leader.peers {
             if !send_entries(*peer, progress, &self.log, &head, cx) {
@@ -79,6 +87,7 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 
+    /// Sends one peer the entries that it lacks, or the snapshot if these entries are compacted away.
     pub(crate) fn replicate_to(&mut self, peer: NodeId, cx: &mut Cx<'_, S>) {
         let Role::Leader(leader) = &mut self.role else { return };
         let term = self.term;
@@ -95,16 +104,22 @@ impl<S: StateMachine> Raft<S> {
         if response.term > self.term {
             return self.become_follower(response.term, None, cx);
         }
+
         let last = self.log.last_index();
         let now = cx.now();
         let Role::Leader(leader) = &mut self.role else { return };
         let Some(progress) = leader.peers.get_mut(&from) else { return };
+        // A response from an earlier term says nothing about the current log of the follower.
         if response.term < self.term {
             return;
         }
+
         progress.last_contact = now;
         match response.result {
+            // The follower's log is equal to the leader's log up to this index.
             AppendResult::Match(index) if index <= last => progress.acked(index),
+            // The logs differ at `prev_index`, so try again at an earlier index. Several messages in flight can run
+            // into the same conflict, and only the first response may move the index.
             AppendResult::Conflict { prev_index, conflict_term, conflict_index } => {
                 if progress.is_current_conflict(prev_index) {
                     let next = next_after_conflict(&self.log, prev_index, conflict_term, conflict_index);
@@ -113,6 +128,9 @@ impl<S: StateMachine> Raft<S> {
             }
             AppendResult::Match(_) | AppendResult::Stale => return,
         }
+
+        // The response may complete a majority, make room for more entries, or show that the target of a leadership
+        // transfer has caught up.
         self.advance_commit(cx);
         self.replicate_to(from, cx);
         self.proceed_transfer(cx);
@@ -123,22 +141,29 @@ impl<S: StateMachine> Raft<S> {
         let quorum = self.quorum(cx);
         let last = self.log.last_index();
         let Role::Leader(leader) = &self.role else { return };
-        let mut held = majority_of(leader, self.is_voter(self.id).then_some(last), quorum, |progress| {
-            progress.match_index
-        });
+
+        // Find the highest index that a majority of the voters holds. The leader counts only if it is a voter itself.
+        let own_index = self.is_voter(self.id).then_some(last);
+        let mut held = majority_of(leader, own_index, quorum, |progress| progress.match_index);
         let bugs = self.settings.bugs;
         if bugs.has(Bug::AckBeforeCommit) {
             held = last;
         }
-        let of_own_term = self.log.term(held) == Some(self.term) || bugs.has(Bug::CommitOldTerm);
-        if held <= self.commit_index || !of_own_term {
+
+        // An entry of an earlier term can still be overwritten although a majority holds it (Figure 8 of the paper). It
+        // only becomes safe when a majority holds a later entry of the leader's own term.
+        let is_own_term = self.log.term(held) == Some(self.term) || bugs.has(Bug::CommitOldTerm);
+        if held <= self.commit_index || !is_own_term {
             return;
         }
+
+        // Report the first commit of this term.
         if self.commit_index < leader.noop_index && held >= leader.noop_index {
             cx.out.trace("commit", format!("index {held}, first entry of term {}", self.term));
             let are_older = self.commit_index + 1 < leader.noop_index;
             cx.sometimes("entries of older terms were committed by a new leader", are_older);
         }
+
         self.commit_index = held;
         self.apply_committed(cx);
     }
@@ -147,10 +172,13 @@ impl<S: StateMachine> Raft<S> {
         if !self.is_leader() {
             return;
         }
+
+        // A leader that cannot reach a majority cannot commit anything, so it steps down (CheckQuorum).
         if !self.has_contact(cx) {
             cx.reachable("a leader stepped down without contact with a majority");
             return self.become_follower(self.term, None, cx);
         }
+
         cx.out.set_timer(Timer::Heartbeat, self.settings.heartbeat());
         self.expire_transfer(cx);
         self.send_round(cx);
@@ -161,7 +189,9 @@ impl<S: StateMachine> Raft<S> {
     pub(crate) fn send_round(&mut self, cx: &mut Cx<'_, S>) {
         let Role::Leader(leader) = &mut self.role else { return };
         leader.round += 1;
+        // The time is remembered because a lease begins when its round is sent, not when the round is confirmed.
         leader.rounds.push_back((leader.round, cx.now()));
+
         let term = self.term;
         let commit = self.commit_index;
         let round = leader.round;
@@ -169,6 +199,8 @@ impl<S: StateMachine> Raft<S> {
             let match_index = progress.match_index;
             cx.out.send(*peer, Message::Heartbeat(Heartbeat { term, round, match_index, commit }));
         }
+
+        // If the leader is the only voter, the round is confirmed without any response.
         self.confirm_rounds(cx);
     }
 
@@ -181,12 +213,16 @@ impl<S: StateMachine> Raft<S> {
         if response.term > self.term {
             return self.become_follower(response.term, None, cx);
         }
+
         let now = cx.now();
         let Role::Leader(leader) = &mut self.role else { return };
         let Some(progress) = leader.peers.get_mut(&from) else { return };
         if response.term < self.term || response.round > leader.round {
             return;
         }
+
+        // The response may confirm a round for which reads wait. It may also show that earlier messages were lost, and
+        // their entries are then sent again.
         progress.last_contact = now;
         progress.answered_round(response.round);
         self.confirm_rounds(cx);
@@ -214,6 +250,9 @@ fn send_entries<S: StateMachine>(
         if matches!(progress.mode, Mode::Snapshot { .. }) {
             return false;
         }
+
+        // While probing, `next_index` is only a guess. So a message is sent, even without entries, until the follower
+        // has acknowledged the whole log.
         let is_behind = match progress.mode {
             Mode::Probe => progress.match_index < log.last_index(),
             _ => progress.next_index <= log.last_index(),
@@ -221,11 +260,15 @@ fn send_entries<S: StateMachine>(
         if !is_behind {
             return true;
         }
+
+        // The follower accepts the entries only if it has the entry before them with the same term. If that term is
+        // compacted away, only the snapshot can help.
         let prev_index = progress.next_index - 1;
         let Some(prev_term) = log.term(prev_index) else { return false };
         let entries =
             log.slice(progress.next_index, head.settings.max_entries, head.settings.max_bytes, weight::<S>);
         progress.sent(prev_index + entries.len() as u64, head.round);
+
         let term = head.term;
         let commit = head.commit;
         cx.out
@@ -238,7 +281,8 @@ fn weight<S: StateMachine>(entry: &Entry<S::Command>) -> usize {
     ENTRY_BYTES + entry.proposal.as_ref().map_or(0, |proposal| S::weight(&proposal.command))
 }
 
-/// The highest value that a majority of the voters has reached; `own` is the leader's value, if it is one of them.
+/// Returns the highest value that a majority of the voters has reached. `own` is the value of the leader, or `None` if
+/// the leader is not a voter.
 pub(crate) fn majority_of<S: StateMachine>(
     leader: &Leader<S>,
     own: Option<u64>,
@@ -247,6 +291,8 @@ pub(crate) fn majority_of<S: StateMachine>(
 ) -> u64 {
     let mut values: Vec<u64> = Vec::with_capacity(leader.peers.len() + 1);
     values.extend(leader.peers.values().filter(|progress| progress.is_voter()).map(value).chain(own));
+
+    // In descending order, the first `quorum` values are all at least as high as the last of them.
     values.sort_unstable_by(|a, b| b.cmp(a));
     values.get(quorum - 1).copied().unwrap_or(0)
 }
@@ -258,10 +304,12 @@ fn next_after_conflict<C>(log: &Log<C>, prev_index: u64, term: Option<u64>, firs
         Some(last) => last + 1,
         None => first,
     };
+    // The hint comes from the follower. Limit it, so that the search moves backwards and stays within the leader's log.
     hint.clamp(1, prev_index.max(1)).min(log.last_index() + 1)
 }
 
-/// When the confirmed round was sent. Removes the rounds up to it.
+/// Removes the rounds up to `confirmed`, and returns the time at which the last of them was sent. Returns `None` if
+/// there is no such round, which means that no new round is confirmed.
 pub(crate) fn sent_at(rounds: &mut VecDeque<(u64, Time)>, confirmed: u64) -> Option<Time> {
     let mut sent = None;
     while let Some((round, at)) = rounds.front().copied() {

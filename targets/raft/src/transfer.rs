@@ -36,18 +36,22 @@ impl<S: StateMachine> Raft<S> {
         let Role::Leader(leader) = &mut self.role else {
             return refused(ErrorCode::TemporarilyUnavailable, "this node is not the leader");
         };
+
+        // If the client names no target, choose the reachable voter with the longest matching log.
         let recently = |at: Time| cx.now().since(at) < longest;
-        let best = leader
+        let reachable = leader
             .peers
             .iter()
             .filter(|(_, progress)| progress.is_voter() && recently(progress.last_contact));
-        let best = best.max_by_key(|(_, progress)| progress.match_index).map(|(peer, _)| *peer);
+        let best = reachable.max_by_key(|(_, progress)| progress.match_index).map(|(peer, _)| *peer);
         let Some(to) = to.or(best) else {
             return refused(ErrorCode::TemporarilyUnavailable, "no other node is reachable");
         };
         if !leader.peers.get(&to).is_some_and(Progress::is_voter) {
             return refused(ErrorCode::NodeNotFound, &format!("{to} is not in this cluster"));
         }
+
+        // Only one transfer runs at a time. A repeated request for the same target succeeds.
         match &leader.transfer {
             Some(transfer) if transfer.to == to => return Outcome::Transferring,
             Some(transfer) => {
@@ -59,6 +63,7 @@ impl<S: StateMachine> Raft<S> {
             }
             None => {}
         }
+
         cx.out.trace("transfer", format!("to {to}, term {}", self.term));
         leader.transfer = Some(Transfer { to, deadline: cx.now() + longest, is_sent: false });
         self.replicate_to(to, cx);

@@ -92,10 +92,9 @@ impl Setup for WithZookeeper {
             .map(|place| EndpointPlace {
                 node: place.node,
                 listen: place.listen,
-                server: self
-                    .containers
-                    .as_ref()
-                    .map_or(client_address(place.listen), |it| it.servers[place.node.index()]),
+                server: self.containers.as_ref().map_or(client_address(place.listen), |containers| {
+                    containers.servers[place.node.index()]
+                }),
                 peers: place.peers.clone(),
                 token: place.token.clone(),
             })
@@ -116,7 +115,11 @@ impl Target for WithZookeeper {
             settings: self.settings.clone(),
             supports: CoordinationRequest::TYPES.iter().map(ToString::to_string).collect(),
             faults,
-            site: self.containers.as_ref().map(|it| Site::Containers(it.project.clone())).unwrap_or_default(),
+            site: self
+                .containers
+                .as_ref()
+                .map(|containers| Site::Containers(containers.project.clone()))
+                .unwrap_or_default(),
             ..TargetInfo::default()
         }
     }

@@ -257,8 +257,10 @@ impl Fragile {
             for (_, made) in changes {
                 change(&mut left.synced_names, &made);
             }
-            for inode in left.inodes.iter_mut().filter(|_| synced_only) {
-                inode.now = inode.synced.clone();
+            if synced_only {
+                for inode in &mut left.inodes {
+                    inode.now = inode.synced.clone();
+                }
             }
             left
         });

@@ -238,7 +238,7 @@ impl<N: Node> TestHost<N> {
     fn note_left(&mut self, outbound: Outbound, tickets: &Tickets) {
         // As in the router, which first looks for the connection of a ticket.
         let redeem = |ticket| {
-            (Tickets::connection_of(ticket) == self.incarnations).then(|| tickets.redeem(ticket)).flatten()
+            if Tickets::connection_of(ticket) == self.incarnations { tickets.redeem(ticket) } else { None }
         };
         match outbound {
             Outbound::Send { to, message } => self.events.push(Event::Sent { to, message: message.take() }),

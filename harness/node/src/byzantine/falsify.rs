@@ -8,16 +8,16 @@ use super::{Behaviour, Strategy};
 /// not JSON.
 pub(super) fn falsify(json: &[u8], behaviour: Behaviour) -> Option<String> {
     let mut message: Value = serde_json::from_slice(json).ok()?;
-    let mut all = Vec::new();
-    leaves(&mut message, &mut all);
+    let mut values = Vec::new();
+    leaves(&mut message, &mut values);
     let (choice, bits) = match behaviour.strategy {
         Strategy::Random => (behaviour.random >> 4, u64::from(behaviour.random % 15) + 1),
         Strategy::Flip => (behaviour.random, 1),
         // The same for all Byzantine nodes and receivers.
         _ => (0, 1),
     };
-    let from_end = choice as usize % all.len().max(1);
-    match all.into_iter().nth_back(from_end) {
+    let from_end = choice as usize % values.len().max(1);
+    match values.into_iter().nth_back(from_end) {
         Some(Value::Bool(truth)) => *truth = !*truth,
         Some(number) => *number = number.as_u64().map(|number| number ^ bits).into(),
         None => {}

@@ -327,7 +327,7 @@ impl ByzantineRegister {
     fn on_value(&mut self, from: NodeId, number: u64, stamped: Stamped, env: &mut Env, out: &mut Out) {
         let Some(mut operation) = self.operations.remove(&number) else { return };
         operation.answers.insert(from, stamped);
-        let decided = operation.storing.is_none().then(|| self.decide(number, &operation)).flatten();
+        let decided = if operation.storing.is_none() { self.decide(number, &operation) } else { None };
         let operation = self.operations.entry(number).or_insert(operation);
         let Some(stamped) = decided else { return };
         operation.storing = Some((stamped, BTreeSet::new()));
@@ -351,7 +351,7 @@ impl ByzantineRegister {
             None => {
                 let vouched = answers
                     .iter()
-                    .find(|one| answers.iter().filter(|other| other == one).count() > self.f)?;
+                    .find(|answer| answers.iter().filter(|other| other == answer).count() > self.f)?;
                 (self.method == Guarantee::Authentic || vouched.0 >= credible).then(|| (*vouched).clone())
             }
         }

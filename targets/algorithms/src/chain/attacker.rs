@@ -44,12 +44,12 @@ impl Attacker {
         }
     }
 
-    pub fn draw_lottery(&self, env: &mut Env, out: &mut Out) {
+    pub fn start_lottery(&self, env: &mut Env, out: &mut Out) {
         out.set_timer(Timer::MinedSecretly, exponential(INTERVAL.div_f64(self.odds), env));
     }
 
     pub fn mine(&mut self, env: &mut Env, out: &mut Out) {
-        self.draw_lottery(env, out);
+        self.start_lottery(env, out);
         for behind in &mut self.races {
             *behind -= 1;
         }

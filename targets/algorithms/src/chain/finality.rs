@@ -85,17 +85,20 @@ const NOT_SLASHABLE: InvariantInfo = InvariantInfo {
 };
 
 pub(crate) fn not_slashable() -> Invariant<Chain> {
-    let mut all: BTreeMap<NodeId, BTreeSet<Link>> = BTreeMap::new();
+    let mut votes_by_node: BTreeMap<NodeId, BTreeSet<Link>> = BTreeMap::new();
     Invariant::new(NOT_SLASHABLE, move |cluster: &dyn Cluster<Chain>, changed| {
         let Some(new) = cluster.node(changed).and_then(|node| Some(node.finality.as_ref()?.last_vote)) else {
             return Ok(());
         };
-        let votes = all.entry(changed).or_default();
+        let votes = votes_by_node.entry(changed).or_default();
         let surrounds = |outer: Link, inner: Link| outer.0.0 < inner.0.0 && inner.1.0 < outer.1.0;
         let conflicts = |old: &&Link| {
             **old != new && (old.1.0 == new.1.0 || surrounds(**old, new) || surrounds(new, **old))
         };
-        match votes.insert(new).then(|| votes.iter().find(conflicts)).flatten() {
+        if !votes.insert(new) {
+            return Ok(());
+        }
+        match votes.iter().find(conflicts) {
             Some(old) => Err(format!(
                 "{changed} voted for {:?} → {:?} and for {:?} → {:?}",
                 old.0, old.1, new.0, new.1

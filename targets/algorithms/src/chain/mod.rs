@@ -162,14 +162,17 @@ impl Node for Chain {
         let options = &config.options;
         let bugs = Bugs::among(&config.bugs);
         let is_first = config.id.index() == 0;
+        let confirmations = CONFIRMATIONS.read_number(options, 0..=12)?;
+        // All nodes check the options of the attacker, but only the first node attacks.
+        let attacker = Attacker::new(options)?;
         let mut node = Self {
             id: config.id,
             peers: config.peers().collect(),
             ledger: Ledger::new(bugs),
             work: if is_first && DIFFICULTY.text(options) == "mixed" { 3 } else { 1 },
-            confirmations: CONFIRMATIONS.read_number(options, 0..=12)?,
+            confirmations,
             finality: (CONSENSUS.text(options) == "stake").then(|| Finality::new(config.nodes.len(), bugs)),
-            attacker: Attacker::new(options)?.filter(|_| is_first),
+            attacker: if is_first { attacker } else { None },
         };
         for record in disk.records {
             match record {
@@ -183,9 +186,9 @@ impl Node for Chain {
             }
         }
         node.ledger.choose(node.checkpoints().1);
-        node.draw_lottery(env, out);
+        node.start_lottery(env, out);
         if let Some(attacker) = &node.attacker {
-            attacker.draw_lottery(env, out);
+            attacker.start_lottery(env, out);
         }
         out.set_timer(Timer::Tick, TICK);
         Ok(node)
@@ -265,12 +268,12 @@ fn exponential(mean: Duration, env: &mut Env) -> Duration {
 }
 
 impl Chain {
-    fn draw_lottery(&self, env: &mut Env, out: &mut Out) {
+    fn start_lottery(&self, env: &mut Env, out: &mut Out) {
         out.set_timer(Timer::Mined, exponential(INTERVAL * (self.peers.len() as u32 + 1) * self.work, env));
     }
 
     fn mine(&mut self, env: &mut Env, out: &mut Out) {
-        self.draw_lottery(env, out);
+        self.start_lottery(env, out);
         let block = self.ledger.next_block(env.rng().random(), self.work);
         out.send_all(&self.peers, &Message::Blocks(vec![block.clone()]));
         self.on_message(self.id, Message::Blocks(vec![block]), out);

@@ -118,8 +118,9 @@ pub(crate) fn copies_placed() -> Invariant<Dht> {
         for (id, node) in cluster.nodes() {
             for name @ (position, key) in node.store.keys() {
                 let keepers = || node.circle.from(*position).take(node.replicas);
-                let lacks =
-                    |keeper: &NodeId| cluster.node(*keeper).is_some_and(|it| !it.store.contains_key(name));
+                let lacks = |keeper: &NodeId| {
+                    cluster.node(*keeper).is_some_and(|node| !node.store.contains_key(name))
+                };
                 if let Some(keeper) = keepers().find(lacks) {
                     return Err(format!("{keeper} should keep the key {key}, but never got it from {id}"));
                 }

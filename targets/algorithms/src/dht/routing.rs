@@ -253,8 +253,8 @@ pub(crate) const FINGERS_CONVERGE: InvariantInfo = InvariantInfo {
 pub(crate) fn fingers_converge() -> Invariant<Dht> {
     let wrong = |(id, node): (NodeId, &Dht)| {
         let own = |i| node.router.fingers.get(&i).copied().unwrap_or(node.neighbours.successor());
-        let mut all = (0..=TOP_FINGER).map(|i| (i, own(i), node.circle.owner(finger_position(id, i))));
-        let (i, own, owner) = all.find(|(_, own, owner)| own != owner)?;
+        let mut fingers = (0..=TOP_FINGER).map(|i| (i, own(i), node.circle.owner(finger_position(id, i))));
+        let (i, own, owner) = fingers.find(|(_, own, owner)| own != owner)?;
         Some(format!("finger {i} of {id} is {own}, but its position belongs to {owner}"))
     };
     Invariant::eventually(FINGERS_CONVERGE, move |cluster: &dyn Cluster<Dht>| {

@@ -274,8 +274,11 @@ impl Bully {
     /// Halts the next lower node. If there is none, the election is won.
     fn halt_below(&mut self, node: NodeId, out: &mut Effects<Self>) {
         self.halted_by = None;
+        if self.bugs.has(Bug::NoHalt) {
+            return self.lead(out);
+        }
         let next = self.nodes.iter().copied().rfind(|lower| *lower < node);
-        let Some(next) = next.filter(|_| !self.bugs.has(Bug::NoHalt)) else { return self.lead(out) };
+        let Some(next) = next else { return self.lead(out) };
         out.send(next, Message::Halt);
         self.enter(State::Halting(next), ANSWER, out);
     }
@@ -409,8 +412,10 @@ fn election_starts() -> Invariant<Bully> {
     let mut waiting: Option<(NodeId, Duration)> = None;
     Invariant::new(ELECTION_STARTS, move |cluster: &dyn Cluster<Bully>, _| {
         let highest = (1..=cluster.size()).map(NodeId::new).rfind(|id| cluster.is_up(*id));
-        let waits =
-            |node: &Bully| node.state == State::Waiting || node.coordinator().is_some_and(|it| it != node.id);
+        let waits = |node: &Bully| {
+            node.state == State::Waiting
+                || node.coordinator().is_some_and(|coordinator| coordinator != node.id)
+        };
         let highest = highest.filter(|id| cluster.node(*id).is_some_and(waits));
         waiting = waiting.filter(|(id, _)| Some(*id) == highest).or(highest.map(|id| (id, cluster.now())));
         match waiting.map(|(id, since)| (id, cluster.now() - since)) {

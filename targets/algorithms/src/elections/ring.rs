@@ -418,7 +418,10 @@ fn token_returns() -> Invariant<Ring> {
     Invariant::new(TOKEN_RETURNS, move |cluster: &dyn Cluster<Ring>, changed| {
         let before = last.remove(&changed);
         let now = cluster.now();
-        let Some(node) = cluster.node(changed).filter(|_| cluster.is_up(changed)) else { return Ok(()) };
+        let Some(node) = cluster.node(changed) else { return Ok(()) };
+        if !cluster.is_up(changed) {
+            return Ok(());
+        }
         let progress = (node.round, node.leader, node.lap, node.sent.len());
         last.insert(changed, before.filter(|(known, _)| *known == progress).unwrap_or((progress, now)));
         match before.map(|(_, since)| now - since).filter(|time| *time > node.patience() + CHECK) {

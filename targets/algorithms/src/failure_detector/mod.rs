@@ -132,16 +132,20 @@ impl Node for FailureDetector {
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
         let bugs = Bugs::among(&config.bugs);
-        let stored = disk.records.last().filter(|_| !bugs.has(Bug::IncarnationReset));
+
+        // Every start of the node gets a higher incarnation number than the previous start.
+        let stored = if bugs.has(Bug::IncarnationReset) { None } else { disk.records.last() };
         let incarnation = stored.map_or(0, |last| last.saturating_add(1));
         out.persist(incarnation);
         out.set_timer(Tick, TICK);
+
+        // A threshold of 0 selects the default of the chosen detector.
         let given = THRESHOLD.read_number(&config.options, 0..=100)? as u32;
-        let threshold = |usual| if given == 0 { usual } else { given };
-        let heartbeat = |usual| {
+        let threshold = |default_threshold| if given == 0 { default_threshold } else { given };
+        let heartbeat = |default_threshold| {
             Detector::Heartbeat(
                 config.peers().map(|peer| (peer, GRACE)).collect(),
-                PERIOD * (threshold(usual) + 1),
+                PERIOD * (threshold(default_threshold) + 1),
             )
         };
         let detector = match DETECTOR.text(&config.options) {
@@ -156,6 +160,7 @@ impl Node for FailureDetector {
                 threshold(8).into(),
             ),
         };
+
         let id = config.id;
         let peers = config.peers().collect();
         let is_perfect = CLASS.text(&config.options) == "perfect";

@@ -203,7 +203,10 @@ const INCARNATIONS_RISE: InvariantInfo = InvariantInfo {
 pub(crate) fn incarnations_rise() -> Invariant<FailureDetector> {
     let mut last = BTreeMap::new();
     Invariant::new(INCARNATIONS_RISE, move |cluster: &dyn Cluster<FailureDetector>, changed| {
-        let node = cluster.node(changed).filter(|_| cluster.is_up(changed));
+        if !cluster.is_up(changed) {
+            return Ok(());
+        }
+        let node = cluster.node(changed);
         let Some(Detector::Swim(swim)) = node.map(|node| &node.detector) else { return Ok(()) };
         let own = swim.members[&changed].0;
         match last.insert(changed, own).filter(|before| *before > own) {

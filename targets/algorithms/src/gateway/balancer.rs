@@ -134,7 +134,7 @@ pub(crate) fn keys_stay() -> Invariant<Gateway> {
     let mut pools: BTreeMap<NodeId, Vec<NodeId>> = BTreeMap::new();
     Invariant::new(KEYS_STAY, move |cluster: &dyn Cluster<Gateway>, changed| {
         let balancer = cluster.node(changed).and_then(Gateway::router).map(|router| &router.balancer);
-        let Some(balancer) = balancer.filter(|it| pools.get(&changed) != Some(&it.pool)) else {
+        let Some(balancer) = balancer.filter(|balancer| pools.get(&changed) != Some(&balancer.pool)) else {
             return Ok(());
         };
         let before = pools.insert(changed, balancer.pool.clone()).unwrap_or_default();

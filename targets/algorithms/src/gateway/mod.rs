@@ -186,11 +186,11 @@ impl Node for Gateway {
     }
 
     fn invariants() -> Vec<Invariant<Self>> {
-        let mut all = ordalia_raft::invariants(|node: &Self| {
+        let mut invariants = ordalia_raft::invariants(|node: &Self| {
             if let Role::Replica(replica) = &node.0 { Some(&replica.raft) } else { None }
         });
-        all.extend([router::terms_rise(), balancer::connections_counted(), balancer::keys_stay()]);
-        all
+        invariants.extend([router::terms_rise(), balancer::connections_counted(), balancer::keys_stay()]);
+        invariants
     }
 }
 

@@ -199,8 +199,8 @@ impl Broadcast {
 
     /// Sets the neighbours; no message counts as acknowledged.
     fn adopt(&mut self, neighbours: Vec<NodeId>) {
-        let all: BTreeSet<String> = self.messages.keys().cloned().collect();
-        self.unacknowledged = neighbours.into_iter().map(|neighbour| (neighbour, all.clone())).collect();
+        let known: BTreeSet<String> = self.messages.keys().cloned().collect();
+        self.unacknowledged = neighbours.into_iter().map(|neighbour| (neighbour, known.clone())).collect();
     }
 
     /// Stores and forwards a new message. Later effects wait until it is durable.

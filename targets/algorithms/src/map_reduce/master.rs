@@ -141,7 +141,10 @@ impl Master {
     fn assign(&mut self, now: Time, out: &mut Out) {
         let mut begin = |task: &mut Task, message: &dyn Fn(Attempt) -> Message| {
             let is_due = !task.is_done && task.started.is_none_or(|at| now.since(at) >= self.backup_after);
-            let turn = (self.last_attempt as usize).checked_rem(self.workers.len()).filter(|_| is_due);
+            if !is_due {
+                return;
+            }
+            let turn = (self.last_attempt as usize).checked_rem(self.workers.len());
             let Some(worker) = turn.and_then(|turn| self.workers.keys().nth(turn)) else { return };
             self.last_attempt += 1;
             task.running.push(self.last_attempt);
@@ -152,10 +155,13 @@ impl Master {
             for (task, text) in maps.iter_mut().zip(texts) {
                 begin(task, &|attempt| Message::Map(attempt, text.clone()));
             }
+
+            // The reduce tasks need the outputs of all map tasks.
+            if !maps.iter().all(|task| task.is_done) {
+                continue;
+            }
             let outputs = || maps.iter().flat_map(|task| task.committed.iter().copied()).collect();
-            for (partition, task) in
-                reduces.iter_mut().enumerate().filter(|_| maps.iter().all(|task| task.is_done))
-            {
+            for (partition, task) in reduces.iter_mut().enumerate() {
                 begin(task, &|attempt| Message::Reduce(attempt, partition, outputs()));
             }
         }

@@ -17,9 +17,10 @@ pub(crate) const MUTUAL_EXCLUSION: InvariantInfo = InvariantInfo {
 pub(crate) fn mutual_exclusion<N: 'static>(held: Held<N>) -> Invariant<N> {
     Invariant::new(MUTUAL_EXCLUSION, move |cluster: &dyn Cluster<N>, changed| {
         for (key, token) in cluster.node(changed).map(held).unwrap_or_default() {
-            let mut all =
+            let mut holds =
                 cluster.nodes().flat_map(|(id, node)| held(node).into_iter().map(move |hold| (id, hold)));
-            if let Some((id, _)) = all.find(|(id, hold)| hold.0 == key && (*id, hold.1) != (changed, token)) {
+            if let Some((id, _)) = holds.find(|(id, hold)| hold.0 == key && (*id, hold.1) != (changed, token))
+            {
                 return Err(format!(
                     "{changed} gave the lock {key} to a client, while a client of {id} holds it"
                 ));

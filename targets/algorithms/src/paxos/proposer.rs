@@ -133,8 +133,11 @@ impl Paxos {
     }
 
     pub(crate) fn on_accepted(&mut self, from: NodeId, ballot: Ballot, slot: Slot, out: &mut Out) {
-        let proposer = self.proposer.as_mut().filter(|_| ballot == self.highest);
-        let Some(open) = proposer.and_then(|proposer| proposer.open.get_mut(&slot)) else { return };
+        if ballot != self.highest {
+            return;
+        }
+        let Some(proposer) = self.proposer.as_mut() else { return };
+        let Some(open) = proposer.open.get_mut(&slot) else { return };
         open.votes.insert(from);
         while let Some(value) = self.take_chosen() {
             self.execute(value, out);

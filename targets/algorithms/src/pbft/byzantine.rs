@@ -35,7 +35,8 @@ impl Pbft {
         })
     }
 
-    /// Tells half of the replicas that each number has the null request, and commits at once to each what it told it.
+    /// Tells half of the replicas that each sequence number has the null request. Every replica also gets an immediate
+    /// commit vote for the version that it was told.
     fn equivocate(&self, behaviour: Behaviour, message: &Message) -> Vec<Message> {
         let told = |phase, vote: Vote| {
             self.keys.sign(Vote {
@@ -48,7 +49,7 @@ impl Pbft {
             Message::PrePrepare(signed, request) => vec![
                 Message::PrePrepare(
                     told(Phase::Prepare, signed.vote),
-                    request.clone().filter(|_| !behaviour.deceives()),
+                    if behaviour.deceives() { None } else { request.clone() },
                 ),
                 Message::Vote(told(Phase::Commit, signed.vote)),
             ],

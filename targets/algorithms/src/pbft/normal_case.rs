@@ -33,7 +33,9 @@ impl Pbft {
         let id = request.0.id;
         if !self.machine.is_done(id) {
             self.pending.entry(id).or_insert((request, None));
-        } else if let Some(outcome) = self.machine.result(id).filter(|_| from == id.0) {
+        } else if let Some(outcome) = self.machine.result(id)
+            && from == id.0
+        {
             self.reply(id, outcome.clone(), out);
         }
     }
@@ -72,8 +74,10 @@ impl Pbft {
             && self.is_within_marks(sequence)
             && !self.log.get(&sequence).is_some_and(|slot| slot.is_taken_in(view));
         let expected = Vote { phase: Phase::Prepare, view, sequence, digest: digest_of(request.as_ref()) };
-        let is_authentic =
-            || self.keys.verify(&signed) && request.as_ref().is_none_or(|it| self.keys.is_authentic(it));
+        let is_authentic = || {
+            self.keys.verify(&signed)
+                && request.as_ref().is_none_or(|request| self.keys.is_authentic(request))
+        };
         if self.views.is_active()
             && is_free
             && (signed.by, signed.vote) == (self.primary(view), expected)
@@ -134,8 +138,8 @@ impl Pbft {
         };
         let Some((Signed { vote: prepare, .. }, request)) = &slot.pre_prepare else { return };
         let commit = Vote { phase: Phase::Commit, ..*prepare };
-        let certificate = |vote: Vote, all: &BTreeMap<NodeId, Signed>| {
-            let votes = all
+        let certificate = |vote: Vote, received: &BTreeMap<NodeId, Signed>| {
+            let votes = received
                 .values()
                 .filter(|signed| signed.vote == vote || ignores_digest && signed.vote.view == vote.view);
             (votes.clone().count() >= quorum).then(|| Certificate {

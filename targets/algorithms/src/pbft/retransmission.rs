@@ -34,21 +34,27 @@ impl Pbft {
             }),
         );
         // The client may not reach the primary, which must not be blamed for that.
-        let relayed = self.pending.values().filter(|_| self.primary(begun) != self.id).take(BATCH);
-        for (request, _) in relayed {
-            out.send(self.primary(begun), Message::Request(request.clone()));
+        let primary = self.primary(begun);
+        if primary != self.id {
+            for (request, _) in self.pending.values().take(BATCH) {
+                out.send(primary, Message::Request(request.clone()));
+            }
         }
     }
 
     pub(crate) fn on_status(&mut self, from: NodeId, theirs: Progress, out: &mut Out) {
         let Some(before) = self.progress.insert(from, theirs) else { return };
-        if let Some(new) = self.views.newest.as_ref().filter(|_| theirs.begun < self.views.begun()) {
+        if let Some(new) = self.views.newest.as_ref()
+            && theirs.begun < self.views.begun()
+        {
             out.send(from, Message::NewView(new.clone()));
         }
         if before.executed != theirs.executed {
             return;
         }
-        if let Some(change) = self.views.changes.get(&self.id).filter(|_| !self.views.is_active()) {
+        if let Some(change) = self.views.changes.get(&self.id)
+            && !self.views.is_active()
+        {
             out.send(from, Message::ViewChange(Box::new(change.clone())));
         }
         if theirs.stable < self.low_mark() {

@@ -164,14 +164,16 @@ impl Pbft {
     fn collect(&mut self, change: ViewChange, out: &mut Out) {
         self.views.changes.insert(change.signed.by, change);
         let view = self.views.current;
-        let all = self.views.changes.values();
+        let received = self.views.changes.values();
         // Of f+1 replicas that are ahead, one is correct.
         let ahead: Vec<u64> =
-            all.clone().map(|change| change.signed.vote.view).filter(|other| *other > view).collect();
-        if let Some(next) = ahead.iter().min().filter(|_| ahead.len() > self.f()) {
+            received.clone().map(|change| change.signed.vote.view).filter(|other| *other > view).collect();
+        if let Some(next) = ahead.iter().min()
+            && ahead.len() > self.f()
+        {
             return self.leave_for(*next, out);
         }
-        let changes = all.filter(|change| change.signed.vote.view == view);
+        let changes = received.filter(|change| change.signed.vote.view == view);
         if self.primary(view) == self.id
             && !self.views.is_active()
             && changes.clone().count() >= self.quorum()
@@ -211,7 +213,10 @@ impl Pbft {
 
     fn accept_decided(&mut self, out: &mut Out) {
         let view = self.views.current;
-        let Some(new) = self.views.newest.as_ref().filter(|_| self.views.is_active()) else { return };
+        if !self.views.is_active() {
+            return;
+        }
+        let Some(new) = self.views.newest.as_ref() else { return };
         for (signed, (vote, request)) in
             new.pre_prepares.clone().into_iter().zip(decide(view, &new.changes).1)
         {

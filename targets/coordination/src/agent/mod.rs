@@ -180,7 +180,7 @@ impl Agent {
         let id = self.last_id;
         let now = env.now();
         let to = self.preferred;
-        let incarnation = self.incarnation.filter(|_| !request.is_read_only());
+        let incarnation = if request.is_read_only() { None } else { self.incarnation };
         let pending = Pending { ticket, request, since: now, sent: now, to, incarnation };
         self.send(id, &pending, out);
         self.pending.insert(id, pending);

@@ -170,9 +170,9 @@ impl Owner {
     fn acquire(&mut self, kind: Kind, key: Key, ticket: Ticket, now: Time, replies: &mut Vec<ClientReply>) {
         let id = (kind, key);
         let known = self.resources.get_mut(&id).filter(|resource| !resource.is_releasing);
-        match known.filter(|_| matches!(kind, Kind::Hold | Kind::Member)) {
-            Some(kept) => kept.confirm(&mut self.session),
-            None => {
+        match known {
+            Some(kept) if matches!(kind, Kind::Hold | Kind::Member) => kept.confirm(&mut self.session),
+            _ => {
                 self.drop_resource(&id, "it was requested again", replies);
                 let resource = Resource::acquire(kind, &id.1, &self.name, &mut self.session);
                 self.resources.insert(id.clone(), resource);
@@ -231,10 +231,13 @@ impl Owner {
         let mut parts: Vec<(Ticket, i64)> = Vec::new();
         let mut sum = 0i64;
         for pending in &self.tasks {
-            let Task::Add(of, delta) = &pending.task else { continue };
-            let fits = parts.first().is_none_or(|(_, first)| (*first < 0) == (*delta < 0));
-            if let Some(more) = sum.checked_add(*delta).filter(|_| of == key && fits) {
-                sum = more;
+            let Task::Add(task_key, delta) = &pending.task else { continue };
+            let has_same_sign = parts.first().is_none_or(|(_, first)| (*first < 0) == (*delta < 0));
+            if task_key == key
+                && has_same_sign
+                && let Some(new_sum) = sum.checked_add(*delta)
+            {
+                sum = new_sum;
                 parts.push((pending.ticket, *delta));
             }
         }
@@ -303,12 +306,9 @@ impl Owner {
         for log in self.logs.values_mut() {
             if let SessionEvent::Watch(event) = event
                 && event.path == log.path
+                && event.what != ordalia_vocabulary::coordination::Change::Children
             {
-                log.versions.extend(
-                    event
-                        .version
-                        .filter(|_| event.what != ordalia_vocabulary::coordination::Change::Children),
-                );
+                log.versions.extend(event.version);
             }
         }
         let answer =
@@ -427,7 +427,10 @@ impl Owner {
 
     /// Replies to the clients whose resources are acquired, unless the session may have ended.
     fn reply_acquired(&mut self, replies: &mut Vec<ClientReply>) {
-        let Some(number) = self.session.number().filter(|_| self.session.is_live()) else { return };
+        if !self.session.is_live() {
+            return;
+        }
+        let Some(number) = self.session.number() else { return };
         let resources = std::mem::take(&mut self.resources);
         self.end_tasks(replies, |task| match task {
             Task::Acquire(kind, key) => resources.get(&(*kind, key.clone()))?.acquired(number).map(Ok),

@@ -128,8 +128,8 @@ impl Owners {
         out: &mut Effects<Coordination>,
     ) {
         self.clock.update(now);
-        let mut all = self.owners.values_mut().chain(&mut self.closing);
-        if let Some(owner) = all.find(|owner| owner.session.has_asked(id)) {
+        let mut owners = self.owners.values_mut().chain(&mut self.closing);
+        if let Some(owner) = owners.find(|owner| owner.session.has_asked(id)) {
             owner.session.on_answer(from, id, result, now);
         }
         self.settle(now, out);
@@ -144,8 +144,12 @@ impl Owners {
         out: &mut Effects<Coordination>,
     ) {
         self.clock.update(now);
-        let mut all = self.owners.values_mut().chain(&mut self.closing);
-        all.any(|owner| owner.session.on_events(from, session, events.to_vec(), now));
+        for owner in self.owners.values_mut().chain(&mut self.closing) {
+            let is_own = owner.session.on_events(from, session, events.to_vec(), now);
+            if is_own {
+                break;
+            }
+        }
         self.settle(now, out);
     }
 
@@ -238,7 +242,9 @@ fn record(owner: &Owner, event: &SessionEvent, out: &mut Effects<Coordination>) 
         SessionEvent::Closed => "closed",
         _ => return,
     };
-    if let Some(session) = owner.number.filter(|_| !is_shared(&owner.name)) {
+    if let Some(session) = owner.number
+        && !is_shared(&owner.name)
+    {
         let mut value: Value = json!({"owner": owner.name, "session": session, "state": state});
         if event.is_end() {
             let silence = u64::try_from(owner.session.silence().as_millis()).unwrap_or(u64::MAX);

@@ -99,6 +99,7 @@ fn path_of(key: &Key) -> Result<String, Refusal> {
 fn plan_coordination(request: CoordinationRequest, bugs: Bugs) -> Result<Plan, Refusal> {
     use CoordinationRequest as Ask;
     let (action, form) = match request {
+        // Heartbeats, reads and waits have plans of their own, so these arms return early.
         Ask::Heartbeat { session, seen } => {
             let form = Form::Heartbeat(session, seen);
             return Ok(Plan::Ask(Op::Query(Query::Heartbeat(session, seen)), form));
@@ -121,6 +122,8 @@ fn plan_coordination(request: CoordinationRequest, bugs: Bugs) -> Result<Plan, R
             path::check(&path)?;
             return Ok(Plan::AwaitChange(path, wait_ms.unwrap_or(MAX_WAIT_MS).min(MAX_WAIT_MS)));
         }
+
+        // All other requests change the tree, so they become a command for the log.
         Ask::OpenSession { timeout_ms } if !TIMEOUTS_MS.contains(&timeout_ms) => {
             return malformed(format!("timeout_ms: expected 200 to 600000, found {timeout_ms}"));
         }

@@ -89,12 +89,12 @@ pub fn invariants<N: 'static>(
     member: fn(&N) -> Option<&Ensemble>,
     received: fn(&N, SessionNumber) -> Option<u64>,
 ) -> Vec<Invariant<N>> {
-    let mut all = ordalia_raft::invariants(move |node: &N| member(node).map(Ensemble::raft));
-    all.extend([of_service(member, received), refinement::invariant(member)]);
-    all
+    let mut invariants = ordalia_raft::invariants(move |node: &N| member(node).map(Ensemble::raft));
+    invariants.extend([service_invariant(member, received), refinement::invariant(member)]);
+    invariants
 }
 
-fn of_service<N: 'static>(
+fn service_invariant<N: 'static>(
     member: fn(&N) -> Option<&Ensemble>,
     received: fn(&N, SessionNumber) -> Option<u64>,
 ) -> Invariant<N> {

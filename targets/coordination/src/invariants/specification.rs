@@ -330,7 +330,7 @@ impl Draft<'_> {
         mode: CreateMode,
         session: Option<SessionNumber>,
     ) -> Outcome {
-        let owner = mode.is_ephemeral().then(|| session.ok_or(MalformedRequest)).transpose()?;
+        let owner = if mode.is_ephemeral() { Some(session.ok_or(MalformedRequest)?) } else { None };
         if !mode.is_sequential() {
             check_syntax(path)?;
         }

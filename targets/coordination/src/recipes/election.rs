@@ -45,7 +45,7 @@ impl Election {
 
     /// The epoch while the candidate is the leader. The caller must check whether the session is alive.
     pub fn epoch(&self) -> Option<Zxid> {
-        self.contender.created().filter(|_| self.contender.is_first())
+        if self.contender.is_first() { self.contender.created() } else { None }
     }
 
     /// The path of the candidate's node, once it is known.

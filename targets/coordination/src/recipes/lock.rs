@@ -44,7 +44,7 @@ impl Lock {
 
     /// The token while the lock is held. The caller must check whether the session is alive.
     pub fn token(&self) -> Option<Zxid> {
-        self.contender.created().filter(|_| self.contender.is_first())
+        if self.contender.is_first() { self.contender.created() } else { None }
     }
 
     /// Releases the lock, or stops waiting for it.

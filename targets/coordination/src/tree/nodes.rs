@@ -150,7 +150,7 @@ impl Nodes {
         parent.children.insert(name.to_owned());
         parent.stat.children_version = siblings.saturating_add(1);
         let siblings = parent.stat.children_version;
-        let owner = owner.filter(|_| mode.is_ephemeral());
+        let owner = if mode.is_ephemeral() { owner } else { None };
         self.map.insert(path.clone(), Node::new(value.clone(), zxid, owner));
         let created =
             Touched { path: path.clone(), what: Change::Created, version: Some(0), siblings, owner };

@@ -266,7 +266,7 @@ impl TestDriver {
             Message::Events { events, .. } => {
                 let state = self.clients.get_mut(&name).unwrap();
                 let is_next = events.first().is_some_and(|event| event.number <= state.seen + 1);
-                if let Some(last) = events.last().filter(|_| is_next) {
+                if is_next && let Some(last) = events.last() {
                     state.seen = state.seen.max(last.number);
                 }
                 let gap = if is_next { "" } else { " (ignored, because earlier events are missing)" };

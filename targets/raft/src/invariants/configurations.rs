@@ -57,9 +57,10 @@ impl Configurations {
     ) -> impl Iterator<Item = (u64, &'a Configuration)> {
         let term_at =
             |index| if index < step.now.base { committed.term(index) } else { step.raft.log.term(index) };
-        let all = self.0.range(..(step.now.last + 1, 0)).rev();
-        all.filter(move |((index, term), _)| term_at(*index) == Some(*term))
-            .map(|((_, term), it)| (*term, it))
+        let candidates = self.0.range(..(step.now.last + 1, 0)).rev();
+        candidates
+            .filter(move |((index, term), _)| term_at(*index) == Some(*term))
+            .map(|((_, term), configuration)| (*term, configuration))
     }
 }
 

@@ -70,14 +70,14 @@ impl Cause {
     /// The cause of the step for this work, and its sender.
     pub fn new<S: StateMachine>(work: &Work<S>, raft: &Raft<S>) -> (NodeId, Self) {
         match work {
-            Work::Event(Event::Message(from, message)) => (*from, Self::of_message(*from, message, raft)),
+            Work::Event(Event::Message(from, message)) => (*from, Self::from_message(*from, message, raft)),
             Work::Event(Event::Timer(timer)) => (raft.id, Self::Timer(*timer)),
             Work::Event(Event::Request(..) | Event::Own(_)) => (raft.id, Self::Client),
             Work::Action(_) => (raft.id, Self::Change),
         }
     }
 
-    fn of_message<S: StateMachine>(from: NodeId, message: &Message<S>, raft: &Raft<S>) -> Self {
+    fn from_message<S: StateMachine>(from: NodeId, message: &Message<S>, raft: &Raft<S>) -> Self {
         match message {
             Message::RequestVote(request) => Self::RequestVote(request.clone()),
             Message::VoteResponse(response) => Self::VoteResponse(response.clone()),

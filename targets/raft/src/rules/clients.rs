@@ -54,7 +54,8 @@ fn check_leader<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Violation> {
         && after.last != before.last + 1
     {
         let mut waiting = step.raft.log.after(after.commit).filter_map(|entry| entry.proposal.as_ref());
-        let is_retry = waiting.any(|it| it.session.node == step.from.number() && it.seq == seq);
+        let is_retry =
+            waiting.any(|proposal| proposal.session.node == step.from.number() && proposal.seq == seq);
         ensure!(INFO, is_retry, "did not append it");
     }
     if (before.role != RoleKind::Leader || before.is_transferring) && !after.is_transferring {

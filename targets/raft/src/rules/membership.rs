@@ -53,7 +53,7 @@ impl Members {
         first: u64,
     ) -> Result<(), Violation> {
         let is_new = step.before.configuration != step.after.configuration;
-        if let Some(configuration) = step.raft.log.configuration().filter(|_| is_new) {
+        if is_new && let Some(configuration) = step.raft.log.configuration() {
             self.check_change(step, configuration, first)?;
             self.check_catch_up(configuration, peers)?;
             self.voters = configuration.voters.clone();

@@ -68,7 +68,7 @@ fn check_progress<S: StateMachine>(
     Ok(())
 }
 
-/// A follower has said where the leader must continue.
+/// Checks that the leader continues at the position that a follower has asked for in its response.
 fn check_reaction<S: StateMachine>(
     step: &Step<'_, S>,
     peer: &Peer,
@@ -87,6 +87,9 @@ fn check_reaction<S: StateMachine>(
                 *is_awaited || step.responses().next().is_none(),
                 "reacted to an outdated conflict"
             );
+
+            // The leader must continue after its own last entry of the conflicting term. If it has no such entry, it
+            // must continue at the index that the follower has named.
             let mut own = (step.after.base..=step.after.last).rev();
             let common =
                 conflict_term.and_then(|_| own.find(|index| step.raft.log.term(*index) == conflict_term));
@@ -99,6 +102,8 @@ fn check_reaction<S: StateMachine>(
             );
         }
         (Cause::InstallResponse(response), Mode::Snapshot { .. }) => {
+            // The leader must send a chunk exactly if the response reports a new offset for the snapshot that is being
+            // sent.
             let is_news =
                 peer.chunk.is_some_and(|(index, at)| index == response.index && at != response.offset);
             let sent = step.responses().find_map(|message| match message {
@@ -126,8 +131,8 @@ fn check_batch<S: StateMachine>(
     peer.chunk = None;
     let id = peer.id;
     let entries = append.entries.len();
-    let most = step.raft.settings.max_entries;
-    ensure!(INFO, entries <= most, "sent {entries} entries to {id} in one message");
+    let max_entries = step.raft.settings.max_entries;
+    ensure!(INFO, entries <= max_entries, "sent {entries} entries to {id} in one message");
     let end = append.prev_index + entries as u64;
     let fits = |upto: u64| {
         let batch = step.raft.log.after(append.prev_index).take((upto - append.prev_index) as usize);
@@ -136,7 +141,7 @@ fn check_batch<S: StateMachine>(
         commands.map(|bytes| ENTRY_BYTES + bytes).sum::<usize>() <= step.raft.settings.max_bytes
     };
     ensure!(INFO, entries <= 1 || fits(end), "sent too many bytes to {id} in one message");
-    let is_full = entries == most || end >= step.before.last || !fits(end + 1);
+    let is_full = entries == max_entries || end >= step.before.last || !fits(end + 1);
     ensure!(INFO, is_full, "sent entries only up to {end} to {id}, although more would fit");
     Ok(())
 }

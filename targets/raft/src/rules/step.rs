@@ -63,7 +63,7 @@ impl State {
             last_term: raft.log.last_term(),
             configuration: raft.log.configuration_index(),
             is_removed: latest
-                .is_some_and(|it| it.index <= raft.commit_index && !it.voters.contains(&raft.id)),
+                .is_some_and(|latest| latest.index <= raft.commit_index && !latest.voters.contains(&raft.id)),
             reads: raft.read_counts.arrived,
         }
     }

@@ -101,8 +101,8 @@ fn report(
 
 fn period(value: &Value) -> Result<u64, String> {
     value.as_u64().filter(|period| PERIODS_MS.contains(period)).ok_or_else(|| {
-        let (least, most) = PERIODS_MS.into_inner();
-        format!("expected a whole number from {least} to {most}, found {value}")
+        let (min, max) = PERIODS_MS.into_inner();
+        format!("expected a whole number from {min} to {max}, found {value}")
     })
 }
 
@@ -114,16 +114,19 @@ fn any_period(value: &Value) -> Result<u64, String> {
 
 fn url(value: &Value) -> Result<String, String> {
     let url = value.as_str().filter(|url| url.len() <= MAX_URL && url.bytes().all(|b| b.is_ascii_graphic()));
-    let host = |url: &str| {
-        let rest = url.strip_prefix("http://")?;
-        let host = rest.split(['/', '?', '#']).next()?;
-        let (name, port) = host.split_once(':').map_or((host, None), |(name, port)| (name, Some(port)));
-        let is_port = port.is_none_or(|port| port.parse::<u16>().is_ok_and(|port| port > 0));
-        (!name.is_empty() && is_port).then_some(())
-    };
-    match url.filter(|url| host(url).is_some()) {
-        Some(url) => Ok(url.to_owned()),
-        None => Err(format!("expected an address such as http://host:8080/means, found {value}")),
+    match url {
+        Some(url) if has_http_host(url) => Ok(url.to_owned()),
+        _ => Err(format!("expected an address such as http://host:8080/means, found {value}")),
+    }
+}
+
+/// Returns true if the URL begins with `http://` and a host name, and its port is valid or absent.
+fn has_http_host(url: &str) -> bool {
+    let Some(rest) = url.strip_prefix("http://") else { return false };
+    let host = rest.split(['/', '?', '#']).next().unwrap_or_default();
+    match host.split_once(':') {
+        Some((name, port)) => !name.is_empty() && port.parse::<u16>().is_ok_and(|port| port > 0),
+        None => !host.is_empty(),
     }
 }
 

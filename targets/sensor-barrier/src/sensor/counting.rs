@@ -17,8 +17,10 @@ use super::{Cx, ROUND, Timer};
 use crate::bugs::Bug;
 use crate::paths;
 
-/// The limit of the random pause at the first retry, and its maximum, in ms.
-const PAUSES_MS: (u64, u64) = (4, 500);
+/// The limit of the random pause before the first retry, in ms. It doubles with each further retry.
+const FIRST_PAUSE_MS: u64 = 4;
+/// The limit of the random pause before any retry, in ms.
+const MAX_PAUSE_MS: u64 = 500;
 
 #[derive(Debug)]
 enum Step {
@@ -69,14 +71,14 @@ impl Counting {
             Step::Pausing => None,
             Step::Reading(call) => match event.answer_to(Some(call))? {
                 Ok(CoordinationAnswer::Got { value, stat }) => self.add(value, stat.version, cx),
-                Ok(_) => self.end(NodeEventKind::Fail, ("crash", "unexpected answer"), Counted::Settled, cx),
+                Ok(_) => self.end(NodeEventKind::Fail, "crash", "unexpected answer", Counted::Settled, cx),
                 // Nothing was written in this attempt; if the session has ended, the next session counts the pass.
                 Err(refusal) => {
                     let counted = match refusal.code {
                         ErrorCode::KeyDoesNotExist => Counted::Settled,
                         _ => Counted::Unknown,
                     };
-                    self.end(NodeEventKind::Fail, (refusal.code.name(), &refusal.text), counted, cx)
+                    self.end(NodeEventKind::Fail, refusal.code.name(), &refusal.text, counted, cx)
                 }
             },
             Step::Writing(call, total) => match event.answer_to(Some(call))? {
@@ -85,7 +87,7 @@ impl Counting {
                     cx.record(ROUND, NodeEventKind::Ok, "increment", value);
                     Some(Counted::Settled)
                 }
-                Err(refusal) => self.on_refusal(&refusal.clone(), cx),
+                Err(refusal) => self.on_refusal(refusal, cx),
             },
         }
     }
@@ -93,13 +95,15 @@ impl Counting {
     fn add(&mut self, value: &Value, version: u64, cx: &mut Cx<'_>) -> Option<Counted> {
         let Some(total) = value.as_u64().and_then(|value| value.checked_add(1)) else {
             let text = format!("the counter is not an integer that can be incremented: {value}");
-            return self.end(NodeEventKind::Fail, ("malformed", &text), Counted::Settled, cx);
+            return self.end(NodeEventKind::Fail, "malformed", &text, Counted::Settled, cx);
         };
         let path = paths::COUNTER.to_owned();
         let value = json!(total);
         let request = if cx.has(Bug::LostIncrement) {
             CoordinationRequest::Set { path, value, version: None, session: None, seq: None }
         } else {
+            // Creating the mark fails if this pass is already counted. Setting the counter fails if another sensor has
+            // changed it since the read. In both cases the `multi` writes nothing.
             let mark = WriteOp::Create {
                 path: paths::pass(self.round, cx.name),
                 value: json!(total),
@@ -113,12 +117,12 @@ impl Counting {
     }
 
     fn on_refusal(&mut self, refusal: &Refusal, cx: &mut Cx<'_>) -> Option<Counted> {
-        let error = (refusal.code.name(), refusal.text.as_str());
+        let code = refusal.code.name();
+        let text = refusal.text.as_str();
         match refusal.code {
             // Another sensor was faster.
             ErrorCode::PreconditionFailed => {
-                let (least, most) = PAUSES_MS;
-                let bound = least.saturating_mul(1 << self.attempts.min(10)).min(most);
+                let bound = FIRST_PAUSE_MS.saturating_mul(1 << self.attempts.min(10)).min(MAX_PAUSE_MS);
                 self.attempts = self.attempts.saturating_add(1);
                 let pause = Duration::from_micros(cx.env.rng().random_range(0..=bound * 1000));
                 cx.set_timer(Timer::Count, pause);
@@ -127,27 +131,36 @@ impl Counting {
             }
             // An earlier session has counted it, or the round was removed with its marks.
             ErrorCode::KeyAlreadyExists | ErrorCode::KeyDoesNotExist => {
-                self.end(NodeEventKind::Fail, error, Counted::Settled, cx)
+                self.end(NodeEventKind::Fail, code, text, Counted::Settled, cx)
             }
-            _ => self.end(kind(refusal), error, Counted::Unknown, cx),
+            _ => self.end(kind(refusal), code, text, Counted::Unknown, cx),
         }
     }
 
     fn end(
         &self,
         kind: NodeEventKind,
-        error: (&str, &str),
+        code: &str,
+        text: &str,
         counted: Counted,
         cx: &mut Cx<'_>,
     ) -> Option<Counted> {
-        cx.record_error(ROUND, kind, "increment", json!({"sensor": cx.name, "round": self.round}), error);
+        cx.record_error(
+            ROUND,
+            kind,
+            "increment",
+            json!({"sensor": cx.name, "round": self.round}),
+            code,
+            text,
+        );
         Some(counted)
     }
 
     /// Gives up, because the session ended during a pause.
     pub fn abandon(&self, cx: &mut Cx<'_>) {
-        let error = ("session-expired", "the session ended between two attempts");
-        self.end(NodeEventKind::Fail, error, Counted::Unknown, cx);
+        let code = "session-expired";
+        let text = "the session ended between two attempts";
+        self.end(NodeEventKind::Fail, code, text, Counted::Unknown, cx);
     }
 }
 

@@ -68,9 +68,10 @@ impl Cx<'_> {
         kind: NodeEventKind,
         f: &'static str,
         value: Value,
-        error: (&str, &str),
+        code: &str,
+        text: &str,
     ) {
-        self.out.node_event(NodeEvent::new(slot, kind, f, value).because(error.0, error.1));
+        self.out.node_event(NodeEvent::new(slot, kind, f, value).because(code, text));
     }
 
     pub fn has(&self, bug: Bug) -> bool {
@@ -98,7 +99,7 @@ pub struct Sensor {
     config: Config,
     participant: Participant,
     leader: Option<Leader>,
-    /// The number of posts so far; it numbers the posts.
+    /// The number of posts so far. Each new post takes the next number as the id of its call.
     posts: u64,
 }
 
@@ -133,7 +134,8 @@ impl Sensor {
         sensor
     }
 
-    /// The number of the last watch event that a session received, if it is the present one.
+    /// Returns the number of the last watch event that `session` has received, or `None` if it is not the current
+    /// session.
     pub fn received(&self, session: u64) -> Option<u64> {
         self.session.received(session)
     }
@@ -181,8 +183,11 @@ impl Sensor {
         env: &mut Env,
         out: &mut Effects<SensorBarrier>,
     ) {
+        // Process the events of the session first: if it has expired meanwhile, this sensor no longer leads.
         self.update_session(env);
         self.settle(env, out);
+
+        // The leader is taken out for the call, because the context borrows the whole sensor.
         let mut leader = self.leader.take();
         if let Some(leader) = &mut leader {
             let mut posts = self.posts;
@@ -224,6 +229,7 @@ impl Sensor {
         self.settings.bugs.has(Bug::SessionIdle) && self.participant.is_measuring()
     }
 
+    /// Borrows the participant and the context separately, so that both can be used in one call.
     fn split<'a>(
         &'a mut self,
         env: &'a mut Env,
@@ -235,6 +241,7 @@ impl Sensor {
 
     /// Processes all events of the session, sends its messages, and sets its timer.
     fn settle(&mut self, env: &mut Env, out: &mut Effects<SensorBarrier>) {
+        // A new session can have events of its own, so repeat until a session is left that has not ended.
         loop {
             while let Some(event) = self.session.next_event() {
                 self.on_event(&event, env, out);
@@ -244,6 +251,7 @@ impl Sensor {
             }
             self.restart_session(env, out);
         }
+
         for (to, message) in self.session.take_messages() {
             out.send(to, message);
         }
@@ -262,6 +270,9 @@ impl Sensor {
             SessionEvent::Expired => self.record_session("expired", out),
             _ => {}
         }
+
+        // A sensor becomes a candidate once it has joined the group. If it loses its membership while the session
+        // lasts, it joins again.
         match self.membership.on(event, &mut self.session) {
             Some(MembershipOutcome::Joined) => self.campaign(),
             Some(MembershipOutcome::Failed(_) | MembershipOutcome::Left) if !self.session.is_ended() => {
@@ -270,10 +281,13 @@ impl Sensor {
             _ => {}
         }
         self.on_election(event, env, out);
+
+        // A new sampling period also applies to the measurement that is running.
         if self.config.on(event, &self.name, &mut self.session, out) {
             let (participant, mut cx) = self.split(env, out);
             participant.on_period(&mut cx);
         }
+
         let is_member = self.membership.is_joined();
         let (participant, mut cx) = self.split(env, out);
         participant.on(event, is_member, &mut cx);
@@ -298,6 +312,7 @@ impl Sensor {
                     earlier.end("a new epoch began", &mut cx);
                 }
             }
+            // The candidacy is over. The sensor runs again if it is still a member.
             Some(ElectionOutcome::Resigned | ElectionOutcome::Lost | ElectionOutcome::Failed(_)) => {
                 self.election = None;
                 self.end_leadership("the candidacy ended", env, out);
@@ -315,6 +330,8 @@ impl Sensor {
         leader.on(event, &mut posts, &mut cx);
         self.posts = posts;
         self.leader = Some(leader);
+
+        // A deposed leader also resigns from the election, so that it does not block the next candidate.
         if self.leader.as_ref().is_some_and(Leader::is_deposed) {
             self.end_leadership("there was a new leader", env, out);
             if let Some(election) = &mut self.election {
@@ -336,12 +353,16 @@ impl Sensor {
         if !continues {
             self.end_leadership("the session ended", env, out);
         }
+
+        // The ephemeral nodes and the watches belonged to the old session, so they are created again.
         self.election = None;
         self.session = new_session(self.me, &self.ensemble, &self.settings, env);
         self.membership = join(&self.name, &mut self.session);
         if !self.settings.bugs.has(Bug::ConfigOnce) {
             self.config.renew(&mut self.session);
         }
+
+        // A leader is only left at this point if a planted defect has kept it.
         let mut leader = self.leader.take();
         let (participant, mut cx) = self.split(env, out);
         participant.renew(&mut cx);

@@ -45,11 +45,11 @@ pub(crate) struct Participant {
     current: WatchedNode,
     /// The number of the current round, as last read in this session.
     round: Option<u64>,
-    /// A round in which it does not take part.
+    /// A round in which the sensor does not take part.
     missed: Option<u64>,
-    /// The last round whose barrier it passed.
+    /// The last round whose barrier the sensor has passed.
     passed: Option<u64>,
-    /// How long it has waited at that barrier.
+    /// How long the sensor waited at the last barrier that it passed.
     pub last_wait: Option<Duration>,
     /// A round whose pass is not known to be counted.
     uncounted: Option<u64>,
@@ -110,6 +110,8 @@ impl Participant {
         if event.is_end() {
             return self.interrupt(cx);
         }
+
+        // Pass the event to the step that is waiting for it.
         match &mut self.step {
             Step::Idle | Step::Measuring { .. } => {}
             Step::Reading(round, call) => {
@@ -125,6 +127,8 @@ impl Participant {
             }
             Step::Waiting { round, barrier, .. } => {
                 let outcome = barrier.on(event, cx.session);
+                // A later round is only opened together with the release of this round, so it also shows that the
+                // barrier is open.
                 let is_over = self.round.is_some_and(|current| current > *round);
                 match outcome {
                     Some(BarrierOutcome::Open(_)) => self.pass(cx),
@@ -138,6 +142,7 @@ impl Participant {
                 self.on_counted(counted);
             }
         }
+
         if is_member {
             self.proceed(cx);
         }
@@ -148,13 +153,15 @@ impl Participant {
         if !matches!(self.step, Step::Idle) || !cx.session.is_live() {
             return;
         }
+
+        // A pass that may not be counted yet comes first. Only then does the sensor ask whether a new round expects it.
         if let Some(round) = self.uncounted {
             self.step = Step::Counting(Counting::begin(round, cx));
         } else if let Some(round) = self.assumed.take() {
             self.measure(round, cx);
-        } else if let Some(round) = self
-            .round
-            .filter(|round| Some(*round) != self.missed && self.passed.is_none_or(|passed| *round > passed))
+        } else if let Some(round) = self.round
+            && Some(round) != self.missed
+            && self.passed.is_none_or(|passed| round > passed)
         {
             let path = paths::round(round);
             let call = cx.session.ask(CoordinationRequest::Get { path, watch: None, session: None });
@@ -196,6 +203,8 @@ impl Participant {
         // A random walk that returns slowly to 20.
         self.level += cx.env.rng().random_range(-8..=8) - (self.level - 200) / 16;
         let tenths = self.level;
+
+        // The node is ephemeral, so the measurement disappears if the session of the sensor ends.
         let path = paths::measurement(round, cx.name);
         let value = reading(tenths);
         let mode = CreateMode::Ephemeral;
@@ -214,7 +223,7 @@ impl Participant {
                 self.wait(round, cx);
             }
             Err(refusal) => {
-                cx.record_error(ROUND, kind(refusal), "measure", value, (refusal.code.name(), &refusal.text));
+                cx.record_error(ROUND, kind(refusal), "measure", value, refusal.code.name(), &refusal.text);
                 if refusal.code == ErrorCode::KeyDoesNotExist {
                     self.missed = Some(round);
                 }
@@ -254,7 +263,7 @@ impl Participant {
         let Step::Waiting { round, .. } = self.step else { return };
         match refusal.code {
             ErrorCode::SessionExpired => self.interrupt(cx),
-            // Unexpected: tries again.
+            // No other error is expected here, so wait at the barrier again.
             _ => {
                 let barrier = Barrier::wait(paths::released(round), Opens::WhenPresent, cx.session);
                 self.step = Step::Waiting { round, barrier, since: cx.env.now() };
@@ -280,19 +289,20 @@ impl Participant {
         }
     }
 
-    /// The session ended. Unanswered requests have already failed.
+    /// Aborts the current step because the session has ended. Unanswered requests have already failed.
     fn interrupt(&mut self, cx: &mut Cx<'_>) {
-        let error = ("session-expired", "the session ended meanwhile");
+        let code = "session-expired";
+        let text = "the session ended meanwhile";
         match std::mem::replace(&mut self.step, Step::Idle) {
             Step::Idle | Step::Reading(..) | Step::Writing { .. } => {}
             Step::Measuring { round, .. } => {
                 let value = json!({"sensor": cx.name, "round": round});
-                cx.record_error(ROUND, NodeEventKind::Fail, "measure", value, error);
+                cx.record_error(ROUND, NodeEventKind::Fail, "measure", value, code, text);
                 cx.out.cancel_timer(crate::Timer::Sensor(Timer::Measured));
             }
             Step::Waiting { round, .. } => {
                 let value = json!({"sensor": cx.name, "round": round});
-                cx.record_error(ROUND, NodeEventKind::Fail, "wait", value, error);
+                cx.record_error(ROUND, NodeEventKind::Fail, "wait", value, code, text);
                 if cx.has(Bug::StaleRound) {
                     self.assumed = Some(round + 1);
                 }
@@ -314,14 +324,14 @@ fn watch_current(session: &mut Session) -> WatchedNode {
     WatchedNode::new(paths::CURRENT, View::Data, WatchMode::Once, session)
 }
 
-/// Tenths as a value in the tree.
+/// Converts a measurement in tenths to the value that is stored in the tree.
 fn reading(tenths: i64) -> Value {
     json!(tenths as f64 / 10.0)
 }
 
 fn is_expected(round: &Value, name: &str) -> bool {
     let expected = round.get("expected").and_then(Value::as_array);
-    expected.is_some_and(|expected| expected.iter().any(|one| one.as_str() == Some(name)))
+    expected.is_some_and(|expected| expected.iter().any(|sensor| sensor.as_str() == Some(name)))
 }
 
 /// The kind of node event for a failed operation: definite or unknown.

@@ -88,12 +88,16 @@ impl ExternalService for Sink {
             return reply(Some(404), Vec::new());
         }
         let Some((id, mut record)) = record(body) else { return reply(Some(400), Vec::new()) };
+
+        // Two kinds of failure happen before the post is recorded.
         let outcome = self.outcome(rng);
         match outcome {
             PostOutcome::Refused => return reply(Some(500), Vec::new()),
             PostOutcome::BrokenBefore => return reply(None, Vec::new()),
             PostOutcome::Success | PostOutcome::Late(_) | PostOutcome::BrokenAfter => {}
         }
+
+        // From here on the post is recorded, even if the answer is late or lost. `first` is false for a repeated id.
         record["first"] = Value::from(self.recorded.insert(id));
         let events = vec![NodeEvent::new(0, NodeEventKind::Ok, "posted", record)];
         match outcome {

@@ -151,8 +151,8 @@ impl Endpoint {
 
     /// Sends the status of the server to a client.
     async fn send_status(&self, client: &ClientRoute) {
-        let said = timeout(STATUS_TIMEOUT, report(self.server)).await;
-        let status = said.unwrap_or_else(|_| Err("no answer".to_owned()));
+        let answer = timeout(STATUS_TIMEOUT, report(self.server)).await;
+        let status = answer.unwrap_or_else(|_| Err("no answer".to_owned()));
         match (status, self.listeners.process(self.server)) {
             (Ok(status), Some(pid)) => {
                 let body =

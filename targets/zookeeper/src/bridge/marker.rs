@@ -190,7 +190,10 @@ fn stat_after(now: NodeStat, expected: Option<u64>, done: i64) -> Option<Coordin
     if now.mzxid != done {
         // The node was set again later. Its version is still known if the write named the expected version, and the
         // node was not created again.
-        then.version = expected.filter(|_| now.czxid <= done)?.saturating_add(1);
+        if now.czxid > done {
+            return None;
+        }
+        then.version = expected?.saturating_add(1);
         then.modified = zxid(done);
     }
     Some(CoordinationAnswer::SetDone { stat: then })

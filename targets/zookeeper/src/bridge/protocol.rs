@@ -120,7 +120,8 @@ impl Op {
 impl Write {
     fn part(&self, writer: &mut Writer) {
         // ZooKeeper's versions have 31 bits, so no node has a larger one.
-        let int = |version: &Option<u64>| version.map_or(-1, |it| i32::try_from(it).unwrap_or(i32::MAX));
+        let int =
+            |version: &Option<u64>| version.map_or(-1, |version| i32::try_from(version).unwrap_or(i32::MAX));
         match self {
             Write::Create { path, data, mode } => {
                 writer.int(1).flag(false).int(-1).bytes(path.as_bytes()).bytes(data);

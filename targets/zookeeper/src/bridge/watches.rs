@@ -94,7 +94,7 @@ impl Watches {
 
     /// All watches, to set them on a new connection. Many watches are split into several messages.
     pub fn lists(&self, since: i64) -> Vec<WatchLists> {
-        let mut all = Vec::new();
+        let mut batches = Vec::new();
         let mut lists = WatchLists { since, ..WatchLists::default() };
         let mut bytes = 0;
         for (path, watch) in &self.0 {
@@ -112,14 +112,14 @@ impl Watches {
             add(&mut lists.persistent, watch.persistent);
             bytes += 4 * path.len() + 16;
             if bytes > MAX_BATCH {
-                all.push(std::mem::replace(&mut lists, WatchLists { since, ..WatchLists::default() }));
+                batches.push(std::mem::replace(&mut lists, WatchLists { since, ..WatchLists::default() }));
                 bytes = 0;
             }
         }
         if bytes > 0 {
-            all.push(lists);
+            batches.push(lists);
         }
-        all
+        batches
     }
 }
 

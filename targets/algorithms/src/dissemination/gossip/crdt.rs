@@ -43,7 +43,7 @@ impl Replica {
         if bugs.has(Bug::LwwClock) {
             return Update::Latest(now.as_nanos(), self.counter().unwrap_or(0) + delta);
         }
-        let before = self.totals.get(&node).filter(|_| !bugs.has(Bug::RedeliveredAdd));
+        let before = if bugs.has(Bug::RedeliveredAdd) { None } else { self.totals.get(&node) };
         let (added, subtracted) = before.copied().unwrap_or_default();
         Update::Totals(added + delta.max(0), subtracted - delta.min(0))
     }

@@ -229,11 +229,15 @@ impl Gossip {
 
     fn round(&mut self, env: &mut Env, out: &mut Effects<Self>) {
         out.set_timer(Round, Duration::from_millis(ROUND_MS));
-        if let Some(peer) = self.peers.choose(env.rng()).filter(|_| !self.hot.is_empty()) {
+        if let Some(peer) = self.peers.choose(env.rng())
+            && !self.hot.is_empty()
+        {
             let rumours = self.hot.iter().take(BATCH).map(|dot| (*dot, self.updates[dot].clone()));
             out.send(*peer, Message::Rumours(rumours.collect()));
         }
-        if let Some(peer) = self.peers.choose(env.rng()).filter(|_| !self.bugs.has(Bug::NoAntiEntropy)) {
+        if let Some(peer) = self.peers.choose(env.rng())
+            && !self.bugs.has(Bug::NoAntiEntropy)
+        {
             out.send(*peer, (self.exchange)(&self.digest));
         }
     }
@@ -250,8 +254,11 @@ impl Gossip {
                 }
             }
             Message::Known(dots) => {
-                for dot in dots.iter().filter(|_| env.rng().random_ratio(1, self.k.max(1))) {
-                    self.hot.remove(dot);
+                // The node stops spreading a rumour that the peer knew already, with a probability of 1/k.
+                for dot in &dots {
+                    if env.rng().random_ratio(1, self.k.max(1)) {
+                        self.hot.remove(dot);
+                    }
                 }
             }
             Message::Push => out.send(from, Message::Pull(self.digest.clone())),

@@ -30,7 +30,10 @@ impl Queue {
         if self.lease_end.take_if(|end| *end <= now).is_some() {
             self.requests.pop_front();
         }
-        let first = self.requests.front().filter(|_| self.lease_end.is_none())?;
+        if self.lease_end.is_some() {
+            return None;
+        }
+        let first = self.requests.front()?;
         self.lease_end = Some(now + LEASE + DELAY);
         Some(*first)
     }

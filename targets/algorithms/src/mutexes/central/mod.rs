@@ -282,12 +282,12 @@ impl CentralMutex {
         } else if (self.epoch, self.joined) != (epoch, Some(coordinator)) {
             return self.send(coordinator, Message::Call(self.epoch, Call::Refused), env, out);
         }
-        let waiting = self.waiting.iter().filter(|_| !self.bugs.has(Bug::QueueLost));
-        self.call(
-            Call::Joined(waiting.map(|(number, waiting)| (*number, waiting.key.clone())).collect()),
-            env,
-            out,
-        );
+        let waiting = if self.bugs.has(Bug::QueueLost) {
+            Vec::new()
+        } else {
+            self.waiting.iter().map(|(number, waiting)| (*number, waiting.key.clone())).collect()
+        };
+        self.call(Call::Joined(waiting), env, out);
     }
 
     /// Runs the election, and begins or ends the work of the coordinator.
