@@ -108,9 +108,15 @@ impl Workload for Durability {
 
 /// The writes of a key in order, each with whether it has survived. `None` without a final read.
 fn fates<'a>(of: &OfKey<'a>) -> Option<Vec<(&'a Operation, bool)>> {
-    let last = of.operations.iter().rfind(|one| one.input == FINALLY && one.outcome == Outcome::Ok)?;
-    let writes: BTreeMap<u64, &Operation> =
-        of.operations.iter().filter_map(|one| Some((one.input[1].as_u64()?, *one))).collect();
+    let last = of
+        .operations
+        .iter()
+        .rfind(|operation| operation.input == FINALLY && operation.outcome == Outcome::Ok)?;
+    let writes: BTreeMap<u64, &Operation> = of
+        .operations
+        .iter()
+        .filter_map(|operation| Some((operation.input[1].as_u64()?, *operation)))
+        .collect();
     let before = |number: &u64| writes.get(number)?.input[0].as_u64().filter(|before| before < number);
     let survivors: BTreeSet<u64> = std::iter::successors(last.output.as_u64(), before).collect();
     Some(writes.iter().map(|(number, write)| (*write, survivors.contains(number))).collect())
@@ -132,11 +138,13 @@ impl Checker for Durable {
                 continue;
             };
             // A store that may lose writes may also refuse one in one state, and apply it in another.
-            let is_safe = of
+            let is_safe = of.operations.iter().any(|operation| {
+                operation.f == "cas" && operation.outcome == Outcome::Ok && operation.output[2] != UNSAFE
+            });
+            let read = of
                 .operations
                 .iter()
-                .any(|one| one.f == "cas" && one.outcome == Outcome::Ok && one.output[2] != UNSAFE);
-            let read = of.operations.iter().rfind(|one| one.f == "read" && one.outcome == Outcome::Ok);
+                .rfind(|operation| operation.f == "read" && operation.outcome == Outcome::Ok);
             let read = read.map(|read| events(read).with([wrong(read)])).unwrap_or_default();
             for (write, has_survived) in fates {
                 let start = || message!("{}{} at {}", key(), describe(write), at(write.invoked_ns));

@@ -76,13 +76,15 @@ impl Checker for EchoChecker {
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
         let mut judgement = Judgement::new(Verdict::Valid);
-        let answered = seen.operations.iter().filter(|one| one.outcome == Outcome::Ok);
+        let answered = seen.operations.iter().filter(|operation| operation.outcome == Outcome::Ok);
         if answered.clone().next().is_none() {
             judgement.unknown("nothing", "no request was answered");
         }
         // Maelstrom records the whole body of an answer.
         let wrong: Vec<_> = answered
-            .filter(|one| one.output != one.input && one.output.get(NAME) != Some(&one.input))
+            .filter(|operation| {
+                operation.output != operation.input && operation.output.get(NAME) != Some(&operation.input)
+            })
             .collect();
         judgement.detail("wrong_count", wrong.len());
         if let Some(first) = wrong.first() {

@@ -84,9 +84,12 @@ impl Checker for SameLeader {
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
         let mut judgement = Judgement::new(Verdict::Valid);
-        let last: Vec<&Operation> = seen.operations.iter().filter(|one| one.input == FINALLY).collect();
-        let answer = |one: &&Operation| Some((one.node.clone()?, one.output.get(1)?.as_str()?.to_owned()));
-        let answered = last.iter().filter(|one| one.outcome == Outcome::Ok);
+        let last: Vec<&Operation> =
+            seen.operations.iter().filter(|operation| operation.input == FINALLY).collect();
+        let answer = |operation: &&Operation| {
+            Some((operation.node.clone()?, operation.output.get(1)?.as_str()?.to_owned()))
+        };
+        let answered = last.iter().filter(|operation| operation.outcome == Outcome::Ok);
         let named: BTreeMap<_, String> = answered.filter_map(answer).collect();
         judgement.detail("named_by", &named);
         let leaders: BTreeSet<&str> = named.values().map(String::as_str).collect();
@@ -94,13 +97,15 @@ impl Checker for SameLeader {
             judgement.unknown("nothing", "no node named a leader after all faults were healed");
         }
         if leaders.len() > 1 {
-            let each = named.iter().map(|(node, leader)| message!("{} names {leader}", wording::node(node)));
-            let reason = message!("after all faults were healed the nodes disagree: {}", listed(each));
+            let answers =
+                named.iter().map(|(node, leader)| message!("{} names {leader}", wording::node(node)));
+            let reason = message!("after all faults were healed the nodes disagree: {}", listed(answers));
             judgement.broken("several-leaders", reason);
         }
         for leader in leaders {
-            let mut own = last.iter().filter(|one| one.node.as_deref() == Some(leader)).peekable();
-            if own.peek().is_some() && !own.any(|one| runs(one)) {
+            let mut own =
+                last.iter().filter(|operation| operation.node.as_deref() == Some(leader)).peekable();
+            if own.peek().is_some() && !own.any(|operation| runs(operation)) {
                 judgement.broken(
                     "dead-leader",
                     message!("{} is named as the leader but does not answer", wording::node(leader)),

@@ -102,7 +102,7 @@ impl Workload for Lock {
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         let stats = lenient_stats()
             .expecting(["acquire", "release"])
-            .observing(&["acquire"], |one| one.f == "release");
+            .observing(&["acquire"], |operation| operation.f == "release");
         with_general(vec![Box::new(LeaseLock::new("acquire", "release"))], stats)
     }
 }

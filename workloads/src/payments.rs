@@ -90,13 +90,13 @@ impl Workload for Payments {
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         let stats = lenient_stats()
             .expecting(REQUIRES.iter().copied())
-            .observing(&["pay"], |one| confirmed(one).next().is_some());
+            .observing(&["pay"], |operation| confirmed(operation).next().is_some());
         with_general(vec![Box::new(NoDoubleSpend), Box::new(LedgerGrows)], stats)
     }
 }
 
 fn succeeded<'a>(seen: &'a View<'_>, f: &'a str) -> impl DoubleEndedIterator<Item = &'a Operation> {
-    seen.operations.iter().filter(move |one| one.f == f && one.outcome == Outcome::Ok)
+    seen.operations.iter().filter(move |operation| operation.f == f && operation.outcome == Outcome::Ok)
 }
 
 fn confirmed(read: &Operation) -> impl Iterator<Item = (u64, u64)> {
@@ -104,8 +104,9 @@ fn confirmed(read: &Operation) -> impl Iterator<Item = (u64, u64)> {
 }
 
 /// Names the node and the time of an operation: `n2 at 1.200 s`.
-fn node_of(one: &Operation) -> Message {
-    message!("{} at {}", one.node.as_deref().unwrap_or("a node"), at(one.invoked_ns)).with([describe(one)])
+fn node_of(operation: &Operation) -> Message {
+    message!("{} at {}", operation.node.as_deref().unwrap_or("a node"), at(operation.invoked_ns))
+        .with([describe(operation)])
 }
 
 struct NoDoubleSpend;

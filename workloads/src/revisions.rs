@@ -102,7 +102,11 @@ fn watch_prefix(from: Option<u64>) -> Op {
 
 /// The revision of the last event in the responses of a watch.
 fn last_reported(responses: &Value) -> Option<u64> {
-    responses.as_array()?.iter().rev().find_map(|one| one["events"].as_array()?.last()?["revision"].as_u64())
+    responses
+        .as_array()?
+        .iter()
+        .rev()
+        .find_map(|response| response["events"].as_array()?.last()?["revision"].as_u64())
 }
 
 impl Client {
@@ -119,7 +123,10 @@ impl Client {
 
     /// The next step of a compaction, if one follows this operation.
     fn compaction(&mut self, last: &Event) -> Option<Op> {
-        let revision = self.written.filter(|_| self.compacts && last.kind == EventType::Ok)?;
+        if !self.compacts || last.kind != EventType::Ok {
+            return None;
+        }
+        let revision = self.written?;
         match &*last.f {
             "delete" if self.rng.random_ratio(2, 3) => {
                 self.kept.fetch_max(revision, Ordering::Relaxed);
@@ -218,7 +225,9 @@ impl Workload for Revisions {
         let compact = (self.extra == Extra::Compaction).then_some("compact");
         let stats = Stats::default()
             .expecting(["write", "delete", "txn", "watch"].into_iter().chain(compact))
-            .observing(&["write", "txn"], |one| one.f == "watch" && has_elements(&one.output));
+            .observing(&["write", "txn"], |operation| {
+                operation.f == "watch" && has_elements(&operation.output)
+            });
         with_general(vec![Box::new(Watch)], stats)
     }
 }

@@ -90,11 +90,11 @@ impl<'a> Fates<'a> {
     fn new(operations: &'a [Operation]) -> Self {
         let mut fates = Self::default();
         let last_write_ns =
-            operations.iter().filter(|one| one.f != "read").map(|write| write.invoked_ns).max();
+            operations.iter().filter(|operation| operation.f != "read").map(|write| write.invoked_ns).max();
         let settled_ns = last_write_ns.unwrap_or_default().saturating_add(SETTLE_NS);
         for of in by_key(operations).into_iter().filter(|of| of.key.is_some()) {
             let (reads, writes): (Vec<&Operation>, Vec<_>) =
-                of.operations.into_iter().partition(|one| one.f == "read");
+                of.operations.into_iter().partition(|operation| operation.f == "read");
             let [write] = writes[..] else {
                 fates.unjudged += 1;
                 continue;
@@ -165,6 +165,8 @@ impl Checker for LostWrites {
         let Fates { acknowledged, lost, unexpected, unjudged } = Fates::new(&seen.operations);
         let mut judgement = Judgement::new(Verdict::Valid);
         let faults = fault_windows(seen.events);
+
+        // Group the lost writes by fault and by node, so that a few reasons can describe all of them.
         let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for &(write, read) in &lost {
             groups
@@ -172,18 +174,22 @@ impl Checker for LostWrites {
                 .or_default()
                 .push((write, read));
         }
+
+        // Report the largest groups. Only the first reason has the totals.
         let mut groups = Vec::from_iter(groups);
         groups.sort_by_key(|(_, writes)| std::cmp::Reverse(writes.len()));
         for (nth, ((fault, _), writes)) in groups.iter().take(NAMED).enumerate() {
-            let all = format!(
+            let totals = format!(
                 "{} of {} lost; ",
                 count(lost.len() as u64),
                 many(acknowledged, "acknowledged write")
             );
-            let head = if nth == 0 { all.as_str() } else { "" };
+            let head = if nth == 0 { totals.as_str() } else { "" };
             let group = lost_group(writes, fault.map(|at| &faults[at]));
             judgement.broken("lost", message!("{head}{}", group));
         }
+
+        // Of the reads with an unexpected value only the first is reported.
         if let Some(read) = unexpected.first() {
             let reason = message!(
                 "{}{} found a value whose write had failed, or that nobody wrote",

@@ -170,13 +170,15 @@ impl Workload for Store {
         }
         let stats = Stats::default()
             .expecting(STORE_REQUIRES.iter().copied())
-            .observing(&["write", "cas", "delete"], |one| one.f == "delete" || reads_value(one))
+            .observing(&["write", "cas", "delete"], |operation| {
+                operation.f == "delete" || reads_value(operation)
+            })
             .exempting([TRANSFER]);
         with_general(vec![linearizable], stats)
     }
 }
 
 /// The operation, if it concerns a key.
-fn unless_transfer(one: &Operation) -> Vec<Operation> {
-    Vec::from_iter((one.f != TRANSFER).then(|| one.clone()))
+fn unless_transfer(operation: &Operation) -> Vec<Operation> {
+    if operation.f == TRANSFER { Vec::new() } else { vec![operation.clone()] }
 }

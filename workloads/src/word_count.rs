@@ -93,8 +93,11 @@ impl Checker for SequentialOutput {
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
         let mut findings = Findings::new(&["wrong-output"]);
-        let mut jobs =
-            seen.operations.iter().filter(|one| one.f == JOB && one.outcome == Outcome::Ok).peekable();
+        let mut jobs = seen
+            .operations
+            .iter()
+            .filter(|operation| operation.f == JOB && operation.outcome == Outcome::Ok)
+            .peekable();
         if jobs.peek().is_none() {
             findings.unknown("nothing", || "no job was completed".to_owned());
         }

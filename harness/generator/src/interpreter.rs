@@ -84,16 +84,19 @@ struct ThreadState {
 /// The threads of a test and the generator of the current phase.
 pub struct Interpreter<'g> {
     threads: Vec<ThreadState>,
+    /// The threads without an open operation, in ascending order.
     free: Vec<Thread>,
+    /// The generator of the current phase.
     source: Option<Source<'g>>,
     /// Reads that come before the operations of the source.
     aim: Option<AimedReads>,
-    /// What the phase has read, if that is tracked.
+    /// The keys that the phase has read. `None` unless [`Interpreter::track_reads`] was called.
     reads: Option<FinalReads>,
-    /// Whether the phase invokes no more operations. Its generator still gets the completions.
+    /// True if the phase invokes no more operations. Its generator still gets the completions.
     is_over: bool,
-    /// The kinds of operation that the phase has invoked, and whether any operation was answered.
+    /// The kinds of operation that the phase has invoked.
     kinds: BTreeMap<&'static str, InvokedKind>,
+    /// True if any operation of the phase was answered.
     was_answered: bool,
     /// The start of the phase on the driver's clock. The times of the generator count from here.
     phase_start: u64,
@@ -170,7 +173,7 @@ impl<'g> Interpreter<'g> {
         probe.into_results()
     }
 
-    /// Whether the last phase invoked operations, and none of them was answered.
+    /// Returns true if the last phase invoked operations, and none of them was answered.
     pub fn got_no_answer(&self) -> bool {
         !self.kinds.is_empty() && !self.was_answered
     }
@@ -180,20 +183,33 @@ impl<'g> Interpreter<'g> {
         self.is_over = true;
     }
 
-    /// What to do at this time of the driver's clock. Call it again until it returns something other than
+    /// Returns what the driver must do at `now_ns` on its clock. Call this again until it returns something other than
     /// [`Poll::Invoke`].
     pub fn poll(&mut self, now_ns: u64) -> Poll {
         let time = now_ns.saturating_sub(self.phase_start);
         let threads = self.threads.len();
-        let Some(source) = self.source.as_mut().filter(|_| !self.is_over) else { return self.drain() };
-        // The last thread, because many generators prefer the first.
-        let Some(&last) = self.free.last() else { return Poll::Wait { until: None } };
-        if let Some((read, node)) = self.aim.as_mut().and_then(|aim| aim.take(last)) {
-            return Poll::Invoke(Box::new(Invocation { node: Some(node), ..self.open(read, last, time) }));
+        if self.is_over {
+            return self.drain();
         }
+        let Some(source) = &mut self.source else { return self.drain() };
+
+        // Nothing can be invoked until a thread is free.
+        let Some(&last_free) = self.free.last() else { return Poll::Wait { until: None } };
+
+        // Aimed reads come before the operations of the generator. They use the last free thread, because many generators
+        // prefer the first.
+        if let Some(aim) = &mut self.aim
+            && let Some((read, node)) = aim.take(last_free)
+        {
+            let mut invocation = self.open(read, last_free, time);
+            invocation.node = Some(node);
+            return Poll::Invoke(Box::new(invocation));
+        }
+
         match source.generator().next(&Context { time, free: &self.free, threads }) {
             Next::Op { op, thread, intended } => self.invoke(op, thread, intended, time),
             Next::Pending { until } => {
+                // The generator counts from the start of the phase, so convert its time to the clock of the driver.
                 Poll::Wait { until: until.map(|ns| ns.saturating_add(self.phase_start)) }
             }
             Next::Done => {
@@ -203,7 +219,7 @@ impl<'g> Interpreter<'g> {
         }
     }
 
-    /// The operation of a thread is completed. Returns the event to record, or `None` if the thread had no open
+    /// Completes the open operation of a thread. Returns the event to record, or `None` if the thread had no open
     /// operation. After an `info` the thread continues as a new process.
     pub fn complete(&mut self, now_ns: u64, thread: Thread, completion: Completion) -> Option<Event> {
         let threads = self.threads.len() as u64;
@@ -211,11 +227,18 @@ impl<'g> Interpreter<'g> {
         let op = state.open.take()?;
         let Completion { kind, value, error } = completion;
         let event = Event { error, ..event(state.process, kind, &op, value) };
+
+        // After an `info` the operation may still take effect, so its process can never invoke another one. Adding the number
+        // of threads gives a process number that no other thread uses.
         if kind == EventType::Info {
             state.process += threads;
         }
-        let at = self.free.partition_point(|free| *free < thread);
-        self.free.insert(at, thread);
+
+        // Free the thread, and keep the list sorted.
+        let position = self.free.partition_point(|free| *free < thread);
+        self.free.insert(position, thread);
+
+        // Report the completion to everything that tracks the phase, and finally to the generator.
         if let Some(aim) = &mut self.aim {
             aim.note_end(thread);
         }
@@ -230,12 +253,12 @@ impl<'g> Interpreter<'g> {
         Some(event)
     }
 
-    /// Waits for open operations.
+    /// Tells the driver to wait while any operation is open, and then that the phase is finished.
     fn drain(&self) -> Poll {
         if self.free.len() == self.threads.len() { Poll::Finished } else { Poll::Wait { until: None } }
     }
 
-    /// Gives an operation to a free thread.
+    /// Gives an operation to a free thread. `intended` is the time at which it was due, counted from the start of the phase.
     fn open(&mut self, op: Op, thread: Thread, intended: u64) -> Invocation {
         self.free.retain(|free| *free != thread);
         let state = &mut self.threads[thread];
@@ -245,13 +268,17 @@ impl<'g> Interpreter<'g> {
         Invocation { thread, process: state.process, op, event, node: None }
     }
 
-    /// Invokes an operation of the source.
+    /// Invokes an operation of the generator. `intended` and `time` count from the start of the phase.
     fn invoke(&mut self, op: Op, thread: Thread, intended: u64, time: u64) -> Poll {
         let Invocation { process, op, event, .. } = self.open(op, thread, intended.min(time));
         self.update(time + self.phase_start, &event);
-        let kind =
-            self.kinds.entry(operation_kind(op.f, &op.value)).or_insert(InvokedKind { f: op.f, thread });
+
+        // Remember each kind of operation with the lowest thread that invoked it, for the probe.
+        let kind_name = operation_kind(op.f, &op.value);
+        let kind = self.kinds.entry(kind_name).or_insert(InvokedKind { f: op.f, thread });
         kind.thread = kind.thread.min(thread);
+
+        // The probe chooses its own nodes. For all other operations the routing chooses.
         let node = match &self.source {
             Some(Source::Probe(probe)) => probe.node_of(thread),
             _ => None,
@@ -259,6 +286,7 @@ impl<'g> Interpreter<'g> {
         Poll::Invoke(Box::new(Invocation { thread, process, op, event, node }))
     }
 
+    /// Passes an event to the generator of the phase.
     fn update(&mut self, now_ns: u64, event: &Event) {
         let time = now_ns.saturating_sub(self.phase_start);
         let threads = self.threads.len();

@@ -56,7 +56,10 @@ impl Routing {
 
     /// The node for the next request of a thread. With `keeps_node`, this is the node of its last request, if it has made one.
     pub fn node_for(&mut self, thread: Thread, now_ns: u64, keeps_node: bool) -> NodeId {
-        self.threads[thread].last.filter(|_| keeps_node).unwrap_or_else(|| self.node(thread, now_ns))
+        if keeps_node && let Some(node) = self.threads[thread].last {
+            return node;
+        }
+        self.node(thread, now_ns)
     }
 
     /// Records that a request of the thread failed.

@@ -55,9 +55,9 @@ impl LoadShape {
     /// # Errors
     /// Fails at the first value that is not possible. The error says what was expected.
     pub fn check(&self) -> Result<(), String> {
-        let within = |name: &str, value: Option<u64>, most: u64| match value {
-            Some(found) if !(1..=most).contains(&found) => {
-                Err(format!("{name}: expected 1 to {most}, found {found}"))
+        let within = |name: &str, value: Option<u64>, max: u64| match value {
+            Some(found) if !(1..=max).contains(&found) => {
+                Err(format!("{name}: expected 1 to {max}, found {found}"))
             }
             _ => Ok(()),
         };
@@ -70,9 +70,9 @@ impl LoadShape {
         within("for_ms of bursts", Some(for_ms), every_ms)
     }
 
-    /// The number of objects in use at a time, at least one. `usual` is that of the workload.
-    pub fn keys_or(&self, usual: u64) -> u64 {
-        self.keys.unwrap_or(usual).clamp(1, MAX_KEYS)
+    /// The number of objects in use at a time, at least one. `default_keys` applies if the shape has no number.
+    pub fn keys_or(&self, default_keys: u64) -> u64 {
+        self.keys.unwrap_or(default_keys).clamp(1, MAX_KEYS)
     }
 
     /// The value as it is written: padded to its length, if one is given. Different values stay different.

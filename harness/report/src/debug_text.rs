@@ -23,7 +23,7 @@ fn plain(debug: &str) -> String {
     while let Some(first) = rest.chars().next() {
         let (token, after) = rest.split_at(token_length(rest, first));
         rest = after;
-        let inner = after.strip_prefix('(').filter(|_| first.is_alphabetic());
+        let inner = if first.is_alphabetic() { after.strip_prefix('(') } else { None };
         let repeats = |inner: &str| inner.strip_prefix(token).is_some_and(|fields| fields.starts_with(" {"));
         match (token, inner) {
             (_, Some(inner)) if WRAPPERS.contains(&token) || repeats(inner) => {

@@ -22,7 +22,7 @@ pub(crate) struct Excerpt {
 
 impl Excerpt {
     /// Removes all but the first failing keys from the visualization, and makes its positions refer to the excerpt.
-    pub fn of_failing_keys(visualization: &mut Visualization, history: &dyn OperationSource) -> Self {
+    pub fn from_failing_keys(visualization: &mut Visualization, history: &dyn OperationSource) -> Self {
         let keys = &mut visualization.keys;
         let invocations = std::mem::take(&mut visualization.invocations);
         keys.retain(|key| key.verdict == Verdict::Invalid && key.stuck.is_some());
@@ -34,14 +34,16 @@ impl Excerpt {
         let mut operations = Vec::new();
         let mut positions = Vec::new();
         let mut at = 0;
-        history.each(&mut |one| {
-            if one.is_client() && names.contains(&one.key) {
+        history.each(&mut |operation| {
+            if operation.is_client() && names.contains(&operation.key) {
                 let position = if invocations.is_empty() {
                     Ok(at)
                 } else {
-                    invocations.binary_search(&one.invoke_index)
+                    invocations.binary_search(&operation.invoke_index)
                 };
-                operations.extend(position.is_ok().then(|| one.clone()));
+                if position.is_ok() {
+                    operations.push(operation.clone());
+                }
                 positions.extend(position);
             }
             at += 1;
@@ -66,8 +68,8 @@ fn renumber(key: &mut KeyVisualization, positions: &[usize]) {
 pub(crate) fn title(loaded: &Loaded) -> String {
     let title = markup::title(loaded);
     let Some(excerpt) = &loaded.excerpt else { return title };
-    let all = format::many(loaded.history.operation_count(), "operation");
-    format!("{title} · {} out of a history of {all}", format::many(excerpt.keys, "failing key"))
+    let total = format::many(loaded.history.operation_count(), "operation");
+    format!("{title} · {} out of a history of {total}", format::many(excerpt.keys, "failing key"))
 }
 
 /// The operations that the violations in a verdict cite, in order of invocation.
@@ -82,6 +84,10 @@ pub(crate) fn cited(verdict: Option<&TestVerdict>, history: &dyn OperationSource
         }
     }
     let mut operations = Vec::new();
-    history.each(&mut |one| operations.extend(indices.contains(&one.invoke_index).then(|| one.clone())));
+    history.each(&mut |operation| {
+        if indices.contains(&operation.invoke_index) {
+            operations.push(operation.clone());
+        }
+    });
     operations
 }

@@ -24,8 +24,8 @@ fn shown(value: &Value, string: fn(&str) -> String) -> String {
         Value::Null => "nil".to_owned(),
         Value::String(text) => string(text),
         Value::Array(items) => {
-            let follows = |one: &Value, next: &Value| {
-                one.as_u64().and_then(|one| one.checked_add(1)).is_some_and(|after| *next == after)
+            let follows = |previous: &Value, next: &Value| {
+                previous.as_u64().and_then(|number| number.checked_add(1)).is_some_and(|after| *next == after)
             };
             // With ranges, the gap in a long list can be seen.
             let parts = items.chunk_by(follows).flat_map(|run| match run {
@@ -51,8 +51,8 @@ pub fn operation(operation: &Operation) -> String {
     operation_within(operation, 28)
 }
 
-/// An operation as short text, such as `cas 1→2`, with at most `most` characters.
-pub(crate) fn operation_within(operation: &Operation, most: usize) -> String {
+/// An operation as short text, such as `cas 1→2`, with at most `max_characters` characters.
+pub(crate) fn operation_within(operation: &Operation, max_characters: usize) -> String {
     let has_result = operation.outcome == Outcome::Ok
         && matches!(operation.output, Value::Number(_) | Value::Array(_) | Value::Object(_))
         && operation.output != operation.input;
@@ -70,7 +70,7 @@ pub(crate) fn operation_within(operation: &Operation, most: usize) -> String {
         (f, input) if has_result => format!("{f} {} → {}", operand(input), operand(&operation.output)),
         (f, input) => format!("{f} {}", operand(input)),
     };
-    shorten(&text, most)
+    shorten(&text, max_characters)
 }
 
 /// The name of an outcome.

@@ -48,7 +48,7 @@ mod violation;
 use std::path::PathBuf;
 
 pub use campaign::draw_campaign;
-pub use comparison::{draw as draw_comparison, draw_curves};
+pub use comparison::{draw_curves, render as draw_comparison};
 pub use error::ReportError;
 use error::write;
 pub use finding::Story;
@@ -70,7 +70,7 @@ impl Reporter<'_> {
     /// # Errors
     /// Fails if the report cannot be written, or if a plot cannot be drawn.
     pub fn draw(&self, run: &RunDirectory) -> Result<PathBuf, ReportError> {
-        self.draw_loaded(run, Loaded::read(run))
+        self.render_loaded(run, Loaded::read(run))
     }
 
     /// [Draws](Self::draw) the report of a stored run and returns its [summary](Self::summary). The run is read only once.
@@ -80,17 +80,17 @@ impl Reporter<'_> {
     pub fn draw_with_summary(&self, run: &RunDirectory) -> Result<String, ReportError> {
         let loaded = Loaded::read(run);
         let summary = summary::text(&loaded, self, &run.report().join("index.html"));
-        self.draw_loaded(run, loaded).map(|_| summary)
+        self.render_loaded(run, loaded).map(|_| summary)
     }
 
-    fn draw_loaded(&self, run: &RunDirectory, mut loaded: Loaded) -> Result<PathBuf, ReportError> {
+    fn render_loaded(&self, run: &RunDirectory, mut loaded: Loaded) -> Result<PathBuf, ReportError> {
         let plots = plots::all(&loaded)?;
         let sections = section::Shown::all(&loaded, self.sections)?;
         let directory = run.report();
         directory
             .create_dir_all()
             .map_err(|source| ReportError::Write { path: directory.path().to_owned(), source })?;
-        loaded.space_time = spacetime::draw(run, &mut loaded, self)?;
+        loaded.space_time = spacetime::render_run(run, &mut loaded, self)?;
         for plot in plots.iter().chain(sections.iter().flat_map(|section| &section.drawn.plots)) {
             write(&directory.join(plot.file), &plot.stand_alone())?;
         }

@@ -111,7 +111,7 @@ impl Loaded {
             .visualization
             .as_mut()
             .filter(is_partial)
-            .map(|shown| Excerpt::of_failing_keys(shown, &history));
+            .map(|shown| Excerpt::from_failing_keys(shown, &history));
         self.missing.extend(
             history.confirm_passes().err().map(|error| format!("The history cannot be read: {error}")),
         );
@@ -143,7 +143,8 @@ impl Loaded {
             Some(history) => &history.operations,
             None => self.cited.get_or_init(|| excerpt::cited(self.verdict.as_ref(), &self.history)),
         };
-        operations.get(operations.binary_search_by_key(&invoke_index, |one| one.invoke_index).ok()?)
+        operations
+            .get(operations.binary_search_by_key(&invoke_index, |operation| operation.invoke_index).ok()?)
     }
 
     /// When the load began on the clock of the trace. The first operation of a client, or else the first fault, has a time

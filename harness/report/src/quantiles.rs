@@ -66,7 +66,7 @@ pub(crate) fn sample(operation: &Operation, basis: Basis) -> Option<Sample> {
 
 /// The latency of an operation, if it is ok.
 pub(crate) fn ok_sample(operation: &Operation, basis: Basis) -> Option<Sample> {
-    sample(operation, basis).filter(|_| operation.outcome == Outcome::Ok)
+    if operation.outcome == Outcome::Ok { sample(operation, basis) } else { None }
 }
 
 /// The latencies of ok operations in windows of [`window_ns`], by their start.
@@ -116,10 +116,10 @@ pub(crate) fn window_ns(end_ns: u64) -> u64 {
     round_step(end_ns as f64 / 150.0).max(1.0) as u64
 }
 
-/// The smallest number that is at least `least` and is 1, 2 or 5 times a power of ten.
-pub(crate) fn round_step(least: f64) -> f64 {
-    let power = 10f64.powf(least.max(1e-12).log10().floor());
-    let factor = [1.0, 2.0, 5.0].into_iter().find(|factor| factor * power >= least * 0.999_999);
+/// The smallest number that is at least `min_step` and is 1, 2 or 5 times a power of ten.
+pub(crate) fn round_step(min_step: f64) -> f64 {
+    let power = 10f64.powf(min_step.max(1e-12).log10().floor());
+    let factor = [1.0, 2.0, 5.0].into_iter().find(|factor| factor * power >= min_step * 0.999_999);
     factor.unwrap_or(10.0) * power
 }
 

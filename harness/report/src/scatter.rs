@@ -54,8 +54,8 @@ impl Points {
 
     /// The operations of this name that were kept, each with the position of its outcome in [`OUTCOMES`].
     pub(crate) fn samples<'a>(&'a self, f: &str) -> impl Iterator<Item = (usize, Sample)> + Clone + use<'a> {
-        let all = self.by_name.get(f).into_iter().flatten().enumerate();
-        all.flat_map(|(outcome, series)| series.samples.iter().map(move |sample| (outcome, *sample)))
+        let by_outcome = self.by_name.get(f).into_iter().flatten().enumerate();
+        by_outcome.flat_map(|(outcome, series)| series.samples.iter().map(move |sample| (outcome, *sample)))
     }
 }
 
@@ -71,12 +71,12 @@ pub(crate) struct Dot {
 }
 
 /// Keeps one point of each series in each cell of a grid, and the highest and lowest point of each series in each
-/// column. The cells grow until at most `most` points are left, but not beyond 12 pixels.
-pub(crate) fn thin(dots: &[Dot], most: usize) -> Vec<Dot> {
+/// column. The cells grow until at most `max_dots` points are left, but not beyond 12 pixels.
+pub(crate) fn thin(dots: &[Dot], max_dots: usize) -> Vec<Dot> {
     let mut kept = Vec::new();
     for cell in [1.0, 1.5, 2.0, 3.0, 4.0, 6.0, 8.0, 12.0] {
         kept = in_cells(dots, cell);
-        if kept.len() <= most {
+        if kept.len() <= max_dots {
             break;
         }
     }

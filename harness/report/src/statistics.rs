@@ -64,14 +64,17 @@ impl Tally {
         Self { counts: Counts::default(), errors: BTreeMap::new(), has_clients: false, latencies }
     }
 
-    fn add(&mut self, one: &Operation) {
-        self.counts.add(one.outcome);
-        self.has_clients |= one.is_client();
-        if let Some(error) = &one.error {
-            *self.errors.entry((error.kind.clone(), crate::format::outcome(one.outcome))).or_default() += 1;
+    fn add(&mut self, operation: &Operation) {
+        self.counts.add(operation.outcome);
+        self.has_clients |= operation.is_client();
+        if let Some(error) = &operation.error {
+            *self
+                .errors
+                .entry((error.kind.clone(), crate::format::outcome(operation.outcome)))
+                .or_default() += 1;
         }
         for (latencies, basis) in self.latencies.iter_mut().zip(Basis::ALL) {
-            if let Some(sample) = ok_sample(one, basis) {
+            if let Some(sample) = ok_sample(operation, basis) {
                 latencies.add(sample.latency_ns);
             }
         }
@@ -112,15 +115,21 @@ impl Statistics {
     /// The statistics of a run that ends at `end_ns`, and has `concurrency` clients if that is known.
     pub fn from_history(history: &dyn OperationSource, end_ns: u64, concurrency: Option<u64>) -> Self {
         let operations = history.operation_count();
-        let mut all = Self::new(operations, end_ns);
-        history.each(&mut |one| {
-            all.by_name.entry(one.f.clone()).or_insert_with(|| Tally::new(operations)).add(one);
-            if let Process::Client(number) = one.process {
-                all.active_clients.insert(concurrency.map_or(number, |clients| number % clients.max(1)));
-                all.add_of_client(one);
+        let mut statistics = Self::new(operations, end_ns);
+        history.each(&mut |operation| {
+            statistics
+                .by_name
+                .entry(operation.f.clone())
+                .or_insert_with(|| Tally::new(operations))
+                .add(operation);
+            if let Process::Client(number) = operation.process {
+                statistics
+                    .active_clients
+                    .insert(concurrency.map_or(number, |clients| number % clients.max(1)));
+                statistics.add_of_client(operation);
             }
         });
-        all
+        statistics
     }
 
     fn new(operations: usize, end_ns: u64) -> Self {
@@ -138,16 +147,16 @@ impl Statistics {
         }
     }
 
-    fn add_of_client(&mut self, one: &Operation) {
-        self.first_request_ns.get_or_insert(one.invoked_ns);
-        self.clients.add(one);
+    fn add_of_client(&mut self, operation: &Operation) {
+        self.first_request_ns.get_or_insert(operation.invoked_ns);
+        self.clients.add(operation);
         for windows in &mut self.windows {
-            windows.add(one);
+            windows.add(operation);
         }
-        self.completions.add(one);
-        self.points.add(one);
+        self.completions.add(operation);
+        self.points.add(operation);
         let has_room = self.error_texts.len() < MAX_ERROR_TEXTS;
-        let text = one.error.as_ref().map(ToString::to_string);
+        let text = operation.error.as_ref().map(ToString::to_string);
         if let Some(text) = text.filter(|text| has_room || self.error_texts.contains_key(text)) {
             *self.error_texts.entry(text).or_default() += 1;
         }

@@ -222,7 +222,7 @@ fn recovery(loaded: &Loaded) -> Option<String> {
     let mut parts = Vec::new();
     let measured = recoveries.iter().filter(|recovery| recovery.recovery_ns.is_some()).count();
     if let Some(Recovery { recovery_ns: Some(slowest_ns), label, .. }) =
-        recoveries.iter().max_by_key(|it| it.recovery_ns)
+        recoveries.iter().max_by_key(|recovery| recovery.recovery_ns)
     {
         let slowest = format::duration(*slowest_ns);
         parts.push(format!(
@@ -231,7 +231,10 @@ fn recovery(loaded: &Loaded) -> Option<String> {
             format::many(measured, "fault")
         ));
     }
-    let overlapped = recoveries.iter().filter(|it| it.recovery_ns.is_none() && it.is_interrupted).count();
+    let overlapped = recoveries
+        .iter()
+        .filter(|recovery| recovery.recovery_ns.is_none() && recovery.is_interrupted)
+        .count();
     if overlapped > 0 {
         parts.push(format!("{} ran into the next fault", format::many(overlapped, "fault")));
     }
@@ -264,7 +267,7 @@ pub(crate) fn recoveries(verdict: &TestVerdict) -> Vec<Recovery> {
     let read = |value: &Value| {
         let mut unconfirmed = value.get("unconfirmed").and_then(Value::as_array).into_iter().flatten();
         let has_recovered = !unconfirmed.any(|kind| failing.is_some_and(|failing| failing.contains(kind)));
-        let recovery_ns = number(value, "recovery_ns").filter(|_| has_recovered);
+        let recovery_ns = if has_recovered { number(value, "recovery_ns") } else { None };
         let label = value.get("label").and_then(Value::as_str).unwrap_or("a fault").to_owned();
         let is_interrupted = number(value, "interrupted_by").is_some();
         Some(Recovery { fault: number(value, "fault")?, label, recovery_ns, is_interrupted })

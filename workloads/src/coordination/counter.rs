@@ -67,7 +67,7 @@ impl Workload for Counter {
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         let stats = Stats::default()
             .expecting(["increment", "read"])
-            .observing(&["increment"], |one| one.f == "read" && one.output != 0);
+            .observing(&["increment"], |operation| operation.f == "read" && operation.output != 0);
         with_general(
             vec![models::Counter::new(0).checker(), Box::new(properties::Counter { initial: 0 })],
             stats,

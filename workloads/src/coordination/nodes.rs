@@ -136,7 +136,9 @@ impl Workload for Nodes {
         let checker = models::Kv::default().checker();
         let stats = Stats::default()
             .expecting(["read", "create", "remove"])
-            .observing(&["create", "remove", "replace"], |one| one.f == "remove" || reads_value(one));
+            .observing(&["create", "remove", "replace"], |operation| {
+                operation.f == "remove" || reads_value(operation)
+            });
         with_general(
             vec![Box::new(Translated { name: "linearizable", translate, checker })],
             stats.exempting(["open", "close", "replace"]),
@@ -145,16 +147,16 @@ impl Workload for Nodes {
 }
 
 /// An operation on a node in the words of a key-value store.
-fn in_words_of_kv(one: &Operation) -> Vec<Operation> {
-    let value = one.input.get(0).cloned().unwrap_or_default();
-    let with = |f: &str, input| Operation { f: f.into(), input, ..one.clone() };
-    match one.f.as_str() {
-        "read" => vec![one.clone()],
+fn in_words_of_kv(operation: &Operation) -> Vec<Operation> {
+    let value = operation.input.get(0).cloned().unwrap_or_default();
+    let with = |f: &str, input| Operation { f: f.into(), input, ..operation.clone() };
+    match operation.f.as_str() {
+        "read" => vec![operation.clone()],
         "remove" => vec![with("delete", Value::Null)],
         "replace" => vec![with("put", value)],
         "create" => {
-            let exists = one.has_error(ErrorCode::KeyAlreadyExists.name());
-            let error = if exists { precondition_failed() } else { one.error.clone() };
+            let exists = operation.has_error(ErrorCode::KeyAlreadyExists.name());
+            let error = if exists { precondition_failed() } else { operation.error.clone() };
             vec![Operation { error, ..with("cas", json!([null, value])) }]
         }
         "close" => {
@@ -163,7 +165,7 @@ fn in_words_of_kv(one: &Operation) -> Vec<Operation> {
             let removal =
                 Operation { outcome: Outcome::Info, completed_ns: None, complete_index: None, ..cas.clone() };
             let absence = Operation { outcome: Outcome::Fail, error: precondition_failed(), ..cas };
-            match one.outcome {
+            match operation.outcome {
                 Outcome::Ok => vec![removal, absence],
                 Outcome::Info => vec![removal],
                 Outcome::Fail => Vec::new(),

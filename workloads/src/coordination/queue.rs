@@ -95,7 +95,7 @@ impl Workload for Queue {
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         let stats = Stats::default()
             .expecting(["enqueue", "dequeue"])
-            .observing(&["enqueue"], |one| one.f == "dequeue");
+            .observing(&["enqueue"], |operation| operation.f == "dequeue");
         with_general(
             vec![
                 models::FifoQueue::default().checker(),

@@ -127,7 +127,9 @@ impl Workload for Sequence {
         let nodes = models::Set::default().checker();
         let stats = Stats::default()
             .expecting(["create", "remove", "list"])
-            .observing(&["create", "remove"], |one| one.f == "remove" || has_elements(&one.output))
+            .observing(&["create", "remove"], |operation| {
+                operation.f == "remove" || has_elements(&operation.output)
+            })
             .exempting(["parent"]);
         with_general(
             vec![
@@ -148,31 +150,39 @@ impl Workload for Sequence {
 }
 
 /// Each node increments the counter of its parent.
-fn in_words_of_a_counter(one: &Operation) -> Vec<Operation> {
-    Vec::from_iter((one.f == "create").then(|| Operation { f: "increment".into(), ..one.clone() }))
+fn in_words_of_a_counter(operation: &Operation) -> Vec<Operation> {
+    if operation.f == "create" {
+        vec![Operation { f: "increment".into(), ..operation.clone() }]
+    } else {
+        Vec::new()
+    }
 }
 
 /// A parent is the set of the numbers of its children. If a creation has an unknown outcome, its number is unknown too,
 /// and is left out of all lists. So is a node whose removal has an unknown outcome, because each of them would double the
 /// time of the check.
-fn in_words_of_a_set(all: &[Operation]) -> Vec<Operation> {
-    let created = all.iter().filter(|one| one.f == "create" && one.outcome == Outcome::Ok);
+fn in_words_of_a_set(operations: &[Operation]) -> Vec<Operation> {
+    let created =
+        operations.iter().filter(|operation| operation.f == "create" && operation.outcome == Outcome::Ok);
     let mut known: HashSet<(Option<&Value>, &Value)> =
-        created.map(|one| (one.key.as_ref(), &one.output)).collect();
-    for removal in all.iter().filter(|one| one.f == "remove" && one.outcome == Outcome::Info) {
+        created.map(|operation| (operation.key.as_ref(), &operation.output)).collect();
+    for removal in operations {
+        if removal.f != "remove" || removal.outcome != Outcome::Info {
+            continue;
+        }
         known.remove(&(removal.key.as_ref(), &removal.input));
     }
-    let translate = |one: &Operation| match one.f.as_str() {
-        "create" if known.contains(&(one.key.as_ref(), &one.output)) => {
-            Some(Operation { f: "add".into(), input: one.output.clone(), ..one.clone() })
+    let translate = |operation: &Operation| match operation.f.as_str() {
+        "create" if known.contains(&(operation.key.as_ref(), &operation.output)) => {
+            Some(Operation { f: "add".into(), input: operation.output.clone(), ..operation.clone() })
         }
-        "remove" if one.outcome == Outcome::Ok => Some(one.clone()),
-        "list" if one.outcome == Outcome::Ok => {
-            let listed = one.output.as_array().into_iter().flatten();
-            let output = listed.filter(|number| known.contains(&(one.key.as_ref(), *number))).cloned();
-            Some(Operation { f: "read".into(), output: output.collect(), ..one.clone() })
+        "remove" if operation.outcome == Outcome::Ok => Some(operation.clone()),
+        "list" if operation.outcome == Outcome::Ok => {
+            let listed = operation.output.as_array().into_iter().flatten();
+            let output = listed.filter(|number| known.contains(&(operation.key.as_ref(), *number))).cloned();
+            Some(Operation { f: "read".into(), output: output.collect(), ..operation.clone() })
         }
         _ => None,
     };
-    all.iter().filter_map(translate).collect()
+    operations.iter().filter_map(translate).collect()
 }

@@ -59,8 +59,8 @@ impl Client {
         }
     }
 
-    fn one_of<T: Copy>(&mut self, all: &[T]) -> T {
-        all[self.rng.random_range(0..all.len())]
+    fn one_of<T: Copy>(&mut self, choices: &[T]) -> T {
+        choices[self.rng.random_range(0..choices.len())]
     }
 
     fn path(&mut self) -> String {
@@ -168,7 +168,9 @@ impl Workload for Tree {
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         let stats = Stats::default()
             .expecting(["read", "write"])
-            .observing(&["write"], |one| one.input["type"] == "get" && !one.output["value"].is_null())
+            .observing(&["write"], |operation| {
+                operation.input["type"] == "get" && !operation.output["value"].is_null()
+            })
             .exempting(["session"]);
         with_general(vec![Box::new(OneValue)], stats)
     }
@@ -176,7 +178,8 @@ impl Workload for Tree {
 
 /// The path to which each value was written. The name of a sequential node begins with that path.
 fn written(operations: &[Operation]) -> HashMap<&Value, Vec<&str>> {
-    let requests = operations.iter().filter(|one| one.f == "write").map(|one| &one.input);
+    let requests =
+        operations.iter().filter(|operation| operation.f == "write").map(|operation| &operation.input);
     let writes = requests
         .flat_map(|request| request["ops"].as_array().map_or(std::slice::from_ref(request), Vec::as_slice));
     let mut paths: HashMap<_, Vec<_>> = HashMap::new();
@@ -198,9 +201,10 @@ impl Checker for OneValue {
         let mut judgement = Judgement::new(Verdict::Valid);
         let mut first: BTreeMap<_, &Operation> = BTreeMap::new();
         let written = written(&seen.operations);
-        for read in
-            seen.operations.iter().filter(|one| one.outcome == Outcome::Ok && one.input["type"] == "get")
-        {
+        for read in seen.operations.iter() {
+            if read.outcome != Outcome::Ok || read.input["type"] != "get" {
+                continue;
+            }
             let path = &read.input["path"];
             let stat = &read.output["stat"];
             let value = &read.output["value"];

@@ -47,11 +47,14 @@ struct Client {
 
 impl Client {
     fn observe(&mut self, last: &Event) {
+        if last.kind != EventType::Ok {
+            return;
+        }
         let version = match &*last.f {
             "read" => last.value.get(1),
             _ => Some(&last.value),
         };
-        let seen = version.filter(|_| last.kind == EventType::Ok).and_then(Value::as_u64);
+        let seen = version.and_then(Value::as_u64);
         if let Some((name, version)) = last.key.as_ref().and_then(Value::as_str).zip(seen) {
             self.seen.insert(name.to_owned(), version);
             self.latest.clone_from(&last.key);

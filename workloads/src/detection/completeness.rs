@@ -43,7 +43,10 @@ impl Checker for Completeness {
             for kill in overdue(query, &outages, &monitored) {
                 judged.insert(kill.fault);
                 let missed = kill.nodes.iter().find(|node| query.trusts(node));
-                if let Some(node) = missed.filter(|_| reported.insert((kill.fault, query.observer))) {
+                // Each observer is reported only once for each fault.
+                if let Some(node) = missed
+                    && reported.insert((kill.fault, query.observer))
+                {
                     findings.broken("not-detected", || sentence(query, node, kill));
                 }
             }

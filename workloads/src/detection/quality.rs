@@ -79,11 +79,16 @@ impl Totals {
         let now_ns = query.completed_ns;
         let is_trusted = query.trusts(node);
         if outages.may_be_down(node, now_ns, now_ns) {
-            let kill = outages.kill(node, now_ns).filter(|_| matches!(before, Belief::Right | Belief::Late));
-            let Some(kill) = kill else { return Belief::Absent };
+            if !matches!(before, Belief::Right | Belief::Late) {
+                return Belief::Absent;
+            }
+            let Some(kill) = outages.kill(node, now_ns) else { return Belief::Absent };
             self.crashes += u32::from(before == Belief::Right);
-            self.detections_ns.extend((!is_trusted).then(|| now_ns - kill.start_ns));
-            return if is_trusted { Belief::Late } else { Belief::Absent };
+            if is_trusted {
+                return Belief::Late;
+            }
+            self.detections_ns.push(now_ns - kill.start_ns);
+            return Belief::Absent;
         }
         // A detector may notice a short crash only after the restart. That is no mistake.
         let has_restarted = || outages.may_be_down(node, now_ns.saturating_sub(query.within_ns), now_ns);

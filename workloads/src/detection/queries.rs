@@ -27,7 +27,7 @@ pub(super) struct Query<'a> {
 pub(super) fn queries(operations: &[Operation]) -> Vec<Query<'_>> {
     operations
         .iter()
-        .filter(|one| one.f == super::QUERY && one.outcome == Outcome::Ok)
+        .filter(|operation| operation.f == super::QUERY && operation.outcome == Outcome::Ok)
         .filter_map(Query::new)
         .collect()
 }
@@ -44,18 +44,18 @@ pub(super) fn monitored<'a>(queries: &[Query<'a>]) -> BTreeMap<&'a str, u64> {
 }
 
 impl<'a> Query<'a> {
-    fn new(one: &'a Operation) -> Option<Self> {
+    fn new(operation: &'a Operation) -> Option<Self> {
         let mut trusted: Vec<&str> =
-            one.output["nodes"].as_array()?.iter().filter_map(Value::as_str).collect();
+            operation.output["nodes"].as_array()?.iter().filter_map(Value::as_str).collect();
         trusted.sort_unstable();
         Some(Self {
-            operation: one,
-            observer: one.node.as_deref()?,
+            operation,
+            observer: operation.node.as_deref()?,
             trusted,
-            invoked_ns: one.invoked_ns,
-            completed_ns: one.completed_ns?,
-            within_ns: one.output["within_ms"].as_u64()?.saturating_mul(1_000_000),
-            is_perfect: one.output["is_perfect"] == true,
+            invoked_ns: operation.invoked_ns,
+            completed_ns: operation.completed_ns?,
+            within_ns: operation.output["within_ms"].as_u64()?.saturating_mul(1_000_000),
+            is_perfect: operation.output["is_perfect"] == true,
         })
     }
 

@@ -66,13 +66,20 @@ impl Checker for CommittedOffsets {
         let mut asked = 0;
         let mut shown = 0;
         let mut listed = BTreeMap::<String, Listed>::new();
-        for listing in seen.operations.iter().filter(|one| one.f == LIST && one.outcome == Outcome::Ok) {
+        for listing in seen.operations.iter() {
+            if listing.f != LIST || listing.outcome != Outcome::Ok {
+                continue;
+            }
             let keys =
                 listing.input.as_array().into_iter().flatten().filter_map(|key| logs.get(key.as_str()?));
             asked += keys.filter(|log| log.acknowledged.is_some_and(|at| at < listing.invoke_index)).count();
+
+            // Note the offset 0 for each requested log first, because the answer may omit a log.
             for key in listing.input.as_array().into_iter().flatten().filter_map(Value::as_str) {
                 listed.entry(key.to_owned()).or_default().note(listing, 0);
             }
+
+            // Compare each returned offset with the commits of its log.
             for (key, offset) in offsets(&listing.output) {
                 let Some(log) = logs.get(&key) else { continue };
                 listed.entry(key.clone()).or_default().note(listing, offset);
@@ -86,6 +93,9 @@ impl Checker for CommittedOffsets {
                 }
             }
         }
+
+        // Offsets that are too low are not reported as violations. If they are frequent, commits may be lost, so the verdict
+        // is unknown.
         let stuck = logs.iter().filter(|(key, log)| log.is_stuck(listed.get(*key))).count();
         let is_stuck = stuck >= ENOUGH_LOGS && 2 * stuck > logs.values().filter(|log| log.is_busy()).count();
         if shown > 0 && is_stuck {
@@ -118,20 +128,22 @@ fn offsets(value: &Value) -> Offsets {
 
 fn logs(operations: &[Operation]) -> BTreeMap<String, Log<'_>> {
     let mut logs: BTreeMap<String, Log<'_>> = BTreeMap::new();
-    for one in operations {
-        match (one.f.as_str(), one.outcome) {
+    for operation in operations {
+        match (operation.f.as_str(), operation.outcome) {
             ("send", Outcome::Ok) => {
-                let Some((key, offset)) = one.key.as_ref().zip(one.output.as_i64()) else { continue };
-                logs.entry(super::log_name(key)).or_default().messages.insert(offset, one);
+                let Some((key, offset)) = operation.key.as_ref().zip(operation.output.as_i64()) else {
+                    continue;
+                };
+                logs.entry(super::log_name(key)).or_default().messages.insert(offset, operation);
             }
             ("poll", Outcome::Ok) => {
-                for (key, pairs) in Messages::deserialize(&one.output).unwrap_or_default() {
-                    logs.entry(key).or_default().note_poll(one, &pairs);
+                for (key, pairs) in Messages::deserialize(&operation.output).unwrap_or_default() {
+                    logs.entry(key).or_default().note_poll(operation, &pairs);
                 }
             }
             (COMMIT, Outcome::Ok | Outcome::Info) => {
-                for (key, offset) in offsets(&one.input) {
-                    logs.entry(key).or_default().note_commit(one, offset);
+                for (key, offset) in offsets(&operation.input) {
+                    logs.entry(key).or_default().note_commit(operation, offset);
                 }
             }
             _ => {}
@@ -149,7 +161,9 @@ impl<'a> Log<'a> {
 
     fn note_commit(&mut self, commit: &'a Operation, offset: i64) {
         self.commits.entry(offset).or_insert(commit);
-        self.in_order.extend((commit.outcome == Outcome::Ok).then_some((offset, commit.invoke_index)));
+        if commit.outcome == Outcome::Ok {
+            self.in_order.push((offset, commit.invoke_index));
+        }
         if commit.outcome == Outcome::Ok && offset > 0 {
             self.acknowledged = self.acknowledged.into_iter().chain(commit.complete_index).min();
         }
@@ -193,7 +207,10 @@ impl<'a> Log<'a> {
     }
 
     fn shows_commit(&self, listing: &Operation, listed: i64) -> bool {
-        let commit = self.highest_commit(listing, listed).filter(|_| listed > 0);
+        if listed <= 0 {
+            return false;
+        }
+        let commit = self.highest_commit(listing, listed);
         commit.is_some_and(|(committed, _)| committed == listed || self.follows(committed, listed))
     }
 

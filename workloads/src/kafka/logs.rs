@@ -24,7 +24,9 @@ impl Logs {
         Self {
             keys: shape.keys_or(KEYS),
             // About two in five operations are sends, so most logs are replaced shortly before they are full.
-            operations_per_key: shape.max_writes_per_key.map_or(OPERATIONS_PER_KEY, |most| 2 * most.max(1)),
+            operations_per_key: shape
+                .max_writes_per_key
+                .map_or(OPERATIONS_PER_KEY, |max_writes| 2 * max_writes.max(1)),
             max_sends: shape.max_writes_per_key.unwrap_or(u64::MAX),
             operations: 0,
             sends: BTreeMap::new(),

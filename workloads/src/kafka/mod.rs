@@ -176,7 +176,7 @@ impl Workload for Kafka {
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         let stats = lenient_stats()
             .expecting(["send", "poll", COMMIT, LIST])
-            .observing(&["send"], |one| one.f == "poll" && !highest(&one.output).is_empty())
+            .observing(&["send"], |operation| operation.f == "poll" && !highest(&operation.output).is_empty())
             .exempting([COMMIT, LIST]);
         with_general(vec![Box::new(properties::Kafka::default()), Box::new(CommittedOffsets)], stats)
     }

@@ -53,8 +53,12 @@ fn done_ns(operation: &Operation) -> u64 {
 impl<'a> Granted<'a> {
     /// `None` if no grant has succeeded.
     fn new(of: &'a OfKey<'a>) -> Option<Self> {
-        let ok =
-            |f| of.operations.iter().copied().filter(move |one| one.f == f && one.outcome == Outcome::Ok);
+        let ok = |f| {
+            of.operations
+                .iter()
+                .copied()
+                .filter(move |operation| operation.f == f && operation.outcome == Outcome::Ok)
+        };
         let grant = ok("grant").next()?;
         let reads = |exists| ok("read").filter(move |read| read.output == Value::Bool(exists));
         Some(Self {
@@ -74,32 +78,39 @@ impl<'a> Granted<'a> {
 
     /// The operations that begin the time to live anew, or try to.
     fn renewals(&self) -> impl Iterator<Item = &'a Operation> {
-        self.of.operations.iter().copied().filter(|one| one.f == "grant" || one.f == "keep-alive")
+        self.of
+            .operations
+            .iter()
+            .copied()
+            .filter(|operation| operation.f == "grant" || operation.f == "keep-alive")
     }
 
     fn has_outlasted_its_grant(&self) -> bool {
         let first_end_ns = done_ns(self.grant).saturating_add(self.ttl_ns());
-        let is_renewed = self.renewals().any(|one| one.f != "grant" && one.outcome == Outcome::Ok);
+        let is_renewed =
+            self.renewals().any(|operation| operation.f != "grant" && operation.outcome == Outcome::Ok);
         is_renewed && self.shown.is_some_and(|read| read.invoked_ns > first_end_ns)
     }
 
     /// The first operation that found no lease. Data may outlast the refusal of a keep-alive, so only `early` asks for this.
     fn first_without_lease(&self) -> Option<&'a Operation> {
         let is_gone = |error: &OpError| error.kind == ErrorCode::KeyDoesNotExist.name();
-        let refused = self.renewals().filter(|one| one.error.as_ref().is_some_and(is_gone));
-        let after_grant = refused.filter(|one| one.invoked_ns > done_ns(self.grant));
-        after_grant.chain(self.missed).min_by_key(|one| done_ns(one))
+        let refused = self.renewals().filter(|operation| operation.error.as_ref().is_some_and(is_gone));
+        let after_grant = refused.filter(|operation| operation.invoked_ns > done_ns(self.grant));
+        after_grant.chain(self.missed).min_by_key(|operation| done_ns(operation))
     }
 
     fn check_early(&self, faults: &[FaultWindow], findings: &mut Findings) {
         let Some(miss) = self.first_without_lease() else { return };
         let promised_ns = self.ttl_ns() - self.ttl_ns() / DRIFT_DIVISOR;
-        let is_broken = |one: &&Operation| {
-            one.outcome == Outcome::Ok && done_ns(miss) < one.invoked_ns.saturating_add(promised_ns)
+        let is_broken = |operation: &&Operation| {
+            operation.outcome == Outcome::Ok
+                && done_ns(miss) < operation.invoked_ns.saturating_add(promised_ns)
         };
         // The last promise before the miss, or else the first one that was given for a lease that had ended.
-        let distance =
-            |one: &&Operation| (one.invoked_ns > done_ns(miss), one.invoked_ns.abs_diff(done_ns(miss)));
+        let distance = |operation: &&Operation| {
+            (operation.invoked_ns > done_ns(miss), operation.invoked_ns.abs_diff(done_ns(miss)))
+        };
         let Some(renewal) = self.renewals().filter(is_broken).min_by_key(distance) else { return };
         let moves_clock = |fault: &FaultWindow| {
             fault.has(FaultEffect::MovesClock) && fault.overlaps(renewal.invoked_ns, done_ns(miss))
@@ -132,8 +143,8 @@ impl<'a> Granted<'a> {
                 message!("{}{} showed the lease, which a read had missed {}", of(), what(), ended(missed))
             });
         }
-        let possible = self.renewals().filter(|one| one.outcome != Outcome::Fail);
-        let Some(last) = possible.max_by_key(|one| done_ns(one)) else { return };
+        let possible = self.renewals().filter(|operation| operation.outcome != Outcome::Fail);
+        let Some(last) = possible.max_by_key(|operation| done_ns(operation)) else { return };
         let limit_ns = quiet_until(faults, done_ns(last), self.ttl_ns().saturating_add(nanos(GRACE)));
         if limit_ns.is_some_and(|limit_ns| read.invoked_ns > limit_ns) {
             findings.broken("lingering", || {

@@ -134,7 +134,7 @@ impl Workload for Lease {
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         let stats = Stats::default()
             .expecting(["grant", "keep-alive", "read"])
-            .observing(&["grant"], |one| one.f == "read" && one.output == true);
+            .observing(&["grant"], |operation| operation.f == "read" && operation.output == true);
         with_general(vec![Box::new(checker::TimeToLive)], stats)
     }
 }

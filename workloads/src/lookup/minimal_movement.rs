@@ -15,8 +15,8 @@ pub(super) struct MinimalMovement;
 
 /// The answers about a key, each with the owner that it names.
 fn owners<'a>(of: &OfKey<'a>) -> Vec<(&'a Operation, &'a str)> {
-    let answered = of.operations.iter().filter(|one| one.outcome == Outcome::Ok);
-    answered.filter_map(|one| Some((*one, one.output["owner"].as_str()?))).collect()
+    let answered = of.operations.iter().filter(|operation| operation.outcome == Outcome::Ok);
+    answered.filter_map(|operation| Some((*operation, operation.output["owner"].as_str()?))).collect()
 }
 
 impl Checker for MinimalMovement {
@@ -56,7 +56,7 @@ impl Checker for MinimalMovement {
     }
 
     fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
-        let hops = mean(run.load("lookup").filter_map(|one| one.output["hops"].as_f64()));
+        let hops = mean(run.load("lookup").filter_map(|operation| operation.output["hops"].as_f64()));
         let requests = run.load("lookup").count() + run.load("insert").count();
         vec![
             Metric::cost("hops", "hops per lookup", Unit::Count, hops),
@@ -84,7 +84,7 @@ fn moved(run: &Measured<'_>) -> f64 {
         let last = owners.last().map(|(_, owner)| *owner);
         owners
             .into_iter()
-            .filter(|(one, _)| is_one_down(one.invoked_ns))
+            .filter(|(operation, _)| is_one_down(operation.invoked_ns))
             .map(move |(_, owner)| Some(owner) != last)
     }))
 }

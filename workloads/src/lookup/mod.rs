@@ -57,8 +57,9 @@ impl Workload for Lookup {
     }
 
     fn final_phase(&self, invoked: u64) -> Box<dyn Generator> {
-        let all = generators::ops((0..invoked.div_ceil(INSERT_EVERY)).map(|number| keyed("lookup", number)));
-        Box::new(generators::then(generators::sleep(REPAIR_NS + 1), all))
+        let lookups =
+            generators::ops((0..invoked.div_ceil(INSERT_EVERY)).map(|number| keyed("lookup", number)));
+        Box::new(generators::then(generators::sleep(REPAIR_NS + 1), lookups))
     }
 
     fn request(&self, op: &Op, _: u64) -> Body {
@@ -82,7 +83,9 @@ impl Workload for Lookup {
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         let stats = Stats { min_answered: 3, ..Stats::default() }
             .expecting(REQUIRES.iter().copied())
-            .observing(&["insert"], |one| one.f == "lookup" && !one.output["value"].is_null());
+            .observing(&["insert"], |operation| {
+                operation.f == "lookup" && !operation.output["value"].is_null()
+            });
         with_general(
             vec![Box::new(no_lost_key::NoLostKey), Box::new(minimal_movement::MinimalMovement)],
             stats,

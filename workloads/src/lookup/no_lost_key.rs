@@ -17,29 +17,41 @@ impl Checker for NoLostKey {
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
         let faults = fault_windows(seen.events);
-        let is_calm = |one: &Operation| {
-            let from_ns = one.invoked_ns.saturating_sub(REPAIR_NS);
-            let to_ns = one.completed_ns.unwrap_or(u64::MAX);
+        let is_calm = |operation: &Operation| {
+            let from_ns = operation.invoked_ns.saturating_sub(REPAIR_NS);
+            let to_ns = operation.completed_ns.unwrap_or(u64::MAX);
             !faults.iter().any(|fault| fault.overlaps(from_ns, to_ns))
         };
         let mut findings = Findings::new(&["lost", "made-up"]);
         let mut judged = 0;
         for of in by_key(&seen.operations) {
-            let insert = of.operations.iter().find(|one| one.f == "insert" && one.outcome != Outcome::Fail);
-            let acknowledged_ns =
-                insert.filter(|one| one.outcome == Outcome::Ok).and_then(|one| one.completed_ns);
-            for lookup in of.operations.iter().filter(|one| one.f == "lookup" && one.outcome == Outcome::Ok) {
+            let insert = of
+                .operations
+                .iter()
+                .find(|operation| operation.f == "insert" && operation.outcome != Outcome::Fail);
+            let acknowledged_ns = insert
+                .filter(|operation| operation.outcome == Outcome::Ok)
+                .and_then(|operation| operation.completed_ns);
+            for lookup in &of.operations {
+                if lookup.f != "lookup" || lookup.outcome != Outcome::Ok {
+                    continue;
+                }
                 let value = &lookup.output["value"];
                 let owner = lookup.output["owner"].as_str().unwrap_or("?");
                 let start = || {
                     message!("{}at {} its owner {owner}", of_key(of.key), at(lookup.invoked_ns))
                         .with([wrong(lookup)])
                 };
+
+                // A value that was found must be the inserted one, with or without faults.
                 if !value.is_null() && insert.is_none_or(|insert| insert.input != *value) {
                     findings.broken("made-up", || {
                         message!("{} returned {}, which nobody inserted", start(), found(value))
                     });
                 }
+
+                // The key must be found only if its insert was acknowledged before the lookup, and the table has had time to
+                // repair itself after the last fault.
                 let Some(since_ns) = acknowledged_ns.filter(|ns| *ns < lookup.invoked_ns && is_calm(lookup))
                 else {
                     continue;
@@ -48,7 +60,7 @@ impl Checker for NoLostKey {
                 if value.is_null() {
                     findings.broken("lost", || {
                         let missed = events(lookup);
-                        let inserted = insert.map(|one| events(one)).unwrap_or_default();
+                        let inserted = insert.map(|operation| events(operation)).unwrap_or_default();
                         message!("{} did not find it{}, although its insert was acknowledged at {}{} and the table had time to repair itself", start(), missed, at(since_ns), inserted)
                     });
                     break;

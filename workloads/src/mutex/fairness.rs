@@ -24,8 +24,9 @@ impl Checker for Fairness {
     }
 
     fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
-        let entries: Vec<&Operation> = run.load("acquire").filter(|one| one.outcome == Outcome::Ok).collect();
-        let wait_ms = |q| quantile_ms(entries.iter().filter_map(|one| one.latency_ns()), q);
+        let entries: Vec<&Operation> =
+            run.load("acquire").filter(|operation| operation.outcome == Outcome::Ok).collect();
+        let wait_ms = |q| quantile_ms(entries.iter().filter_map(|operation| operation.latency_ns()), q);
         let messages = run.messages_per(entries.len(), |sent| sent.operation);
         vec![
             Metric::cost("messages_per_entry", "messages per entry", Unit::Count, messages),
@@ -39,8 +40,8 @@ impl Checker for Fairness {
 
 fn jain(entries: &[&Operation]) -> f64 {
     let mut by_node: BTreeMap<_, Vec<f64>> = BTreeMap::new();
-    for one in entries {
-        by_node.entry(&one.node).or_default().extend(one.latency_ns().map(|ns| ns as f64));
+    for operation in entries {
+        by_node.entry(&operation.node).or_default().extend(operation.latency_ns().map(|ns| ns as f64));
     }
     let waits = || by_node.values().map(|waits| mean(waits.iter().copied()));
     mean(waits()).powi(2) / mean(waits().map(|wait| wait * wait))
@@ -49,9 +50,9 @@ fn jain(entries: &[&Operation]) -> f64 {
 /// `entries` are in order of invocation.
 fn overtaken(entries: &[&Operation]) -> f64 {
     let mut earliest_later = std::collections::HashMap::new();
-    mean(entries.iter().rev().map(|one| {
-        let earliest = earliest_later.entry(&one.key).or_insert(one.complete_index);
-        *earliest = one.complete_index.min(*earliest);
-        *earliest < one.complete_index
+    mean(entries.iter().rev().map(|operation| {
+        let earliest = earliest_later.entry(&operation.key).or_insert(operation.complete_index);
+        *earliest = operation.complete_index.min(*earliest);
+        *earliest < operation.complete_index
     }))
 }

@@ -109,7 +109,10 @@ const SECOND: &str = "second";
 
 impl Generator for Client {
     fn next(&mut self, context: &Context<'_>) -> Next {
-        match context.free.first().filter(|_| self.open.is_none()) {
+        if self.open.is_some() {
+            return Next::Pending { until: None };
+        }
+        match context.free.first() {
             None => Next::Pending { until: None },
             Some(_) if context.time < self.due_ns => Next::Pending { until: Some(self.due_ns) },
             Some(thread) => Next::Op { op: self.op(), thread: *thread, intended: context.time },
@@ -170,7 +173,7 @@ impl Workload for Mutex {
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         let stats = lenient_stats()
             .expecting(["acquire", "release"])
-            .observing(&["acquire"], |one| one.f == "release");
+            .observing(&["acquire"], |operation| operation.f == "release");
         with_general(
             vec![Box::new(LeaseLock::new("acquire", "release")), Box::new(fairness::Fairness)],
             stats,

@@ -22,40 +22,44 @@ pub(super) struct Promised(pub Guarantee);
 /// A read, and the earlier operation that had a newer value. Without one, nobody wrote the value of the read.
 type Anomaly<'a> = (&'a Operation, Option<&'a Operation>);
 
-pub(super) fn is_read(one: &Operation) -> bool {
-    one.f == "read" && one.outcome == Outcome::Ok
+pub(super) fn is_read(operation: &Operation) -> bool {
+    operation.f == "read" && operation.outcome == Outcome::Ok
 }
 
-pub(super) fn value(one: &Operation) -> &Value {
-    if one.f == "read" { &one.output[0] } else { &one.input }
+pub(super) fn value(operation: &Operation) -> &Value {
+    if operation.f == "read" { &operation.output[0] } else { &operation.input }
 }
 
 /// The reads that violate a guarantee. For `Atomic` these are the *inversions*, in which a read has an older value than an
 /// earlier read; linearizability rules out more.
 fn anomalies<'a>(of: &OfKey<'a>, guarantee: Guarantee) -> Vec<Anomaly<'a>> {
-    let all = || of.operations.iter().copied();
-    let writes: HashMap<&Value, &Operation> = all()
-        .filter(|one| one.f == "write" && one.outcome != Outcome::Fail)
+    let operations = || of.operations.iter().copied();
+    let writes: HashMap<&Value, &Operation> = operations()
+        .filter(|operation| operation.f == "write" && operation.outcome != Outcome::Fail)
         .map(|write| (&write.input, write))
         .collect();
-    let source = |one: &Operation| {
-        writes.get(value(one)).filter(|write| Some(write.invoke_index) < one.complete_index)
+    let source = |operation: &Operation| {
+        writes.get(value(operation)).filter(|write| Some(write.invoke_index) < operation.complete_index)
     };
-    let is_witness = |one: &Operation| match guarantee {
+    let is_witness = |operation: &Operation| match guarantee {
         Guarantee::Authentic => false,
         Guarantee::Monotonic => true,
-        Guarantee::Regular => one.f == "write",
-        Guarantee::Atomic => one.f == "read",
+        Guarantee::Regular => operation.f == "write",
+        Guarantee::Atomic => operation.f == "read",
     };
     let mut witnesses: Vec<&Operation> =
-        all().filter(|one| one.outcome == Outcome::Ok && is_witness(one)).collect();
-    witnesses.sort_by_key(|one| std::cmp::Reverse(one.complete_index));
-    let scope = |one: &'a Operation| one.node.as_ref().filter(|_| guarantee == Guarantee::Monotonic);
+        operations().filter(|operation| operation.outcome == Outcome::Ok && is_witness(operation)).collect();
+    witnesses.sort_by_key(|operation| std::cmp::Reverse(operation.complete_index));
+    let scope = |operation: &'a Operation| {
+        if guarantee == Guarantee::Monotonic { operation.node.as_ref() } else { None }
+    };
     // In each scope, the completed operation whose value was written last, and when that write began.
     let mut newest = BTreeMap::new();
     let mut found = Vec::new();
-    for read in all().filter(|one| is_read(one)) {
-        while let Some(witness) = witnesses.pop_if(|one| one.complete_index < Some(read.invoke_index)) {
+    for read in operations().filter(|operation| is_read(operation)) {
+        while let Some(witness) =
+            witnesses.pop_if(|operation| operation.complete_index < Some(read.invoke_index))
+        {
             let began = source(witness).map(|write| write.invoke_index);
             if newest.get(&scope(witness)).and_then(|(known, _)| *known) < began {
                 newest.insert(scope(witness), (began, witness));
@@ -66,7 +70,8 @@ fn anomalies<'a>(of: &OfKey<'a>, guarantee: Guarantee) -> Vec<Anomaly<'a>> {
                 found.extend((guarantee == Guarantee::Authentic).then_some((read, None)))
             }
             (write, Some((began, witness)))
-                if write.is_none_or(|it| it.outcome == Outcome::Ok && it.complete_index < *began) =>
+                if write
+                    .is_none_or(|write| write.outcome == Outcome::Ok && write.complete_index < *began) =>
             {
                 found.push((read, Some(*witness)))
             }
@@ -105,7 +110,7 @@ impl Checker for Promised {
 
     fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
         let mut findings = Findings::new(&["anomaly"]);
-        let reads = seen.operations.iter().filter(|one| is_read(one));
+        let reads = seen.operations.iter().filter(|operation| is_read(operation));
         if reads.clone().next().is_none_or(|read| !read.output.is_array()) {
             findings.unknown("nothing", || "expected reads that return a value and its guarantee".to_owned());
             return findings.conclude();
@@ -115,9 +120,11 @@ impl Checker for Promised {
         let is_weak = |read: &&Operation| !Guarantee::deserialize(&read.output[1]).ok().is_none_or(implies);
         let weak_keys: HashSet<_> = reads.filter(is_weak).map(|read| &read.key).collect();
         let promised: Vec<Operation> =
-            seen.operations.iter().filter(|one| !weak_keys.contains(&one.key)).cloned().collect();
+            seen.operations.iter().filter(|operation| !weak_keys.contains(&operation.key)).cloned().collect();
         // The answer that a key is absent names no guarantee.
-        if !weak_keys.is_empty() && !promised.iter().any(|one| is_read(one) && !one.output[1].is_null()) {
+        if !weak_keys.is_empty()
+            && !promised.iter().any(|operation| is_read(operation) && !operation.output[1].is_null())
+        {
             let mut judgement = Judgement::new(Verdict::Valid);
             judgement.detail("not_checked", "the target does not promise it");
             return judgement;

@@ -15,7 +15,9 @@ use crate::shared::translated::{Translated, Translation};
 /// Linearizability of the values, without the guarantees that reads return with them.
 pub(super) static LINEARIZABLE: LazyLock<Translated> = LazyLock::new(|| Translated {
     name: "atomic",
-    translate: Translation::Each(|one| vec![Operation { output: value(one).clone(), ..one.clone() }]),
+    translate: Translation::Each(|operation| {
+        vec![Operation { output: value(operation).clone(), ..operation.clone() }]
+    }),
     checker: models::Register::with_cas(Value::Null).checker(),
 });
 
@@ -70,7 +72,9 @@ impl OnlineChecker for OnlineAtomic {
 
     fn finish(self: Box<Self>, reread: &Reread<'_>) -> (Judgement, Vec<EvidenceFile>) {
         let Self { inner, keys, budget, .. } = *self;
-        if let Some(inner) = inner.filter(|_| keys.values().any(|is_promised| *is_promised)) {
+        if let Some(inner) = inner
+            && keys.values().any(|is_promised| *is_promised)
+        {
             return inner.finish(reread);
         }
         let checker = Promised(Guarantee::Atomic);

@@ -19,7 +19,7 @@ pub(super) fn metrics(run: &Measured<'_>) -> Vec<Metric> {
         [read.invoked_ns, read.invoked_ns.saturating_sub(NOTICED_NS)].iter().all(|ns| outages.down(*ns) == 1)
     };
     // The replica of each key while all nodes were up, and the reads of each replica in each such period.
-    let mut usual = HashMap::new();
+    let mut home_replicas = HashMap::new();
     let mut periods = BTreeMap::<usize, BTreeMap<&str, u32>>::new();
     let mut moved = Vec::new();
     for (read, replica) in reads {
@@ -28,11 +28,11 @@ pub(super) fn metrics(run: &Measured<'_>) -> Vec<Metric> {
             .iter()
             .any(|fault| fault.overlaps(read.invoked_ns.saturating_sub(NOTICED_NS), read.invoked_ns))
         {
-            usual.insert(&read.key, replica);
+            home_replicas.insert(&read.key, replica);
             let period = outages.all.partition_point(|fault| fault.start_ns <= read.invoked_ns);
             *periods.entry(period).or_default().entry(replica).or_default() += 1;
         } else if is_one_down(read) {
-            moved.extend(usual.get(&read.key).map(|usual| *usual != replica));
+            moved.extend(home_replicas.get(&read.key).map(|home| *home != replica));
         }
     }
     let busiest: u32 = periods.values().filter_map(|loads| loads.values().max()).sum();

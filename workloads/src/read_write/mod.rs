@@ -83,7 +83,7 @@ impl Workload for ReadWrite {
         let checkers: Vec<_> = CHECKERS.iter().map(|info| (info.make)(&Value::Null)).collect();
         let stats = Stats { min_answered: 3, ..Stats::default() }
             .expecting(REQUIRES.iter().copied())
-            .observing(&["write"], |one| one.f == "read" && !one.output[0].is_null());
+            .observing(&["write"], |operation| operation.f == "read" && !operation.output[0].is_null());
         with_general(checkers, stats)
     }
 }

@@ -48,9 +48,9 @@ impl Workload for Register {
     /// different threads and nodes.
     fn final_phase(&self, invoked: u64) -> Box<dyn Generator> {
         let keys = self.plan().keys_used(invoked);
-        let back: Vec<u64> = keys.iter().rev().copied().collect();
+        let backwards: Vec<u64> = keys.iter().rev().copied().collect();
         let read = |key| Op { f: "read", key: Some(plan::key(key)), value: Value::Null };
-        Box::new(generators::ops(keys.into_iter().chain(back).map(read)))
+        Box::new(generators::ops(keys.into_iter().chain(backwards).map(read)))
     }
 
     fn read_back(&self, op: &Op) -> Option<Op> {
@@ -59,7 +59,7 @@ impl Workload for Register {
 
     fn request(&self, op: &Op, _: u64) -> Body {
         let key = request_key(op);
-        let argument = |at: usize| op.value.get(at).cloned().unwrap_or_default();
+        let argument = |position: usize| op.value.get(position).cloned().unwrap_or_default();
         Body::new(&match op.f {
             "write" => KvRequest::Write { key, value: op.value.clone() },
             "cas" => KvRequest::Cas { key, from: argument(0), to: argument(1), create_if_not_exists: false },

@@ -7,11 +7,12 @@ use ordalia_history::Value;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
-/// The usual number of keys in use at a time.
+/// The default number of keys in use at a time.
 const ACTIVE_KEYS: u64 = 12;
 
-/// After how many operations a key is replaced: minimum and maximum.
-const KEY_OPERATIONS: (u64, u64) = (250, 350);
+/// The range of the number of operations after which a key is replaced.
+const MIN_KEY_OPERATIONS: u64 = 250;
+const MAX_KEY_OPERATIONS: u64 = 350;
 
 /// The percentages of reads and writes; the others are cas.
 const READS: u32 = 45;
@@ -27,9 +28,9 @@ pub(crate) fn key(number: u64) -> Value {
 struct Active {
     number: u64,
     /// The number of operations until the key is replaced, at least one.
-    left: u64,
+    operations_left: u64,
     /// The next value to write. The values of a key are 0, 1, 2, …
-    fresh: u64,
+    next_value: u64,
 }
 
 /// The sequence of operations of the load. It depends only on the seed and the shape, not on threads or results.
@@ -46,7 +47,7 @@ impl Plan {
         let mut plan = Self { rng: ChaCha8Rng::seed_from_u64(seed), shape, active: Vec::new(), next_key: 0 };
         for _ in 0..shape.keys_or(ACTIVE_KEYS) {
             // The first keys get different numbers of operations, so that they are not all replaced at once.
-            let key = plan.fresh_key(1, KEY_OPERATIONS.1);
+            let key = plan.fresh_key(1, MAX_KEY_OPERATIONS);
             plan.active.push(key);
         }
         plan
@@ -55,28 +56,35 @@ impl Plan {
     /// The keys of the first `operations` operations, sorted.
     pub(crate) fn keys_used(mut self, operations: u64) -> Vec<u64> {
         let mut keys = BTreeSet::new();
-        // `collect` would first make a list with an entry for each operation.
-        keys.extend((0..operations).map(|_| self.step().0));
+        for _ in 0..operations {
+            let (number, ..) = self.step();
+            keys.insert(number);
+        }
         keys.into_iter().collect()
     }
 
-    fn fresh_key(&mut self, least: u64, most: u64) -> Active {
+    /// Creates the next key, which lasts for a random number of operations in the given range.
+    fn fresh_key(&mut self, min_operations: u64, max_operations: u64) -> Active {
         let number = self.next_key;
-        let left = self.rng.random_range(least..=most);
+        let operations_left = self.rng.random_range(min_operations..=max_operations);
         self.next_key += 1;
-        Active { number, left, fresh: 0 }
+        Active { number, operations_left, next_value: 0 }
     }
 
     /// The next operation: the number of its key, its name and its value.
     fn step(&mut self) -> (u64, &'static str, Value) {
-        let at = self.rng.random_range(0..self.active.len() as u64) as usize;
+        // Choose one of the keys in use, and an operation on it.
+        let position = self.rng.random_range(0..self.active.len() as u64) as usize;
         let choice = self.rng.random_range(0..100);
-        let key = &mut self.active[at];
+        let key = &mut self.active[position];
         let number = key.number;
         let (f, value) = key.operation(choice, self.shape);
-        key.left -= 1;
-        if key.left == 0 || self.shape.max_writes_per_key.is_some_and(|most| key.fresh >= most) {
-            self.active[at] = self.fresh_key(KEY_OPERATIONS.0, KEY_OPERATIONS.1);
+        key.operations_left -= 1;
+
+        // Replace the key when it is used up, so that its history stays short.
+        let is_full = self.shape.max_writes_per_key.is_some_and(|max_writes| key.next_value >= max_writes);
+        if key.operations_left == 0 || is_full {
+            self.active[position] = self.fresh_key(MIN_KEY_OPERATIONS, MAX_KEY_OPERATIONS);
         }
         (number, f, value)
     }
@@ -90,8 +98,10 @@ impl Active {
             return ("read", Value::Null);
         }
         let value = |number: u64| shape.padded(number.into());
-        let to = self.fresh;
-        self.fresh += 1;
+
+        // Each write and each cas uses a new value, so a read identifies the operation that it saw.
+        let to = self.next_value;
+        self.next_value += 1;
         match to.checked_sub(1) {
             Some(from) if choice >= READS + WRITES => ("cas", Value::from(vec![value(from), value(to)])),
             _ => ("write", value(to)),

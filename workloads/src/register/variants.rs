@@ -25,6 +25,7 @@ impl Variant {
         register
     }
 
+    /// Wraps a generator of the register workload, and changes its operations as this variant requires.
     fn adapted(self, operations: Box<dyn Generator>) -> Box<dyn Generator> {
         let adapt = move |op: Op| match self {
             Variant::Plain(_) if op.f == "cas" => Op { f: "read", value: Value::Null, ..op },
@@ -50,6 +51,7 @@ impl Workload for Variant {
 
     fn request(&self, op: &Op, process: u64) -> Body {
         let mut request = json!(self.register().request(op, process));
+        // Overwrite the key with that of the operation, which is a number for `lin-kv`.
         request["key"] = json!(op.key);
         Body::new(&request)
     }
@@ -59,8 +61,8 @@ impl Workload for Variant {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        // Maelstrom's usual load is five requests a second.
         let kinds = if matches!(self, Variant::Plain(_)) { &["read", "write"] } else { REQUIRES };
+        // The statistics are lenient because Maelstrom's usual load is only five requests a second.
         let stats =
             lenient_stats().expecting(kinds.iter().copied()).observing(&["write", "cas"], reads_value);
         let linearizable = models::Register::with_cas(Value::Null).checker();

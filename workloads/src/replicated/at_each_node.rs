@@ -31,19 +31,25 @@ impl Checker for AtEachNode {
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
         let nodes: BTreeSet<&Name> =
             final_reads(&seen.operations).filter_map(|read| read.node.as_ref()).collect();
-        let at = |one: &Operation, node: &Name| {
+        let at = |operation: &Operation, node: &Name| {
             let key = Some(Value::from(node.as_str()));
-            Operation { key, ..one.clone() }
+            Operation { key, ..operation.clone() }
         };
-        let operations = seen.operations.iter().flat_map(|one| match one.f.as_str() {
-            "broadcast" | "add" => nodes.iter().map(|node| at(one, node)).collect(),
-            "read" => {
-                nodes.iter().filter(|of| one.node.as_ref() == Some(**of)).map(|of| at(one, of)).collect()
-            }
+        let operations = seen.operations.iter().flat_map(|operation| match operation.f.as_str() {
+            "broadcast" | "add" => nodes.iter().map(|node| at(operation, node)).collect(),
+            "read" => nodes
+                .iter()
+                .filter(|of| operation.node.as_ref() == Some(**of))
+                .map(|of| at(operation, of))
+                .collect(),
             _ => Vec::new(),
         });
         let view = View { events: seen.events, operations: Cow::Owned(operations.collect()) };
-        let add = if seen.operations.iter().any(|one| one.f == "broadcast") { "broadcast" } else { "add" };
+        let add = if seen.operations.iter().any(|operation| operation.f == "broadcast") {
+            "broadcast"
+        } else {
+            "add"
+        };
         let mut judgement = self.0.judge_copies(add, &view);
         // This detail is about single nodes. The metrics have the stable latency of the cluster.
         judgement.details.remove("stable_latency_ns");

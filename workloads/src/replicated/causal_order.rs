@@ -23,9 +23,10 @@ impl Checker for CausalOrder {
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
-        let named = |f: &'static str| seen.operations.iter().filter(move |one| one.f == f);
-        let senders: HashMap<&Value, &str> =
-            named("broadcast").filter_map(|one| Some((&one.input, one.node.as_deref()?))).collect();
+        let named = |f: &'static str| seen.operations.iter().filter(move |operation| operation.f == f);
+        let senders: HashMap<&Value, &str> = named("broadcast")
+            .filter_map(|operation| Some((&operation.input, operation.node.as_deref()?)))
+            .collect();
         let lists: BTreeMap<&str, &Vec<Value>> = named("read").filter_map(list).collect();
         let mut findings = Findings::new(&["out-of-order", "cause-missing"]);
         check_causes(seen, &mut findings);
@@ -36,10 +37,10 @@ impl Checker for CausalOrder {
                     inversion(history, &positions, |message| senders.get(message) == Some(sender))
                 {
                     findings.broken("out-of-order", || {
-                        let cited = |one: Option<&Operation>| one.map(events).unwrap_or_default();
-                        let read = named("read").rfind(|one| one.node.as_deref() == Some(node) && one.output.is_array());
+                        let cited = |operation: Option<&Operation>| operation.map(events).unwrap_or_default();
+                        let read = named("read").rfind(|operation| operation.node.as_deref() == Some(node) && operation.output.is_array());
 let read = cited(read).with(read.map(wrong));
-                        let [first, second] = [cause, effect].map(|message| cited(named("broadcast").find(|one| one.input == *message)));
+                        let [first, second] = [cause, effect].map(|message| cited(named("broadcast").find(|operation| operation.input == *message)));
                         message!("{node} delivered message {effect} before {cause}{}, but {sender} had delivered {cause}{} when it sent {effect}{}; a cause must be delivered before its effect", read, first, second)
                     });
                 }
@@ -57,31 +58,37 @@ fn check_causes(seen: &View<'_>, findings: &mut Findings) {
     let outages = Outages::new(seen.events);
     let mut last_reads: BTreeMap<&str, (&Operation, &[Value])> = BTreeMap::new();
     let mut sent: BTreeMap<&str, Vec<(&Value, &[Value])>> = BTreeMap::new();
-    for one in seen.operations.iter() {
-        if let Some((node, list)) = list(one).filter(|_| one.f == "read") {
-            last_reads.insert(node, (one, list));
+    for operation in seen.operations.iter() {
+        if operation.f == "read"
+            && let Some((node, list)) = list(operation)
+        {
+            last_reads.insert(node, (operation, list));
             let has: HashSet<&Value> = list.iter().collect();
-            let missing = sent.iter().find_map(|(sender, all)| {
-                let (effect, causes) = all.iter().rfind(|(effect, _)| has.contains(effect))?;
+            let missing = sent.iter().find_map(|(sender, messages)| {
+                let (effect, causes) = messages.iter().rfind(|(effect, _)| has.contains(effect))?;
                 Some((sender, effect, causes.iter().find(|cause| !has.contains(cause))?))
             });
             let Some((sender, effect, cause)) = missing else { continue };
             findings.broken("cause-missing", || {
-                message!("at {} {node} had message {effect} without {cause}, which {sender} had before it sent {effect}", at(one.invoked_ns)).with([wrong(one), wording::node(sender)])
+                message!("at {} {node} had message {effect} without {cause}, which {sender} had before it sent {effect}", at(operation.invoked_ns)).with([wrong(operation), wording::node(sender)])
             });
-        } else if let Some(node) = one.node.as_deref().filter(|_| one.f == "broadcast")
+        } else if operation.f == "broadcast"
+            && let Some(node) = operation.node.as_deref()
             && let Some((read, causes)) = last_reads.get(node)
-            && read.complete_index < Some(one.invoke_index)
+            && read.complete_index < Some(operation.invoke_index)
             // A crash may take deliveries back.
-            && !outages.may_be_down(node, read.invoked_ns, one.completed_ns.unwrap_or(u64::MAX))
+            && !outages.may_be_down(node, read.invoked_ns, operation.completed_ns.unwrap_or(u64::MAX))
         {
-            sent.entry(node).or_default().push((&one.input, causes));
+            sent.entry(node).or_default().push((&operation.input, causes));
         }
     }
 }
 
 fn list(read: &Operation) -> Option<(&str, &Vec<Value>)> {
-    read.node.as_deref().zip(read.output.as_array()).filter(|_| read.outcome == Outcome::Ok)
+    if read.outcome != Outcome::Ok {
+        return None;
+    }
+    read.node.as_deref().zip(read.output.as_array())
 }
 
 /// A message in the list of a sender, and a later one of its own that another node has delivered first.

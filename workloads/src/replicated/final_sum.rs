@@ -69,7 +69,7 @@ fn possible_sums(seen: &View<'_>) -> Option<BTreeSet<i64>> {
     let deltas = |outcome| {
         seen.operations
             .iter()
-            .filter(move |one| one.f == "add" && one.outcome == outcome)
+            .filter(move |operation| operation.f == "add" && operation.outcome == outcome)
             .filter_map(|add| add.input.as_i64())
     };
     let certain = BTreeSet::from([deltas(Outcome::Ok).fold(0, i64::saturating_add)]);
@@ -81,7 +81,7 @@ fn possible_sums(seen: &View<'_>) -> Option<BTreeSet<i64>> {
 
 fn text(sums: &BTreeSet<i64>) -> String {
     match sums.first().zip(sums.last()) {
-        Some((least, most)) if least < most => format!("one of {} sums from {least} to {most}", sums.len()),
+        Some((min, max)) if min < max => format!("one of {} sums from {min} to {max}", sums.len()),
         _ => sums.iter().map(i64::to_string).collect(),
     }
 }

@@ -100,16 +100,16 @@ impl Replicated {
 /// The neighbours of each node in a grid that is about as wide as high.
 fn grid(nodes: u16) -> Value {
     let width = (1..=nodes).find(|width| width * width >= nodes).unwrap_or(1);
-    let near = |one: u16, other: u16| {
-        let one = one - 1;
+    let near = |first: u16, other: u16| {
+        let first = first - 1;
         let other = other - 1;
-        let rows = (one / width).abs_diff(other / width);
-        let columns = (one % width).abs_diff(other % width);
+        let rows = (first / width).abs_diff(other / width);
+        let columns = (first % width).abs_diff(other % width);
         rows + columns == 1
     };
     let neighbours = |node: NodeId| {
-        let all = NodeId::all(nodes).into_iter().filter(|other| near(node.number(), other.number()));
-        (node.to_string(), all.map(|other| other.to_string()).collect::<Vec<_>>())
+        let adjacent = NodeId::all(nodes).into_iter().filter(|other| near(node.number(), other.number()));
+        (node.to_string(), adjacent.map(|other| other.to_string()).collect::<Vec<_>>())
     };
     json!(NodeId::all(nodes).into_iter().map(neighbours).collect::<BTreeMap<_, _>>())
 }
@@ -119,16 +119,20 @@ fn read() -> Op {
 }
 
 /// Whether an operation is a read of a set that is not empty, or of a counter that is not zero.
-fn shows_update(one: &Operation) -> bool {
-    one.f == "read" && (has_elements(&one.output) || one.output.as_f64().is_some_and(|sum| sum != 0.0))
+fn shows_update(operation: &Operation) -> bool {
+    operation.f == "read"
+        && (has_elements(&operation.output) || operation.output.as_f64().is_some_and(|sum| sum != 0.0))
 }
 
 /// The reads that began when all updates had had time to arrive.
 fn final_reads(operations: &[Operation]) -> impl Iterator<Item = &Operation> {
-    let last_ns = operations.iter().rfind(|one| one.f != "read").map_or(0, |one| one.invoked_ns);
-    operations
+    let last_ns = operations
         .iter()
-        .filter(move |one| one.f == "read" && one.invoked_ns >= last_ns.saturating_add(CONVERGE_NS))
+        .rfind(|operation| operation.f != "read")
+        .map_or(0, |operation| operation.invoked_ns);
+    operations.iter().filter(move |operation| {
+        operation.f == "read" && operation.invoked_ns >= last_ns.saturating_add(CONVERGE_NS)
+    })
 }
 
 impl Workload for Replicated {

@@ -11,7 +11,7 @@ use crate::shared::averages::mean;
 /// The metrics of the updates that the nodes report with [`LEARN`].
 pub(super) fn metrics(run: &Measured<'_>) -> Vec<Metric> {
     let mut by_update: BTreeMap<&str, Vec<&Operation>> = BTreeMap::new();
-    for event in run.history.operations.iter().filter(|one| one.f == LEARN) {
+    for event in run.history.operations.iter().filter(|operation| operation.f == LEARN) {
         let update = event.key.as_ref().and_then(|key| key.as_str()).unwrap_or_default();
         by_update.entry(update).or_default().push(event);
     }

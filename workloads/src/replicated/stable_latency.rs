@@ -11,6 +11,8 @@ use ordalia_checker::{Measured, Metric, Unit};
 use ordalia_history::verdict::quantile;
 use ordalia_history::{Operation, Outcome, Value};
 
+use crate::shared::operations::succeeded_ns;
+
 /// The name of each metric, its title, and its quantile.
 const METRICS: [(&str, &str, f64); 4] = [
     ("stable_p50_ms", "median stable latency", 0.5),
@@ -36,13 +38,14 @@ pub(super) fn metrics(run: &Measured<'_>) -> Vec<Metric> {
 
 /// The latency of each stable element, in ascending order.
 fn latencies_ns(operations: &[Operation]) -> Vec<u64> {
-    let of_clients = || operations.iter().filter(|one| one.is_client());
-    let ok_ns = |one: &Operation| one.completed_ns.filter(|_| one.outcome == Outcome::Ok).unwrap_or(u64::MAX);
+    let of_clients = || operations.iter().filter(|operation| operation.is_client());
+    let ok_ns = |operation: &Operation| succeeded_ns(operation).unwrap_or(u64::MAX);
     let mut elements: HashMap<&Value, Element> = of_clients()
-        .filter(|one| one.f == "broadcast" || one.f == "add")
+        .filter(|operation| operation.f == "broadcast" || operation.f == "add")
         .map(|update| (&update.input, Element { known_ns: ok_ns(update), shown_by: 0..0 }))
         .collect();
-    let reads: Vec<_> = of_clients().filter(|one| one.f == "read" && one.outcome == Outcome::Ok).collect();
+    let reads: Vec<_> =
+        of_clients().filter(|operation| operation.f == "read" && operation.outcome == Outcome::Ok).collect();
     for (at, read) in reads.iter().enumerate() {
         for value in read.output.as_array().into_iter().flatten() {
             let Some(Element { known_ns, shown_by }) = elements.get_mut(value) else { continue };

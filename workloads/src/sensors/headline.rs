@@ -4,7 +4,7 @@ use ordalia_history::Value;
 use ordalia_history::verdict::text::duration;
 use ordalia_node::Status;
 
-/// `round 12, 3 of 4 sensors wait, last wait 66 ms`. `None` until a sensor knows a round.
+/// Returns a text such as `round 12, 3 of 4 sensors wait, last wait 66 ms`, or `None` until a sensor knows a round.
 pub(super) fn headline(statuses: &[&Status]) -> Option<String> {
     let mut sensors = 0;
     let mut waiting = 0;

@@ -21,7 +21,8 @@ pub(super) struct Load {
 }
 
 impl Load {
-    /// A load for so many operations per second. About one of them changes a setting, because the sensors need time to apply it.
+    /// Creates a load for `rate` operations per second. Only about one operation per second changes a setting, because the
+    /// sensors need time to apply a change.
     pub(super) fn new(seed: u64, rate: f64) -> Self {
         Self {
             plan: Plan::new(seed),

@@ -28,6 +28,7 @@ pub(super) struct Plan {
     rng: ChaCha8Rng,
     /// The address without its query, once it was read.
     base: Option<String>,
+    /// The number of changes so far.
     configured: u64,
 }
 
@@ -47,19 +48,33 @@ impl Plan {
 
     /// Chooses a change. It uses the same random numbers whether the address is known or not.
     pub(super) fn sample(&mut self) -> Op {
-        let [of_address, malformed, long] = [(); 3].map(|()| self.rng.random_range(0..100_u32));
-        let any = self.rng.random_range(0..u64::from(u32::MAX));
+        let address_roll = self.rng.random_range(0..100_u32);
+        let is_malformed = self.rng.random_range(0..100_u32) < MALFORMED;
+        let is_long = self.rng.random_range(0..100_u32) < LONG;
+        let value_roll = self.rng.random_range(0..u64::from(u32::MAX));
         self.configured += 1;
-        let pick = |count: usize| (any % count as u64) as usize;
-        let base = self.base.as_ref().filter(|_| of_address < ADDRESSES);
-        let value = match base {
-            Some(_) if malformed < MALFORMED => bad_addresses()[pick(bad_addresses().len())].clone(),
-            Some(base) => json!(format!("{base}?configured={}", self.configured)),
-            None if malformed < MALFORMED => bad_periods()[pick(bad_periods().len())].clone(),
-            None if long < LONG => json!(LONG_MS[pick(LONG_MS.len())]),
-            None => json!(SHORT_MS[pick(SHORT_MS.len())]),
+        let pick = |count: usize| (value_roll % count as u64) as usize;
+
+        // The address can be changed only once it is known. The query makes each valid address different.
+        if address_roll < ADDRESSES
+            && let Some(base) = &self.base
+        {
+            let address = if is_malformed {
+                bad_addresses()[pick(bad_addresses().len())].clone()
+            } else {
+                json!(format!("{base}?configured={}", self.configured))
+            };
+            return configure(ADDRESS, address);
+        }
+
+        let period = if is_malformed {
+            bad_periods()[pick(bad_periods().len())].clone()
+        } else if is_long {
+            json!(LONG_MS[pick(LONG_MS.len())])
+        } else {
+            json!(SHORT_MS[pick(SHORT_MS.len())])
         };
-        configure(if base.is_some() { ADDRESS } else { PERIOD }, value)
+        configure(PERIOD, period)
     }
 }
 
@@ -78,6 +93,7 @@ pub(super) fn second_short_period() -> Op {
     configure(PERIOD, json!(SHORT_MS[2]))
 }
 
+/// Returns an address without its query.
 fn base(address: &str) -> &str {
     address.split_once('?').map_or(address, |(base, _)| base)
 }

@@ -31,9 +31,9 @@ pub(crate) struct Keys {
 }
 
 impl Keys {
-    /// Uses as many objects at a time as the settings say, or else `usual`, each for about `operations` operations.
-    pub(crate) fn shaped(usual: u64, operations: u64, settings: &WorkloadSettings) -> Self {
-        Self::new(settings.shape.keys_or(usual), operations, settings)
+    /// Uses as many objects at a time as the settings say, or else `default_keys`, each for about `operations` operations.
+    pub(crate) fn shaped(default_keys: u64, operations: u64, settings: &WorkloadSettings) -> Self {
+        Self::new(settings.shape.keys_or(default_keys), operations, settings)
     }
 
     /// Uses `active` objects at a time, each for about `operations` operations.
@@ -49,7 +49,7 @@ impl Keys {
     }
 
     /// Chooses one of the objects in use at a thread's nth operation.
-    fn draw(&self, nth: u64, rng: &mut ChaCha8Rng) -> u64 {
+    fn sample(&self, nth: u64, rng: &mut ChaCha8Rng) -> u64 {
         let generation = nth / self.stay;
         self.newest.fetch_max(generation, Ordering::Relaxed);
         generation * self.active + rng.random_range(0..self.active)
@@ -96,7 +96,7 @@ pub(crate) struct Draws {
 impl Draws {
     /// Chooses one of the objects that are in use now.
     pub(crate) fn object(&mut self) -> u64 {
-        self.keys.draw(self.done, &mut self.rng)
+        self.keys.sample(self.done, &mut self.rng)
     }
 
     /// Counts an operation, and chooses its object and a number below 100.

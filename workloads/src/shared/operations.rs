@@ -49,7 +49,11 @@ pub(crate) fn quiet_until(faults: &[FaultWindow], from_ns: u64, span_ns: u64) ->
 
 /// The last time at which the history shows that the test was still running.
 pub(crate) fn end_ns(operations: &[Operation]) -> u64 {
-    let ok =
-        |one: &Operation| one.completed_ns.filter(|_| one.outcome == Outcome::Ok).unwrap_or(one.invoked_ns);
-    operations.iter().map(ok).max().unwrap_or(0)
+    let last_sign = |operation: &Operation| succeeded_ns(operation).unwrap_or(operation.invoked_ns);
+    operations.iter().map(last_sign).max().unwrap_or(0)
+}
+
+/// The time at which an operation completed, or `None` if its outcome is not ok.
+pub(crate) fn succeeded_ns(operation: &Operation) -> Option<u64> {
+    if operation.outcome == Outcome::Ok { operation.completed_ns } else { None }
 }

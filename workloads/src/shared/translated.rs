@@ -64,8 +64,8 @@ struct Online<'a> {
 
 impl OnlineChecker for Online<'_> {
     fn invoked(&mut self, operation: &Operation) {
-        for one in &(self.translate)(operation) {
-            self.inner.invoked(one);
+        for translated in &(self.translate)(operation) {
+            self.inner.invoked(translated);
         }
     }
 
@@ -76,9 +76,9 @@ impl OnlineChecker for Online<'_> {
         let mut ended = (self.translate)(operation);
         // What the operation may have done, and has not, must be ended too.
         let undone = (self.translate)(&open).into_iter().skip(ended.len());
-        ended.extend(undone.map(|one| Operation { outcome: Outcome::Fail, ..one }));
-        for one in &ended {
-            self.inner.completed(one);
+        ended.extend(undone.map(|translated| Operation { outcome: Outcome::Fail, ..translated }));
+        for translated in &ended {
+            self.inner.completed(translated);
         }
         self.surplus += ended.len() as i64 - 1;
     }
@@ -96,7 +96,7 @@ impl OnlineChecker for Online<'_> {
         let Self { name, translate, inner, .. } = *self;
         let (judgement, _) = inner.finish(&|keys| {
             let History { events, operations } = reread(keys)?;
-            let operations = clients(&operations).flat_map(|(_, one)| translate(one)).collect();
+            let operations = clients(&operations).flat_map(|(_, operation)| translate(operation)).collect();
             Some(History { events, operations })
         });
         // The evidence would name operations that the history does not have.

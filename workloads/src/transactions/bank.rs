@@ -24,9 +24,9 @@ impl Bank {
 }
 
 /// Whether an operation is a read that found money in an account.
-fn shows_transfer(one: &Operation) -> bool {
-    let mut balances = one.output.as_object().into_iter().flat_map(|accounts| accounts.values());
-    one.f == "read" && balances.any(|balance| balance.as_f64().is_some_and(|balance| balance != 0.0))
+fn shows_transfer(operation: &Operation) -> bool {
+    let mut balances = operation.output.as_object().into_iter().flat_map(|accounts| accounts.values());
+    operation.f == "read" && balances.any(|balance| balance.as_f64().is_some_and(|balance| balance != 0.0))
 }
 
 impl Workload for Bank {

@@ -90,8 +90,8 @@ impl Reads {
     /// Whether no read is left to repeat, and none that is in progress can become one.
     fn are_settled(&self) -> bool {
         let is_answered = |(keys, _): &(Vec<Value>, Op)| self.answered.contains(keys);
-        let most = MAX_REPETITIONS + if self.is_refused { MAX_REDIRECTIONS } else { 0 };
-        self.repetitions >= most || self.failed.is_empty() && self.open.values().all(is_answered)
+        let max_repetitions = MAX_REPETITIONS + if self.is_refused { MAX_REDIRECTIONS } else { 0 };
+        self.repetitions >= max_repetitions || self.failed.is_empty() && self.open.values().all(is_answered)
     }
 
     fn repeat(&mut self) -> Box<dyn Generator> {

@@ -120,8 +120,8 @@ where
 
     fn update(&mut self, context: &Context<'_>, event: &Event) {
         for (at, group) in self.groups.iter_mut().enumerate() {
-            let own = event.kind != EventType::Invoke || self.last == Some(at);
-            if let Some((_, generator)) = group.current.as_mut().filter(|_| own) {
+            let is_own = event.kind != EventType::Invoke || self.last == Some(at);
+            if is_own && let Some((_, generator)) = &mut group.current {
                 update_within(context, &group.members, |within| generator.update(within, event));
             }
         }

@@ -21,22 +21,27 @@ pub(crate) fn values(steps: &[Step]) -> Vec<u64> {
     steps.iter().filter_map(|step| step.op.value.as_u64()).collect()
 }
 
-/// Runs at most `most` operations, which take 10 ns and succeed.
-pub(crate) fn play(generator: impl Generator, threads: usize, most: usize) -> Vec<Step> {
-    play_for(generator, threads, most, 10)
+/// Runs at most `max_operations` operations, which take 10 ns and succeed.
+pub(crate) fn play(generator: impl Generator, threads: usize, max_operations: usize) -> Vec<Step> {
+    play_for(generator, threads, max_operations, 10)
 }
 
-/// Runs at most `most` operations with this latency, which succeed.
-pub(crate) fn play_for(generator: impl Generator, threads: usize, most: usize, latency: u64) -> Vec<Step> {
-    play_with(generator, threads, most, latency, |_, op| Completion::ok(op.value.clone()))
+/// Runs at most `max_operations` operations with this latency, which succeed.
+pub(crate) fn play_for(
+    generator: impl Generator,
+    threads: usize,
+    max_operations: usize,
+    latency: u64,
+) -> Vec<Step> {
+    play_with(generator, threads, max_operations, latency, |_, op| Completion::ok(op.value.clone()))
 }
 
-/// Runs at most `most` operations with this latency. `answer` returns the completion of an operation, given the number
+/// Runs at most `max_operations` operations with this latency. `answer` returns the completion of an operation, given the number
 /// of completions before it.
 pub(crate) fn play_with(
     generator: impl Generator,
     threads: usize,
-    most: usize,
+    max_operations: usize,
     latency: u64,
     answer: impl Fn(usize, &Op) -> Completion,
 ) -> Vec<Step> {
@@ -46,7 +51,7 @@ pub(crate) fn play_with(
     let mut steps = Vec::new();
     let mut ended = 0;
     let mut open: Vec<(u64, Thread, Op)> = Vec::new();
-    while steps.len() < most {
+    while steps.len() < max_operations {
         let until = match interpreter.poll(now) {
             Poll::Invoke(invocation) => {
                 let intended = invocation.event.intended.unwrap();

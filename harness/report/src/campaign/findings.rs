@@ -12,14 +12,15 @@ const LISTED: usize = 24;
 
 /// The section with the findings, the worst first.
 pub(super) fn section(summary: &Summary) -> Markup {
-    let all = summary.cells.iter().flat_map(|cell| cell.findings.iter().map(move |finding| (cell, finding)));
-    let mut all: Vec<(&CellSummary, &Finding)> = all.collect();
-    all.sort_by_key(|(_, finding)| std::cmp::Reverse((finding.verdict, finding.count)));
+    let findings =
+        summary.cells.iter().flat_map(|cell| cell.findings.iter().map(move |finding| (cell, finding)));
+    let mut findings: Vec<(&CellSummary, &Finding)> = findings.collect();
+    findings.sort_by_key(|(_, finding)| std::cmp::Reverse((finding.verdict, finding.count)));
     html! {
         section #findings {
             h2 { "Findings" }
-            @if all.is_empty() { p.absent { "No findings." } }
-            @for (number, (cell, finding)) in all.iter().enumerate() { (judgement(number, cell, finding)) }
+            @if findings.is_empty() { p.absent { "No findings." } }
+            @for (number, (cell, finding)) in findings.iter().enumerate() { (judgement(number, cell, finding)) }
         }
     }
 }

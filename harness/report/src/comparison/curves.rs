@@ -17,44 +17,44 @@ use crate::{ReportError, format};
 ///
 /// # Errors
 /// Fails if the page cannot be written, or if a plot cannot be drawn.
-pub fn draw_curves(all: &Curves, path: &ConfinedPath) -> Result<(), ReportError> {
-    let title = format!("{}, by {}", format::shorten(&all.sides.join(" vs "), 160), all.setting);
+pub fn draw_curves(curves: &Curves, path: &ConfinedPath) -> Result<(), ReportError> {
+    let title = format!("{}, by {}", format::shorten(&curves.sides.join(" vs "), 160), curves.setting);
     let body = html! {
         header {
             p.kicker { "Ordalia · comparison" }
             h1 { (title) }
             p.under {
-                (all.workload) " · " (format::many(all.runs.len(), "run")) " · "
-                @if all.simulated { "simulated" } @else { "real processes" } " · " (all.made)
+                (curves.workload) " · " (format::many(curves.runs.len(), "run")) " · "
+                @if curves.simulated { "simulated" } @else { "real processes" } " · " (curves.made)
             }
         }
-        (verdicts(all))
-        @for note in &all.notes { p.warning { (note) } }
-        (trade_off(all)?)
-        @for curve in &all.curves { (section(all, curve)?) }
-        (command(&all.command))
+        (verdicts(curves))
+        @for note in &curves.notes { p.warning { (note) } }
+        (trade_off(curves)?)
+        @for curve in &curves.curves { (section(curves, curve)?) }
+        (command(&curves.command))
     };
-    crate::error::write(path, &document(&format!("{} · {title}", all.verdict), &body, "").into_string())
+    crate::error::write(path, &document(&format!("{} · {title}", curves.verdict), &body, "").into_string())
 }
 
 /// The verdict, and the first run of each side that is not valid.
-fn verdicts(all: &Curves) -> Markup {
+fn verdicts(curves: &Curves) -> Markup {
     let of_side = |side: usize| -> Vec<&CurveRun> {
-        all.runs.iter().filter(|run| run.side == side && run.verdict != Verdict::Valid).collect()
+        curves.runs.iter().filter(|run| run.side == side && run.verdict != Verdict::Valid).collect()
     };
     html! {
         p.outcome {
-            span class={ "pill " (all.verdict) } { (all.verdict) }
+            span class={ "pill " (curves.verdict) } { (curves.verdict) }
             " For each seed and value, all sides had the same faults. A dot is the median over the seeds, and its bar "
             "goes from the minimum to the maximum. Dashed lines show the theory."
         }
-        @for (side, name) in all.sides.iter().enumerate() {
+        @for (side, name) in curves.sides.iter().enumerate() {
             @let runs = of_side(side);
             @if let Some(worst) = runs.iter().rev().max_by_key(|run| run.verdict) {
                 p.warning {
                     (swatch(side)) strong { (name) } " is not valid in " (format::many(runs.len(), "run")) ". "
                     a href={ (worst.directory) "/report/index.html" } {
-                        "Seed " (worst.seed) " with " (all.setting) " " (worst.value) " is " (worst.verdict)
+                        "Seed " (worst.seed) " with " (curves.setting) " " (worst.value) " is " (worst.verdict)
                     }
                     ": " (format::shorten(&worst.why, 360))
                 }
@@ -63,22 +63,22 @@ fn verdicts(all: &Curves) -> Markup {
     }
 }
 
-fn section(all: &Curves, curve: &Curve) -> Result<Markup, ReportError> {
-    let values: Vec<f64> = all.values.iter().map(|value| *value as f64).collect();
+fn section(curves: &Curves, curve: &Curve) -> Result<Markup, ReportError> {
+    let values: Vec<f64> = curves.values.iter().map(|value| *value as f64).collect();
     let lines = curve.lines.iter().enumerate();
     let series: Vec<Series> = lines.flat_map(|(side, line)| series(side, line, &values)).collect();
-    let svg = curve::draw(&series, &Scale::at(&values), curve.unit)?;
+    let svg = curve::render(&series, &Scale::at(&values), curve.unit)?;
     let better = match curve.better {
         Better::Higher => " Higher is better.",
         Better::Lower => " Lower is better.",
         Better::Neither => "",
     };
     let caption =
-        format!("Horizontal: {}.{better} Its name for --trade-off: “{}”.", all.setting, curve.metric);
+        format!("Horizontal: {}.{better} Its name for --trade-off: “{}”.", curves.setting, curve.metric);
     Ok(html! {
         section id=(curve.metric) {
-            (figure(all, &curve.title, &svg, &caption))
-            (scrolling(&table(&all.table(curve))))
+            (figure(curves, &curve.title, &svg, &caption))
+            (scrolling(&table(&curves.table(curve))))
         }
     })
 }
@@ -97,8 +97,9 @@ fn series(side: usize, line: &Line, values: &[f64]) -> [Series; 2] {
 }
 
 /// One metric against another, with a point for each value of the setting.
-fn trade_off(all: &Curves) -> Result<Markup, ReportError> {
-    let Some((x, y)) = all.trade_off.as_ref().and_then(|[x, y]| all.curve(x).zip(all.curve(y))) else {
+fn trade_off(curves: &Curves) -> Result<Markup, ReportError> {
+    let Some((x, y)) = curves.trade_off.as_ref().and_then(|[x, y]| curves.curve(x).zip(curves.curve(y)))
+    else {
         return Ok(html! {});
     };
     let point = |(value, (x, y)): (&u64, (&Middle, &Middle))| {
@@ -106,27 +107,27 @@ fn trade_off(all: &Curves) -> Result<Markup, ReportError> {
     };
     let of_side = |(side, (x, y)): (usize, (&Line, &Line))| {
         let mut points: Vec<Point> =
-            all.values.iter().zip(x.measured.iter().zip(&y.measured)).filter_map(point).collect();
+            curves.values.iter().zip(x.measured.iter().zip(&y.measured)).filter_map(point).collect();
         points.dedup_by_key(|point| (point.x, point.y));
         Series { ink: ink(side), is_theory: false, points }
     };
     let series: Vec<Series> = x.lines.iter().zip(&y.lines).enumerate().map(of_side).collect();
     let across: Vec<f64> = series.iter().flat_map(|series| &series.points).map(|point| point.x).collect();
-    let svg = curve::draw(&series, &Scale::around(&across, x.unit), y.unit)?;
+    let svg = curve::render(&series, &Scale::around(&across, x.unit), y.unit)?;
     let caption = format!(
         "Horizontal: {}. Vertical: {}. The number at a dot is its {}.",
-        x.title, y.title, all.setting
+        x.title, y.title, curves.setting
     );
     Ok(
-        html! { section #trade-off { (figure(all, &format!("{} against {}", y.title, x.title), &svg, &caption)) } },
+        html! { section #trade-off { (figure(curves, &format!("{} against {}", y.title, x.title), &svg, &caption)) } },
     )
 }
 
-fn figure(all: &Curves, title: &str, svg: &str, caption: &str) -> Markup {
+fn figure(curves: &Curves, title: &str, svg: &str, caption: &str) -> Markup {
     html! {
         h2.curve { (title) }
         figure {
-            p.legend { @for (side, name) in all.sides.iter().enumerate() { span { (swatch(side)) (name) } } }
+            p.legend { @for (side, name) in curves.sides.iter().enumerate() { span { (swatch(side)) (name) } } }
             // The plots wrote this element, and they escape all text.
             div.plot role="region" tabindex="0" aria-label=(title) { (PreEscaped(svg)) }
             figcaption { (caption) }

@@ -21,21 +21,21 @@ use crate::statistics::Statistics;
 ///
 /// # Errors
 /// Fails if the page cannot be written, or if a plot cannot be drawn.
-pub fn draw(
+pub fn render(
     comparison: &Comparison,
     runs: &[((usize, u64), RunDirectory)],
     path: &ConfinedPath,
 ) -> Result<(), ReportError> {
     let mut seeds: BTreeMap<u64, Vec<Picture>> = BTreeMap::new();
     for seed in &comparison.conditions.seeds {
-        seeds.insert(*seed, of_seed(comparison, runs, *seed)?);
+        seeds.insert(*seed, render_seed(comparison, runs, *seed)?);
     }
     crate::error::write(path, &page::render(comparison, &seeds).into_string())
 }
 
 /// The plots of one seed. The bands show the faults of the first side. Roles are resolved when a fault starts, so `kill
 /// leader` may have killed another node on another side.
-fn of_seed(
+fn render_seed(
     comparison: &Comparison,
     runs: &[((usize, u64), RunDirectory)],
     seed: u64,

@@ -56,17 +56,17 @@ fn title(comparison: &Comparison) -> String {
 }
 
 fn header(comparison: &Comparison) -> Markup {
-    let all = &comparison.conditions;
-    let rate = all.rate.map_or("unlimited rate".to_owned(), |rate| format!("{rate} operations/s"));
+    let conditions = &comparison.conditions;
+    let rate = conditions.rate.map_or("unlimited rate".to_owned(), |rate| format!("{rate} operations/s"));
     html! {
         header {
             p.kicker { "Ordalia · comparison" }
             h1 { (title(comparison)) }
             p.under {
-                (all.workload) " · " (format::many(all.nodes, "node")) " · " (format::many(all.concurrency, "client")) " · "
+                (conditions.workload) " · " (format::many(conditions.nodes, "node")) " · " (format::many(conditions.concurrency, "client")) " · "
                 (rate) " · "
-                (seconds(all.time_limit_ms)) " of load · " (seeds_text(&all.seeds)) " · "
-                @if all.simulated { "simulated" } @else { "real processes" }
+                (seconds(conditions.time_limit_ms)) " of load · " (seeds_text(&conditions.seeds)) " · "
+                @if conditions.simulated { "simulated" } @else { "real processes" }
                 " · " (comparison.made)
             }
         }
@@ -79,7 +79,7 @@ fn seconds(ms: u64) -> String {
 
 fn seeds_text(seeds: &[u64]) -> String {
     match seeds {
-        [one] => format!("seed {one}"),
+        [seed] => format!("seed {seed}"),
         [first, .., last] => format!("{} seeds, {first} to {last}", seeds.len()),
         [] => "no seed".to_owned(),
     }
@@ -106,11 +106,11 @@ fn outcome(comparison: &Comparison) -> Markup {
 /// A side with its verdict in words.
 fn article(at: usize, side: &Side) -> Markup {
     let runs = side.valid + side.unknown + side.invalid;
-    let all = format::many(runs, "run");
+    let total = format::many(runs, "run");
     let result = match side.verdict {
-        Verdict::Valid => format!("valid: {all}"),
-        Verdict::Invalid => format!("invalid: {} of {all}", side.invalid),
-        Verdict::Unknown => format!("unknown: {} of {all}", side.unknown),
+        Verdict::Valid => format!("valid: {total}"),
+        Verdict::Invalid => format!("invalid: {} of {total}", side.invalid),
+        Verdict::Unknown => format!("unknown: {} of {total}", side.unknown),
     };
     html! {
         article.judgement.(side.verdict) {
@@ -132,7 +132,7 @@ fn reading(comparison: &Comparison) -> Markup {
             (format::many(pairs, "pair")) ", with its 95 % confidence interval (bootstrap, 10,000 samples). It is not significant "
             "if the interval contains 0. About one in twenty rows looks significant by chance, so look for rows that agree."
         }
-        @if let Some(why) = comparison.rows.iter().flat_map(|row| &row.differences).find_map(|one| one.why_not.as_ref()) {
+        @if let Some(why) = comparison.rows.iter().flat_map(|row| &row.differences).find_map(|difference| difference.why_not.as_ref()) {
             p.note { strong { "Significance was not tested: " } (why) "." }
         }
         p.note {
@@ -220,7 +220,7 @@ fn run_row(comparison: &Comparison, run: &ComparedRun) -> Markup {
             td.number { (format::count(metrics.fail)) }
             td.number { (format::count(metrics.info)) }
             td.number { (Unit::PerSecond.text(metrics.ok_per_s)) }
-            td.number { (metrics.latency.map_or("–".to_owned(), |all| Unit::Microseconds.text(all.invocation.p99_us))) }
+            td.number { (metrics.latency.map_or("–".to_owned(), |latency| Unit::Microseconds.text(latency.invocation.p99_us))) }
             td.number { (Unit::Milliseconds.text(metrics.unavailable_ms as f64)) }
             td { a href={ (run.directory) "/report/index.html" } title=(run.repeat) { "report" } }
         }

@@ -39,9 +39,9 @@ pub(super) fn picture(comparison: &Comparison) -> Option<Markup> {
     let groups = groups(comparison);
     let dots =
         || groups.iter().flat_map(|group| &group.strips).flat_map(|strip| &strip.dots).map(|dot| dot.0);
-    let least = dots().reduce(f64::min)?.max(0.01);
+    let shortest = dots().reduce(f64::min)?.max(0.01);
     let scale =
-        Scale { low: least.log10().floor(), high: dots().reduce(f64::max)?.max(least).log10().ceil() };
+        Scale { low: shortest.log10().floor(), high: dots().reduce(f64::max)?.max(shortest).log10().ceil() };
     let rows = groups.iter().map(|group| HEADING + ROW * group.strips.len() as f64).sum::<f64>();
     let height = rows + AXIS;
     let mut y = 0.0;
@@ -59,7 +59,7 @@ pub(super) fn picture(comparison: &Comparison) -> Option<Markup> {
                 line x1=(at) x2=(at) y1="6" y2=(rows + 4.0) stroke=(palette::GRID.hex()) {}
                 text x=(at) y=(rows + 20.0) text-anchor="middle" fill=(palette::MUTED.hex()) { (tick) }
             }
-            @for (top, group) in placed { (draw(group, top, &scale, comparison)) }
+            @for (top, group) in placed { (render_group(group, top, &scale, comparison)) }
         }
     };
     Some(html! { (PreEscaped(palette::with_variables(&drawing.into_string()))) })
@@ -88,13 +88,14 @@ impl Scale {
 }
 
 fn groups(comparison: &Comparison) -> Vec<Group> {
-    let all =
+    let recoveries =
         || comparison.runs.iter().flat_map(|run| run.metrics.after.iter().map(move |after| (run, after)));
-    let kinds: BTreeSet<(&str, Mark)> = all().map(|(_, after)| (after.kind.as_str(), after.phase)).collect();
+    let kinds: BTreeSet<(&str, Mark)> =
+        recoveries().map(|(_, after)| (after.kind.as_str(), after.phase)).collect();
     let group = |(kind, mark): (&str, Mark)| {
         let strip = |side: usize| {
-            let own =
-                all().filter(|(run, after)| run.side == side && after.kind == kind && after.phase == mark);
+            let own = recoveries()
+                .filter(|(run, after)| run.side == side && after.kind == kind && after.phase == mark);
             let own: Vec<(u64, &AfterFault)> = own.map(|(run, after)| (run.seed, after)).collect();
             let dot = |(seed, after): &(u64, &AfterFault)| Some((after.recovery_ms?, hint(*seed, after)));
             let dots: Vec<(f64, String)> = own.iter().filter_map(dot).collect();
@@ -114,7 +115,7 @@ fn hint(seed: u64, after: &AfterFault) -> String {
     format!("seed {seed}, {} at {:.1} s: {taken}", format::shorten(&after.label, 80), after.at_ms / 1e3)
 }
 
-fn draw(group: &Group, top: f64, scale: &Scale, comparison: &Comparison) -> Markup {
+fn render_group(group: &Group, top: f64, scale: &Scale, comparison: &Comparison) -> Markup {
     let name = |side: usize| comparison.sides.get(side).map_or("", |side| side.name.as_str());
     html! {
         text x="0" y=(top + 19.0) font-weight="600" fill=(palette::TEXT.hex()) { (group.title) }

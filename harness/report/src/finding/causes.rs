@@ -33,7 +33,7 @@ impl<'a> Explanation<'a> {
             self.loaded
                 .windows
                 .iter()
-                .filter(|window| needed.iter().any(|one| one.fault == window.fault))
+                .filter(|window| needed.iter().any(|cause| cause.fault == window.fault))
                 .collect(),
         )
     }
@@ -53,7 +53,7 @@ impl<'a> Explanation<'a> {
         if faults.len() > MAX_FAULTS || !self.loaded.info.as_ref().is_some_and(|info| info.simulated) {
             faults.retain(|fault| healed(fault) >= since);
         }
-        let shown_ns = self.failing().map_or(self.end_ns, |one| one.invoked_ns);
+        let shown_ns = self.failing().map_or(self.end_ns, |operation| operation.invoked_ns);
         faults.sort_by_key(|fault| {
             let mildness = mildness(fault);
             // Slow links are the least likely cause, even while they last.
@@ -87,7 +87,7 @@ impl<'a> Explanation<'a> {
         let current = current.iter().map(|fault| sentence("", fault));
         let sentences: Vec<String> =
             current.chain(over.iter().map(|fault| sentence(before, fault))).collect();
-        let once = sentences.chunk_by(|one, next| one == next).map(|same| match same.len() {
+        let once = sentences.chunk_by(|sentence, next| sentence == next).map(|same| match same.len() {
             1 => same[0].clone(),
             times => format!("{}, {times} times.", same[0].trim_end_matches('.')),
         });
@@ -151,39 +151,48 @@ impl<'a> Explanation<'a> {
         fault.end_ns.is_some_and(|healed| healed < self.start_ns)
     }
 
-    fn short(&self, one: &Operation) -> String {
-        format!("{} by {}", noun(one), self.loaded.names().actor(one))
+    fn short(&self, operation: &Operation) -> String {
+        format!("{} by {}", noun(operation), self.loaded.names().actor(operation))
     }
 
     fn when(&self, fault: &FaultWindow) -> String {
         let start = fault.start_ns;
         let healed = fault.end_ns.unwrap_or(u64::MAX);
-        let before = self.core.iter().filter(|one| end(one) <= start).max_by_key(|one| end(one));
+        let before = self
+            .core
+            .iter()
+            .filter(|operation| end(operation) <= start)
+            .max_by_key(|operation| end(operation));
         // A kill is healed only when a probe has seen the node, so a client can get an answer a little earlier.
-        let is_after_restart = |one: &Operation| {
-            let is_at_victim = fault.nodes.iter().any(|node| one.node.as_deref() == Some(node.as_str()));
-            only_kills(fault) && is_at_victim && one.is_answered() && one.invoked_ns > start
+        let is_after_restart = |operation: &Operation| {
+            let is_at_victim =
+                fault.nodes.iter().any(|node| operation.node.as_deref() == Some(node.as_str()));
+            only_kills(fault) && is_at_victim && operation.is_answered() && operation.invoked_ns > start
         };
-        let is_during =
-            |one: &&&Operation| end(one) > start && one.invoked_ns < healed && !is_after_restart(one);
+        let is_during = |operation: &&&Operation| {
+            end(operation) > start && operation.invoked_ns < healed && !is_after_restart(operation)
+        };
         let during = self.failing().iter().chain(self.core.iter().rev()).find(is_during).copied();
         // A kill is a moment. What lasts is that the node is down, except in a rolling restart.
         let stays_down = only_kills(fault) && fault.effects != [FaultEffect::EndsProcess];
         let lasting = if stays_down { "and stayed down " } else { "" };
-        match (before, during, self.core.iter().find(|one| one.invoked_ns >= start)) {
+        match (before, during, self.core.iter().find(|operation| operation.invoked_ns >= start)) {
             _ if !self.is_timed => format!("at {}", self.loaded.moment(start)),
             _ if self.is_over(fault) => {
-                let first = self.core.first().map_or("the violation".to_owned(), |one| self.short(one));
+                let first =
+                    self.core.first().map_or("the violation".to_owned(), |operation| self.short(operation));
                 let [length, gap] =
                     [healed.saturating_sub(start), self.start_ns - healed].map(|ns| self.loaded.span(ns));
                 format!("{lasting}for {length}, until {gap} before {first}")
             }
             _ if start <= self.start_ns && healed >= self.end_ns => format!("{lasting}while this happened"),
-            (_, Some(one), _) if start < one.invoked_ns && healed < end(one) => {
-                format!("{lasting}for the first part of {}", self.short(one))
+            (_, Some(operation), _) if start < operation.invoked_ns && healed < end(operation) => {
+                format!("{lasting}for the first part of {}", self.short(operation))
             }
-            (_, Some(one), _) if start < one.invoked_ns => format!("{lasting}during {}", self.short(one)),
-            (_, Some(one), _) => format!("during {}", self.short(one)),
+            (_, Some(operation), _) if start < operation.invoked_ns => {
+                format!("{lasting}during {}", self.short(operation))
+            }
+            (_, Some(operation), _) => format!("during {}", self.short(operation)),
             (Some(before), None, Some(after)) if before.f == after.f => {
                 format!("between one {} and the other", before.f)
             }
@@ -209,7 +218,7 @@ fn mildness(fault: &FaultWindow) -> u8 {
 }
 
 /// `the read`. Not every name of an operation can be used as a noun.
-fn noun(one: &Operation) -> String {
-    let is_noun = one.f == "cas" || !one.f.ends_with('s') && !one.f.ends_with("ed");
-    if is_noun { format!("the {}", one.f) } else { format!("the operation “{}”", one.f) }
+fn noun(operation: &Operation) -> String {
+    let is_noun = operation.f == "cas" || !operation.f.ends_with('s') && !operation.f.ends_with("ed");
+    if is_noun { format!("the {}", operation.f) } else { format!("the operation “{}”", operation.f) }
 }

@@ -110,7 +110,12 @@ impl Explanation<'_> {
     }
 
     /// The last events of the trace that have a text, as lines.
-    fn traced(&self, until_ns: u64, most: usize, text: impl Fn(&Happened) -> Option<String>) -> Vec<String> {
+    fn traced(
+        &self,
+        until_ns: u64,
+        max_lines: usize,
+        text: impl Fn(&Happened) -> Option<String>,
+    ) -> Vec<String> {
         let zero = self.loaded.load_start();
         let earlier =
             self.loaded.trace.iter().rev().filter(|event| event.at <= zero.saturating_add(until_ns));
@@ -121,7 +126,7 @@ impl Explanation<'_> {
                 format::abridge(&text(&event.what)?, 160)
             ))
         });
-        let mut lines: Vec<String> = lines.take(most).collect();
+        let mut lines: Vec<String> = lines.take(max_lines).collect();
         lines.reverse();
         lines
     }

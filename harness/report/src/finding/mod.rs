@@ -54,13 +54,18 @@ fn core<'a>(loaded: &'a Loaded, finding: &Finding) -> Vec<&'a Operation> {
     let key = keys.filter(|key| is_unexplained && key.key == finding.facts.key);
     let minimal = key.flat_map(|key| key.minimal.iter().rev()).filter_map(|at| loaded.depicted().get(*at));
     // Without a minimal history, the last operation that could be linearized has made the state.
-    let violation =
-        violation::Violation::new(loaded).filter(|_| is_unexplained && loaded.visualization.is_none());
-    let last = violation.and_then(|found| found.order.into_iter().rfind(|one| one.outcome == Outcome::Ok));
+    let violation = if is_unexplained && loaded.visualization.is_none() {
+        violation::Violation::new(loaded)
+    } else {
+        None
+    };
+    let last = violation
+        .and_then(|found| found.order.into_iter().rfind(|operation| operation.outcome == Outcome::Ok));
     let mut seen = BTreeSet::new();
-    let all = cited.filter_map(|index| loaded.operation(*index)).chain(minimal).chain(last);
-    let mut core: Vec<_> = all.filter(|one| seen.insert(one.invoke_index)).take(MAX_OPERATIONS).collect();
-    core.sort_by_key(|one| one.invoke_index);
+    let candidates = cited.filter_map(|index| loaded.operation(*index)).chain(minimal).chain(last);
+    let mut core: Vec<_> =
+        candidates.filter(|operation| seen.insert(operation.invoke_index)).take(MAX_OPERATIONS).collect();
+    core.sort_by_key(|operation| operation.invoke_index);
     core
 }
 
@@ -74,14 +79,15 @@ impl<'a> Explanation<'a> {
         let checkers = &loaded.verdict.as_ref()?.checkers;
         let failed = checkers.iter().filter(|(_, judgement)| judgement.valid == Verdict::Invalid);
         let (checker, judgement) = failed.min_by_key(|(name, judgement)| {
-            let has_operations = judgement.main_finding().is_some_and(|one| !one.facts.operations.is_empty());
+            let has_operations =
+                judgement.main_finding().is_some_and(|finding| !finding.facts.operations.is_empty());
             (*name != "run", *name == ordalia_judge::LIVENESS, inside(name), !has_operations)
         })?;
         let finding = judgement.main_finding()?;
         let core = core(loaded, finding);
         let mut facts = finding.facts.clone();
-        for one in &core {
-            facts.add_operation(one);
+        for operation in &core {
+            facts.add_operation(operation);
         }
         let Interval { start_ns, end_ns } =
             facts.interval.unwrap_or(Interval { start_ns: 0, end_ns: u64::MAX });
@@ -115,12 +121,13 @@ impl<'a> Explanation<'a> {
     /// The reasons of a judgement that the story does not tell already.
     pub fn other_reasons(&self, judgement: &Judgement) -> Vec<String> {
         let is_whole = self.finding.sentence().chars().count() <= MAX_CHARACTERS;
-        judgement.reasons_without(Some(self.finding).filter(|_| is_whole))
+        let already_told = if is_whole { Some(self.finding) } else { None };
+        judgement.reasons_without(already_told)
     }
 
     /// The nodes that the finding is about, and those that served its operations.
     fn nodes(&self) -> BTreeSet<NodeId> {
-        let serving = self.core.iter().filter_map(|one| one.node.as_deref());
+        let serving = self.core.iter().filter_map(|operation| operation.node.as_deref());
         let names = self.finding.facts.nodes.iter().map(String::as_str).chain(serving);
         names
             .filter_map(|name| name.parse().ok())
@@ -132,7 +139,7 @@ impl<'a> Explanation<'a> {
 
     /// Whether the violation comes after all of its operations, as when a time limit passes.
     fn is_evident_later(&self) -> bool {
-        self.failing().is_none() && self.core.iter().all(|one| end(one) < self.end_ns)
+        self.failing().is_none() && self.core.iter().all(|operation| end(operation) < self.end_ns)
     }
 
     /// The operation whose result is wrong.

@@ -30,7 +30,7 @@ struct Row {
     is_fault: bool,
 }
 
-pub(crate) fn draw(finding: &Explanation<'_>) -> Plot {
+pub(crate) fn render(finding: &Explanation<'_>) -> Plot {
     let rows = rows(finding);
     let moments = Vec::from_iter(
         rows.iter().flat_map(|row| [Some(row.start), row.end]).flatten().collect::<BTreeSet<u64>>(),
@@ -69,7 +69,8 @@ fn rows(finding: &Explanation<'_>) -> Vec<Row> {
         end: fault.end_ns.filter(|end| *end <= finding.end_ns),
         is_fault: true,
     });
-    let mut rows: Vec<Row> = faults.chain(finding.core.iter().map(|one| operation(finding, one))).collect();
+    let mut rows: Vec<Row> =
+        faults.chain(finding.core.iter().map(|operation| operation_row(finding, operation))).collect();
     if finding.is_evident_later() {
         let name = finding.nodes().iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
         let label = format!(
@@ -89,10 +90,10 @@ fn rows(finding: &Explanation<'_>) -> Vec<Row> {
     rows
 }
 
-fn operation(finding: &Explanation<'_>, one: &Operation) -> Row {
-    let text = format::operation_within(one, 64);
-    let (label, ink) = match one.outcome {
-        _ if finding.failing().is_some_and(|failing| failing.invoke_index == one.invoke_index) => {
+fn operation_row(finding: &Explanation<'_>, operation: &Operation) -> Row {
+    let text = format::operation_within(operation, 64);
+    let (label, ink) = match operation.outcome {
+        _ if finding.failing().is_some_and(|failing| failing.invoke_index == operation.invoke_index) => {
             let is_proved = finding.checker == crate::violation::CHECKER;
             (format!("✕ {text}{}", if is_proved { ": impossible" } else { "" }), palette::BAD)
         }
@@ -100,8 +101,15 @@ fn operation(finding: &Explanation<'_>, one: &Operation) -> Row {
         Outcome::Fail => (format!("{text}: failed"), palette::FAIL),
         Outcome::Info => (format!("{text}: outcome unknown"), palette::INFO),
     };
-    let end = Some(end(one)).filter(|_| one.outcome != Outcome::Info);
-    Row { name: finding.loaded.names().actor(one), label, ink, start: one.invoked_ns, end, is_fault: false }
+    let end = if operation.outcome == Outcome::Info { None } else { Some(end(operation)) };
+    Row {
+        name: finding.loaded.names().actor(operation),
+        label,
+        ink,
+        start: operation.invoked_ns,
+        end,
+        is_fault: false,
+    }
 }
 
 fn bar(row: &Row, [left, right]: [f64; 2], top: f64, bottom: f64) -> Markup {

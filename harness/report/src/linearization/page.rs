@@ -241,9 +241,9 @@ fn concurrent(page: &LinearizationPage<'_>, key: &KeyVisualization, stuck: usize
     let Some(failing) = page.operations.get(stuck) else { return Vec::new() };
     let end = failing.complete_index.unwrap_or(u64::MAX);
     let overlaps = |at: &usize| {
-        page.operations.get(*at).is_some_and(|one| {
-            one.invoke_index < end
-                && one.complete_index.is_none_or(|complete| complete > failing.invoke_index)
+        page.operations.get(*at).is_some_and(|operation| {
+            operation.invoke_index < end
+                && operation.complete_index.is_none_or(|complete| complete > failing.invoke_index)
         })
     };
     let placed: std::collections::HashSet<usize> = key.order.iter().copied().collect();

@@ -23,8 +23,9 @@ pub(super) fn drawn(visualization: &Visualization, operations: &[Operation]) -> 
 /// The key to show first: the one that fails first, else the first undecided one, else the one with the longest
 /// linearization.
 pub(super) fn first_to_show(visualization: &Visualization, operations: &[Operation]) -> Option<usize> {
-    let ends =
-        |key: &KeyVisualization| key.stuck.and_then(|at| operations.get(at)).map(|one| one.complete_index);
+    let ends = |key: &KeyVisualization| {
+        key.stuck.and_then(|at| operations.get(at)).map(|operation| operation.complete_index)
+    };
     let rank = |at: &usize| {
         let key = &visualization.keys[*at];
         (std::cmp::Reverse(key.verdict), ends(key), std::cmp::Reverse(key.order.len()))

@@ -104,8 +104,8 @@ fn text(name: &str, value: &Value) -> Option<String> {
         Value::Array(gaps) if name == "gaps" => Some(format::count(gaps.len() as u64)),
         Value::Object(members) if are_counts(members) && !name.ends_with("_ns") => {
             let member = |(name, count): (&String, &Value)| format!("{} {count}", name.replace('_', " "));
-            let all: Vec<String> = members.iter().map(member).collect();
-            Some(format::shorten(&all.join(", "), 120))
+            let texts: Vec<String> = members.iter().map(member).collect();
+            Some(format::shorten(&texts.join(", "), 120))
         }
         Value::Null | Value::Array(_) | Value::Object(_) => None,
     }

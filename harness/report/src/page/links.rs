@@ -30,7 +30,7 @@ pub(super) fn section(loaded: &Loaded) -> Markup {
 /// The table of all links, by sender and receiver.
 fn matrix(links: &[LinkTotals]) -> Markup {
     let names: BTreeSet<&str> = links.iter().flat_map(|link| [link.from.as_str(), &link.to]).collect();
-    let most = links.iter().map(|link| link.bytes).max().unwrap_or(0).max(1);
+    let max_bytes = links.iter().map(|link| link.bytes).max().unwrap_or(0).max(1);
     html! {
         table.matrix {
             thead { tr { th { "from \\ to" } @for to in &names { th { (to) } } } }
@@ -39,7 +39,7 @@ fn matrix(links: &[LinkTotals]) -> Markup {
                     tr {
                         th scope="row" { (from) }
                         @for to in &names {
-                            (cell(links.iter().find(|link| link.from == **from && link.to == **to), most))
+                            (cell(links.iter().find(|link| link.from == **from && link.to == **to), max_bytes))
                         }
                     }
                 }
@@ -49,9 +49,9 @@ fn matrix(links: &[LinkTotals]) -> Markup {
 }
 
 /// The table cell of one link.
-fn cell(link: Option<&LinkTotals>, most: u64) -> Markup {
+fn cell(link: Option<&LinkTotals>, max_bytes: u64) -> Markup {
     let Some(link) = link else { return html! { td.none {} } };
-    let heat = (link.bytes as f64 / most as f64 * 45.0).round() as u64;
+    let heat = (link.bytes as f64 / max_bytes as f64 * 45.0).round() as u64;
     html! {
         td.number style={ "--heat:" (heat) "%" } title=(format::many(link.connections, "connection")) {
             b { (format::count(link.messages)) }

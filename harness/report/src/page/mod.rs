@@ -46,11 +46,12 @@ pub(crate) fn render(
     let finding = Explanation::new(loaded);
     let is_of_isolation = finding.as_ref().is_some_and(|finding| finding.checker == Isolation::NAME);
     let isolation = loaded.verdict.as_ref().and_then(|verdict| verdict.checkers.get(Isolation::NAME));
+    let violation_plot = if is_of_isolation { None } else { find(VIOLATION_PLOT) };
     let main = html! {
         (header(loaded, &title))
         (contents(loaded, finding.is_some(), sections))
         (verdict::banner(loaded, finding.as_ref().map(|finding| crate::Story::new(finding, reporter))))
-        @if let Some(plot) = find(VIOLATION_PLOT).filter(|_| !is_of_isolation) { (plot.figure()) }
+        @if let Some(plot) = violation_plot { (plot.figure()) }
         @if let Some(judgement) = isolation { (crate::isolation::section(judgement, loaded.names())) }
         // What a workload draws itself says more about it than the latency of its clients.
         @for section in sections { (section.markup()) }

@@ -21,12 +21,12 @@ const MAX_TERMS: usize = 30;
 pub(super) fn leaders_section(loaded: &Loaded, plot: Option<&Plot>) -> Markup {
     let outages = outages(&loaded.faults, loaded.end_ns);
     let nodes = loaded.nodes();
-    let all: Vec<Leadership> =
+    let leaderships: Vec<Leadership> =
         nodes.iter().flat_map(|node| leaderships_of(*node, loaded, &outages)).collect();
     html! {
         section #leaders {
             h2 { "Leaders and terms" }
-            @for (term, nodes) in terms_with_several_leaders(&all) {
+            @for (term, nodes) in terms_with_several_leaders(&leaderships) {
                 p.warning {
                     "Several nodes reported that they were the leader of term " (term) ": "
                     @for (at, node) in nodes.iter().enumerate() { @if at > 0 { ", " } (node) }
@@ -145,9 +145,11 @@ fn terms_led(leaderships: &[Leadership]) -> String {
     let name = |(term, length): &(Option<u64>, u64)| {
         format!("{} ({})", or_dash(term.map(|term| term.to_string())), format::length(*length))
     };
-    let mut all: Vec<String> = terms.iter().take(MAX_TERMS).map(name).collect();
-    all.extend((terms.len() > MAX_TERMS).then(|| format!("and {} more", terms.len() - MAX_TERMS)));
-    if all.is_empty() { "–".to_owned() } else { all.join(", ") }
+    let mut names: Vec<String> = terms.iter().take(MAX_TERMS).map(name).collect();
+    if terms.len() > MAX_TERMS {
+        names.push(format!("and {} more", terms.len() - MAX_TERMS));
+    }
+    if names.is_empty() { "–".to_owned() } else { names.join(", ") }
 }
 
 /// The last lines of a node's log, folded.

@@ -13,18 +13,18 @@ use crate::statistics::Tally;
 
 /// The section with both tables.
 pub(super) fn section(loaded: &Loaded) -> Markup {
-    let all = &loaded.statistics.by_name;
+    let tallies = &loaded.statistics.by_name;
     html! {
         section #operations {
             h2 { "Operations" }
-            @if all.is_empty() {
+            @if tallies.is_empty() {
                 p.absent { "No operations were recorded." }
             } @else {
-                (scrolling(&outcomes(all)))
+                (scrolling(&outcomes(tallies)))
             }
-            @if !all.is_empty() && !loaded.lacks_times {
+            @if !tallies.is_empty() && !loaded.lacks_times {
                 h3 { "Latency of ok operations" }
-                (scrolling(&latencies(all)))
+                (scrolling(&latencies(tallies)))
                 p.note {
                     @if loaded.statistics.is_exact {
                         "Exact quantiles by nearest rank, from the invocation to the completion."
@@ -32,7 +32,7 @@ pub(super) fn section(loaded: &Loaded) -> Markup {
                         "From the invocation to the completion. The run is long, so all quantiles on this page come from histograms, "
                         "and are within 0.4 %. Counts and maxima are exact."
                     }
-                    @if all.values().any(|one| one.latency(Basis::Intended).is_some()) {
+                    @if tallies.values().any(|tally| tally.latency(Basis::Intended).is_some()) {
                         " The latency from the intended start includes the wait for slow earlier operations."
                     }
                 }
@@ -42,7 +42,7 @@ pub(super) fn section(loaded: &Loaded) -> Markup {
 }
 
 /// The operations by outcome, with their errors.
-fn outcomes(all: &BTreeMap<Name, Tally>) -> Markup {
+fn outcomes(tallies: &BTreeMap<Name, Tally>) -> Markup {
     html! {
         table {
             thead { tr {
@@ -50,15 +50,15 @@ fn outcomes(all: &BTreeMap<Name, Tally>) -> Markup {
                 th.number { "ok fraction" } th { "errors" }
             } }
             tbody {
-                @for (f, one) in all {
+                @for (f, tally) in tallies {
                     tr {
                         th scope="row" { (f) }
-                        td.number { (format::count(one.counts.ok)) }
-                        td.number { (format::count(one.counts.fail)) }
-                        td.number { (format::count(one.counts.info)) }
-                        td.number { (one.counts.ok_fraction().map_or(String::new(), format::percent)) }
+                        td.number { (format::count(tally.counts.ok)) }
+                        td.number { (format::count(tally.counts.fail)) }
+                        td.number { (format::count(tally.counts.info)) }
+                        td.number { (tally.counts.ok_fraction().map_or(String::new(), format::percent)) }
                         td {
-                            @for ((kind, outcome), count) in &one.errors {
+                            @for ((kind, outcome), count) in &tally.errors {
                                 span.field { (outcome) " " (kind) " " b { (format::count(*count)) } }
                             }
                         }
@@ -70,7 +70,7 @@ fn outcomes(all: &BTreeMap<Name, Tally>) -> Markup {
 }
 
 /// The latency quantiles of each operation name.
-fn latencies(all: &BTreeMap<Name, Tally>) -> Markup {
+fn latencies(tallies: &BTreeMap<Name, Tally>) -> Markup {
     html! {
         table {
             thead { tr {
@@ -78,9 +78,9 @@ fn latencies(all: &BTreeMap<Name, Tally>) -> Markup {
                 th.number { "p99.9" } th.number { "max" }
             } }
             tbody {
-                @for (f, one) in all {
-                    (latency(f, "invocation", one.latency(Basis::Invocation)))
-                    (latency(f, "intended start", one.latency(Basis::Intended)))
+                @for (f, tally) in tallies {
+                    (latency(f, "invocation", tally.latency(Basis::Invocation)))
+                    (latency(f, "intended start", tally.latency(Basis::Intended)))
                 }
             }
         }

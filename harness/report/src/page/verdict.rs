@@ -85,8 +85,8 @@ fn first_reason(loaded: &Loaded) -> String {
             let held = held_invariants(loaded);
             let checkers =
                 judgements.iter().map(|(name, _)| name.as_str()).filter(|name| !held.contains(name));
-            let all: Vec<&str> = checkers.chain((!held.is_empty()).then_some("invariants")).collect();
-            format!("All checkers passed: {}.", all.join(", "))
+            let passed: Vec<&str> = checkers.chain((!held.is_empty()).then_some("invariants")).collect();
+            format!("All checkers passed: {}.", passed.join(", "))
         }
         None => "No checker gave a reason.".to_owned(),
     }
@@ -98,7 +98,8 @@ const MAX_OWN_METRICS: usize = 4;
 /// The key numbers of the run, which are shown under the verdict.
 fn metrics(loaded: &Loaded) -> Markup {
     let counts = loaded.statistics.clients.counts;
-    let latency = loaded.statistics.clients.latency(Basis::Invocation).filter(|_| !loaded.lacks_times);
+    let latency =
+        if loaded.lacks_times { None } else { loaded.statistics.clients.latency(Basis::Invocation) };
     let gap = longest_gap(loaded);
     let recoveries = loaded.verdict.as_ref().map(recoveries).unwrap_or_default();
     let slowest = recoveries.iter().filter_map(|recovery| recovery.recovery_ns).max();
@@ -161,7 +162,8 @@ pub(super) fn section(loaded: &Loaded, shown: Option<&Explanation<'_>>) -> Marku
 /// The invariants that were not violated. There can be dozens, and they have no details.
 fn held_invariants(loaded: &Loaded) -> Vec<&str> {
     let Some((info, verdict)) = loaded.info.as_ref().zip(loaded.verdict.as_ref()) else { return Vec::new() };
-    let has_held = |name: &&str| verdict.checkers.get(*name).is_some_and(|one| one.valid == Verdict::Valid);
+    let has_held =
+        |name: &&str| verdict.checkers.get(*name).is_some_and(|judgement| judgement.valid == Verdict::Valid);
     info.invariants.iter().map(String::as_str).filter(has_held).collect()
 }
 

@@ -38,8 +38,8 @@ pub(crate) struct Scale {
 impl Scale {
     /// A scale with a tick at each of these values.
     pub fn at(values: &[f64]) -> Self {
-        let (least, most) = ends(values);
-        let is_logarithmic = least > 0.0 && most >= WIDE * least;
+        let (smallest, largest) = ends(values);
+        let is_logarithmic = smallest > 0.0 && largest >= WIDE * smallest;
         let ticks: Vec<f64> =
             values.iter().map(|value| if is_logarithmic { value.log10() } else { *value }).collect();
         let (low, high) = ends(&ticks);
@@ -51,15 +51,15 @@ impl Scale {
 
     /// A scale with round ticks that includes these values. If it is linear, it begins at 0.
     pub fn around(values: &[f64], unit: Unit) -> Self {
-        let (least, most) = ends(values);
-        let is_logarithmic = least > 0.0 && most >= WIDE * least;
+        let (smallest, largest) = ends(values);
+        let is_logarithmic = smallest > 0.0 && largest >= WIDE * smallest;
         let axis = if is_logarithmic {
-            let low = least.log10().floor();
-            let high = most.log10().ceil();
+            let low = smallest.log10().floor();
+            let high = largest.log10().ceil();
             let ticks = (low as i32..=high as i32).map(f64::from).collect();
             Axis::new(low, high, ticks, move |at| unit.text(10_f64.powi(at as i32)))
         } else {
-            Axis::round(0.0, if most > 0.0 { most * 1.08 } else { 1.0 }, 5.0, move |at| unit.text(at))
+            Axis::round(0.0, if largest > 0.0 { largest * 1.08 } else { 1.0 }, 5.0, move |at| unit.text(at))
         };
         Self { axis, is_logarithmic }
     }
@@ -71,16 +71,16 @@ impl Scale {
 
 /// The least and the greatest value.
 fn ends(values: &[f64]) -> (f64, f64) {
-    let all = || values.iter().copied();
-    (all().reduce(f64::min).unwrap_or(0.0), all().reduce(f64::max).unwrap_or(1.0))
+    let numbers = || values.iter().copied();
+    (numbers().reduce(f64::min).unwrap_or(0.0), numbers().reduce(f64::max).unwrap_or(1.0))
 }
 
 /// The SVG element of the plot, in the colours of the page.
-pub(crate) fn draw(all: &[Series], x: &Scale, unit: Unit) -> Result<String, ReportError> {
-    let points = all.iter().flat_map(|series| &series.points);
+pub(crate) fn render(all_series: &[Series], x: &Scale, unit: Unit) -> Result<String, ReportError> {
+    let points = all_series.iter().flat_map(|series| &series.points);
     let heights: Vec<f64> = points.flat_map(|point| point.range.map_or([point.y; 2], Into::into)).collect();
     let y = Scale::around(&heights, unit);
-    let lines = |chart: &mut Chart<'_>| all.iter().try_for_each(|series| line(chart, series, x, &y));
+    let lines = |chart: &mut Chart<'_>| all_series.iter().try_for_each(|series| line(chart, series, x, &y));
     let svg = Frame::over(x.axis.clone(), HEIGHT).compose("curve", y.axis.clone(), lines, &maud::html! {})?;
     Ok(palette::with_variables(&svg))
 }

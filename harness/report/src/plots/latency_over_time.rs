@@ -24,7 +24,7 @@ const LINES: [Line; 4] = [
 ];
 
 /// The plot, if there are latencies of this basis.
-pub(super) fn draw(loaded: &Loaded, basis: Basis) -> Result<Option<Plot>, ReportError> {
+pub(super) fn render(loaded: &Loaded, basis: Basis) -> Result<Option<Plot>, ReportError> {
     let windows = loaded.statistics.windows[basis as usize].quantiles();
     let Some(y) = span(extremes(&windows)) else { return Ok(None) };
     let width = window_ns(loaded.end_ns);

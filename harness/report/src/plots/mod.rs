@@ -21,15 +21,15 @@ use crate::quantiles::Basis;
 pub(crate) fn all(loaded: &Loaded) -> Result<Vec<Plot>, ReportError> {
     let finding = Explanation::new(loaded);
     if loaded.lacks_times {
-        return Ok(finding.iter().map(timeline::draw).collect());
+        return Ok(finding.iter().map(timeline::render).collect());
     }
     let plots = [
-        finding.as_ref().map(timeline::draw),
-        raw_latency::draw(loaded, finding.as_ref())?,
-        latency_over_time::draw(loaded, Basis::Invocation)?,
-        latency_over_time::draw(loaded, Basis::Intended)?,
-        throughput_over_time::draw(loaded)?,
-        leaders::draw(loaded)?,
+        finding.as_ref().map(timeline::render),
+        raw_latency::render(loaded, finding.as_ref())?,
+        latency_over_time::render(loaded, Basis::Invocation)?,
+        latency_over_time::render(loaded, Basis::Intended)?,
+        throughput_over_time::render(loaded)?,
+        leaders::render(loaded)?,
     ];
     Ok(plots.into_iter().flatten().collect())
 }

@@ -19,7 +19,10 @@ const MAX_POINTS: usize = 24_000;
 const HEIGHT: f64 = 340.0;
 
 /// The plot, if any operation completed. It marks the finding, if that has a time.
-pub(super) fn draw(loaded: &Loaded, finding: Option<&Explanation<'_>>) -> Result<Option<Plot>, ReportError> {
+pub(super) fn render(
+    loaded: &Loaded,
+    finding: Option<&Explanation<'_>>,
+) -> Result<Option<Plot>, ReportError> {
     let statistics = &loaded.statistics;
     let of_clients = statistics.by_name.iter().filter(|(_, tally)| tally.has_clients);
     let names: Vec<String> = of_clients.map(|(name, _)| name.to_string()).collect();
@@ -64,7 +67,7 @@ pub(super) fn draw(loaded: &Loaded, finding: Option<&Explanation<'_>>) -> Result
 /// Draws a line at the time of the finding, and a circle around each of its operations. The circle of the wrong operation is thicker.
 fn mark(finding: &Explanation<'_>, frame: &Frame, y: &LogSpan) -> Markup {
     let wrong = finding.failing();
-    let x = frame.x(wrong.and_then(|one| one.completed_ns).unwrap_or(finding.end_ns) as f64);
+    let x = frame.x(wrong.and_then(|operation| operation.completed_ns).unwrap_or(finding.end_ns) as f64);
     let ink = palette::BAD.hex();
     let paper = palette::SURFACE.hex();
     let (anchor, label_x) = if x < RIGHT - 80.0 { ("start", x + 6.0) } else { ("end", x - 6.0) };
@@ -73,9 +76,9 @@ fn mark(finding: &Explanation<'_>, frame: &Frame, y: &LogSpan) -> Markup {
             line x1=(px(x)) x2=(px(x)) y1=(px(frame.top())) y2=(px(frame.bottom())) stroke=(ink) stroke-width="1.5" stroke-dasharray="5 3" {}
             text x=(px(label_x)) y=(px(frame.bottom() - 8.0)) text-anchor=(anchor) font-size="13" font-weight="700" fill=(ink)
                 stroke=(paper) stroke-width="3" paint-order="stroke" { "✕ finding" }
-            @for one in finding.core.iter().filter(|one| one.is_client()) {
-                @if let Some(sample) = sample(one, Basis::Invocation) {
-                    @let width = if wrong.is_some_and(|wrong| wrong.invoke_index == one.invoke_index) { "3" } else { "1.5" };
+            @for operation in finding.core.iter().filter(|operation| operation.is_client()) {
+                @if let Some(sample) = sample(operation, Basis::Invocation) {
+                    @let width = if wrong.is_some_and(|wrong| wrong.invoke_index == operation.invoke_index) { "3" } else { "1.5" };
                     circle cx=(px(frame.x(sample.at_ns as f64))) cy=(px(frame.bottom() - y.part(sample.latency_ns) * HEIGHT)) r="6.5"
                         fill="none" stroke=(ink) stroke-width=(width) {}
                 }
@@ -227,7 +230,7 @@ mod tests {
             end_ns,
             ..Loaded::default()
         };
-        let plot = draw(&loaded, None).unwrap().unwrap();
+        let plot = render(&loaded, None).unwrap().unwrap();
         assert!(plot.stand_alone().len() < 1_000_000, "{}", plot.stand_alone().len());
         assert!(plot.caption.starts_with("200,000 completed"));
     }

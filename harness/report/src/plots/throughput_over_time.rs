@@ -24,7 +24,7 @@ const LINES: [Line; 3] = [
 ];
 
 /// The plot, if there are operations.
-pub(super) fn draw(loaded: &Loaded) -> Result<Option<Plot>, ReportError> {
+pub(super) fn render(loaded: &Loaded) -> Result<Option<Plot>, ReportError> {
     if !loaded.statistics.has_requests() {
         return Ok(None);
     }

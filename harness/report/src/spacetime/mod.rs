@@ -42,7 +42,7 @@ const MAX_FOR_SHIVIZ: usize = 3_000;
 
 /// Writes the diagram into the report's directory if the run has a trace, and returns whether it did. A trace that
 /// cannot be read is noted in `loaded.missing`.
-pub(crate) fn draw(
+pub(crate) fn render_run(
     run: &RunDirectory,
     loaded: &mut Loaded,
     reporter: &crate::Reporter<'_>,
@@ -75,14 +75,14 @@ fn render(loaded: &Loaded, reporter: &crate::Reporter<'_>, diagram: &Diagram) ->
     let clocks = Clocks::new(diagram.lanes.count(), &diagram.steps);
     let focus = focus(loaded);
     let times: Vec<i64> = diagram.events.iter().map(|event| event.at).collect();
-    let mut most = MAX_EVENTS.min(MAX_CLOCKS / diagram.lanes.count().max(1)).max(1);
+    let mut max_events = MAX_EVENTS.min(MAX_CLOCKS / diagram.lanes.count().max(1)).max(1);
     let (shown, data) = loop {
-        let shown = cut(&times, focus.start, focus.end, most);
+        let shown = cut(&times, focus.start, focus.end, max_events);
         let data = packed(&Data::new(diagram, &clocks, loaded, &focus, shown.clone()));
-        if data.len() <= MAX_BYTES || most < 100 {
+        if data.len() <= MAX_BYTES || max_events < 100 {
             break (shown, data);
         }
-        most /= 2;
+        max_events /= 2;
     };
     let page = page::render(loaded, reporter, diagram, &focus, &shown, &data).into_string();
     let for_shiviz = cut(&times, focus.start, focus.end, MAX_FOR_SHIVIZ);

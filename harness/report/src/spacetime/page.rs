@@ -62,8 +62,8 @@ fn header(loaded: &Loaded, reporter: &crate::Reporter<'_>, diagram: &Diagram, ti
     let valid = loaded.verdict.as_ref().map(|verdict| verdict.valid);
     let (word, sign) = appearance(valid.unwrap_or(Verdict::Unknown));
     let reason = loaded.verdict.as_ref().and_then(|verdict| {
-        let mut all = verdict.checkers.iter().filter(|(_, judgement)| Some(judgement.valid) == valid);
-        all.find_map(|(name, judgement)| Some((name, judgement.main_finding()?)))
+        let mut judgements = verdict.checkers.iter().filter(|(_, judgement)| Some(judgement.valid) == valid);
+        judgements.find_map(|(name, judgement)| Some((name, judgement.main_finding()?)))
     });
     html! {
         header class=(word) {

@@ -99,15 +99,15 @@ fn before(end: i64, what: String) -> Focus {
     Focus { start: end.saturating_sub(LEAD_NS), end, what, is_failure: true, stuck: None, setter: None }
 }
 
-/// Chooses at most `most` events from their sorted times: those from `start` to `end`, and around them three before for
+/// Chooses at most `max_events` events from their sorted times: those from `start` to `end`, and around them three before for
 /// each one after. If there are too many from `start` to `end`, the last of them are chosen.
-pub(super) fn cut(times: &[i64], start: i64, end: i64, most: usize) -> Range<usize> {
+pub(super) fn cut(times: &[i64], start: i64, end: i64, max_events: usize) -> Range<usize> {
     let low = times.partition_point(|at| *at < start);
     let high = times.partition_point(|at| *at <= end).max(low);
-    if high - low >= most {
-        return high - most..high;
+    if high - low >= max_events {
+        return high - max_events..high;
     }
-    let spare = most - (high - low);
+    let spare = max_events - (high - low);
     let after = (spare / 4).max(spare.saturating_sub(low)).min(times.len() - high);
     let before = (spare - after).min(low);
     low - before..high + after

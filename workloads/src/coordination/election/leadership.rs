@@ -78,7 +78,10 @@ impl Checker for Leadership {
 }
 
 fn ok<'a>(of: &OfKey<'a>, f: &'static str) -> impl Iterator<Item = &'a Operation> {
-    of.operations.iter().copied().filter(move |one| one.f == f && one.outcome == Outcome::Ok)
+    of.operations
+        .iter()
+        .copied()
+        .filter(move |operation| operation.f == f && operation.outcome == Outcome::Ok)
 }
 
 impl<'a> Record<'a> {
@@ -97,7 +100,7 @@ impl<'a> Record<'a> {
         }
         let reports = ok(of, "campaign").chain(ok(of, "leader"));
         let mut known: Vec<(u64, u64, &Operation)> =
-            reports.filter_map(|one| Some((end(one), epoch(one)?, one))).collect();
+            reports.filter_map(|operation| Some((end(operation), epoch(operation)?, operation))).collect();
         known.sort_by_key(|(end, ..)| *end);
         for at in 1..known.len() {
             if known[at].1 < known[at - 1].1 {
@@ -123,7 +126,7 @@ impl<'a> Record<'a> {
         }
         let term = named.and_then(|named| self.terms.get(*self.by_epoch.get(&named)?));
         if let Some(resigned) =
-            term.and_then(|term| term.resigned).filter(|one| end(one) < reading.invoke_index)
+            term.and_then(|term| term.resigned).filter(|operation| end(operation) < reading.invoke_index)
         {
             findings.broken("vacated", || {
                 say(message!("returned a leader that had already resigned: {}", describe(resigned)))

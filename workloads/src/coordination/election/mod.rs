@@ -127,7 +127,9 @@ impl Workload for Election {
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         let stats = lenient_stats()
             .expecting(["campaign", "resign", "leader"])
-            .observing(&["campaign"], |one| one.f == "resign" || one.f == "leader" && !one.output.is_null());
+            .observing(&["campaign"], |operation| {
+                operation.f == "resign" || operation.f == "leader" && !operation.output.is_null()
+            });
         with_general(
             vec![
                 models::Leader.checker(),

@@ -73,20 +73,20 @@ impl Checker for Events {
         let writes = writes(&seen.operations);
         let mut sessions: BTreeMap<u64, Session<'_>> = BTreeMap::new();
         let mut judged = 0;
-        for one in seen.operations.iter() {
-            let events = events(one, &mut findings);
+        for operation in seen.operations.iter() {
+            let events = events(operation, &mut findings);
             for event in &events {
-                compare(one, event, &writes, &mut findings);
+                compare(operation, event, &writes, &mut findings);
             }
-            let Some(session) = one.input.get(0).and_then(Value::as_u64) else { continue };
+            let Some(session) = operation.input.get(0).and_then(Value::as_u64) else { continue };
             let session = sessions.entry(session).or_default();
-            match path(one) {
-                Some(path) => session.set(one, path),
-                None if one.f == "poll" && one.outcome == Outcome::Ok => {
+            match path(operation) {
+                Some(path) => session.set(operation, path),
+                None if operation.f == "poll" && operation.outcome == Outcome::Ok => {
                     for event in &events {
-                        session.tell(one, event, &writes, &mut findings);
+                        session.tell(operation, event, &writes, &mut findings);
                     }
-                    judged += session.check_complete(one, &writes, &mut findings);
+                    judged += session.check_complete(operation, &writes, &mut findings);
                 }
                 None => {}
             }
@@ -99,13 +99,13 @@ impl Checker for Events {
     }
 }
 
-fn path(one: &Operation) -> Option<&str> {
-    one.key.as_ref().and_then(Value::as_str)
+fn path(operation: &Operation) -> Option<&str> {
+    operation.key.as_ref().and_then(Value::as_str)
 }
 
 fn writes(operations: &[Operation]) -> Writes<'_> {
     let mut writes = Writes::new();
-    for operation in operations.iter().filter(|one| one.outcome == Outcome::Ok) {
+    for operation in operations.iter().filter(|operation| operation.outcome == Outcome::Ok) {
         let what = match operation.f.as_str() {
             "create" => Change::Created,
             "write" => Change::Changed,
@@ -120,13 +120,13 @@ fn writes(operations: &[Operation]) -> Writes<'_> {
 }
 
 /// The events that an operation returned.
-fn events(one: &Operation, findings: &mut Findings) -> Vec<Event> {
-    if !matches!(one.f.as_str(), "poll" | "next") || one.outcome != Outcome::Ok {
+fn events(operation: &Operation, findings: &mut Findings) -> Vec<Event> {
+    if !matches!(operation.f.as_str(), "poll" | "next") || operation.outcome != Outcome::Ok {
         return Vec::new();
     }
-    serde_json::from_value(one.output.clone()).unwrap_or_else(|_| {
-        let event = one.invoke_index;
-        let f = &one.f;
+    serde_json::from_value(operation.output.clone()).unwrap_or_else(|_| {
+        let event = operation.invoke_index;
+        let f = &operation.f;
         findings.unknown("unsupported", || {
             message!("{}: events expected {f} to complete with a list of events", wording::event(event))
         });
@@ -161,21 +161,27 @@ fn shown(event: &Event) -> String {
 
 impl<'a> Session<'a> {
     /// Records that a watch was set or removed.
-    fn set(&mut self, one: &'a Operation, path: &'a str) {
+    fn set(&mut self, operation: &'a Operation, path: &'a str) {
         let one_shots = self.one_shots.entry(path).or_default();
-        match (one.f.as_str(), one.outcome) {
+        match (operation.f.as_str(), operation.outcome) {
             (_, Outcome::Fail) => {}
-            (WATCH_ONCE, _) => one_shots.set(one),
+            (WATCH_ONCE, _) => one_shots.set(operation),
             ("watch", outcome) => {
                 // Each of them may still report an older change, and the first event of this watch follows a gap.
                 let loose = if one_shots.unfired == 0 { 0 } else { one_shots.unfired + 1 };
-                let watch = || Watch { set: one, unset: None, version: one.output.as_u64(), zxid: 0, loose };
+                let watch = || Watch {
+                    set: operation,
+                    unset: None,
+                    version: operation.output.as_u64(),
+                    zxid: 0,
+                    loose,
+                };
                 self.watches.entry(path).or_insert_with(|| (outcome == Outcome::Ok).then(watch));
             }
             ("unwatch", _) => {
-                one_shots.unset(one);
+                one_shots.unset(operation);
                 if let Some(Some(watch)) = self.watches.get_mut(path) {
-                    watch.unset = watch.unset.or(Some(one));
+                    watch.unset = watch.unset.or(Some(operation));
                 }
             }
             _ => {}

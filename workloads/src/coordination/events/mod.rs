@@ -108,7 +108,7 @@ impl Client {
             self.session = last.value.as_u64().map(Session::new);
         } else if last.f == "close" || has_ended {
             self.session = None;
-        } else if let Some(session) = self.session.as_mut().filter(|_| is_ok) {
+        } else if is_ok && let Some(session) = &mut self.session {
             session.observe(last);
         }
     }
@@ -203,7 +203,9 @@ impl Workload for Events {
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         let stats = Stats::default()
             .expecting(["poll", "create", "write", "remove"])
-            .observing(&["create", "write", "remove"], |one| one.f == "poll" && has_elements(&one.output));
+            .observing(&["create", "write", "remove"], |operation| {
+                operation.f == "poll" && has_elements(&operation.output)
+            });
         with_general(
             vec![Box::new(checker::Events)],
             stats.exempting(["open", "close", "watch", WATCH_ONCE, "unwatch", "next"]),

@@ -16,7 +16,7 @@ use ordalia_checker::wording::{OfKey, at, by_key, of_key, wrong};
 use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message, wording};
 use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome, Value, fault_windows, nanos};
 
-use crate::shared::operations::{ended, number, quiet, seconds, text};
+use crate::shared::operations::{ended, number, quiet, seconds, succeeded_ns, text};
 
 /// How long an owner may be listed after the end of its session.
 const BOUND: Duration = Duration::from_secs(5);
@@ -63,21 +63,25 @@ impl<'a> Sessions<'a> {
         let clocks = faults.iter().any(|fault| fault.has(FaultEffect::MovesClock));
         // Position, time at which the session was open, and whether this is the session's last event.
         let mut signs: BTreeMap<_, Vec<(u64, u64, bool)>> = BTreeMap::new();
-        for one in operations.iter().filter(|one| one.outcome != Outcome::Fail) {
-            let sign = if one.f == "session" {
-                let Some(who) = text(one, "owner") else { continue };
-                let is_over = matches!(text(one, "state"), Some("expired" | "closed"));
-                sessions.changes.entry(who).or_default().push((one.invoked_ns, is_over));
-                let silent = number(one, "silent_ms").filter(|_| is_over && !clocks);
+        for operation in operations.iter().filter(|operation| operation.outcome != Outcome::Fail) {
+            let sign = if operation.f == "session" {
+                let Some(who) = text(operation, "owner") else { continue };
+                let is_over = matches!(text(operation, "state"), Some("expired" | "closed"));
+                sessions.changes.entry(who).or_default().push((operation.invoked_ns, is_over));
+                let silent = if is_over && !clocks { number(operation, "silent_ms") } else { None };
                 // Ten percent more, because clocks may be slow.
-                let alive = silent.map(|ms| one.invoked_ns.saturating_sub(ms.saturating_mul(1_100_000)));
-                Some((who, one.invoke_index, alive.unwrap_or(0), true))
+                let alive =
+                    silent.map(|ms| operation.invoked_ns.saturating_sub(ms.saturating_mul(1_100_000)));
+                Some((who, operation.invoke_index, alive.unwrap_or(0), true))
+            } else if operation.f == enter && operation.outcome == Outcome::Ok {
+                owner(operation)
+                    .zip(operation.complete_index)
+                    .map(|(who, at)| (who, at, operation.invoked_ns, false))
             } else {
-                let entered = (one.f == enter && one.outcome == Outcome::Ok).then(|| owner(one)).flatten();
-                entered.zip(one.complete_index).map(|(who, at)| (who, at, one.invoked_ns, false))
+                None
             };
             if let Some((who, at, alive, is_last)) = sign {
-                signs.entry((who, one.node.as_deref())).or_default().push((at, alive, is_last));
+                signs.entry((who, operation.node.as_deref())).or_default().push((at, alive, is_last));
             }
         }
         for (who, mut signs) in signs {
@@ -152,12 +156,15 @@ impl Checker for Presence {
         let mut judged = 0;
         for of in by_key(&seen.operations) {
             let mut moves: BTreeMap<&str, Moves<'_>> = BTreeMap::new();
-            for one in &of.operations {
-                let Some(who) = owner(one).filter(|_| one.outcome != Outcome::Fail) else { continue };
-                if one.f == self.enter {
-                    moves.entry(who).or_default().enters.push(one);
-                } else if self.leave.is_some_and(|leave| one.f == leave) {
-                    moves.entry(who).or_default().leaves.push(one);
+            for operation in &of.operations {
+                if operation.outcome == Outcome::Fail {
+                    continue;
+                }
+                let Some(who) = owner(operation) else { continue };
+                if operation.f == self.enter {
+                    moves.entry(who).or_default().enters.push(operation);
+                } else if self.leave.is_some_and(|leave| operation.f == leave) {
+                    moves.entry(who).or_default().leaves.push(operation);
                 }
             }
             let observations = self.observations(&of, &mut findings);
@@ -184,7 +191,7 @@ impl Presence {
     fn observations<'a>(&self, of: &OfKey<'a>, findings: &mut Findings) -> Vec<Observation<'a>> {
         let mut observations = Vec::new();
         let lists = of.operations.iter().copied();
-        for list in lists.filter(|one| one.f == self.list && one.outcome == Outcome::Ok) {
+        for list in lists.filter(|operation| operation.f == self.list && operation.outcome == Outcome::Ok) {
             match owners(list).zip(list.completed_ns) {
                 Some((seen, done)) => observations.push(Observation { list, seen, done }),
                 None => findings.unknown("unsupported", || {
@@ -246,6 +253,9 @@ impl Presence {
     ) -> usize {
         let ends: BTreeMap<&str, Vec<(u64, Gone<'_>)>> =
             moves.iter().map(|(who, own)| (*who, self.ends(who, own, sessions))).collect();
+
+        // Collect the times by which owners had to be gone, and the times at which they entered again. These only serve to
+        // count how many owners each list was checked for.
         let mut went = Vec::new();
         let mut came = Vec::new();
         for own in ends.values() {
@@ -263,6 +273,7 @@ impl Presence {
         let mut judged = 0usize;
         for observation in observations {
             let begin = observation.list.invoked_ns;
+            // A fault may delay the removal of an owner, so deadlines apply only to lists that follow a time without faults.
             let calm = quiet(faults, begin.saturating_sub(bound), begin);
             if calm {
                 let away = went.partition_point(|gone| *gone < begin);
@@ -270,6 +281,7 @@ impl Presence {
             }
             for who in &observation.seen {
                 let own = ends.get(who).map_or(&[][..], Vec::as_slice);
+                // Find the last entry of this owner that began before the list was complete.
                 let begun = own.partition_point(|(entered, _)| *entered <= observation.done);
                 let Some((_, gone)) = begun.checked_sub(1).and_then(|last| own.get(last)) else {
                     let list = wrong(observation.list);
@@ -303,17 +315,17 @@ impl Presence {
     fn ends<'a>(&self, who: &str, own: &Moves<'a>, sessions: &Sessions<'_>) -> Vec<(u64, Gone<'a>)> {
         // For each successful leave, the one among it and the later ones that completed first.
         let mut leaves: Vec<(u64, u64, &Operation)> = Vec::new();
-        for one in own.leaves.iter().rev().filter(|one| one.outcome == Outcome::Ok) {
-            let Some(done) = one.completed_ns else { continue };
+        for operation in own.leaves.iter().rev().filter(|operation| operation.outcome == Outcome::Ok) {
+            let Some(done) = operation.completed_ns else { continue };
             let first = leaves.last().filter(|(_, first, _)| *first < done);
-            let (done, by) = first.map_or((done, *one), |(_, first, by)| (*first, *by));
-            leaves.push((one.invoked_ns, done, by));
+            let (done, by) = first.map_or((done, *operation), |(_, first, by)| (*first, *by));
+            leaves.push((operation.invoked_ns, done, by));
         }
         leaves.reverse();
         let changes = sessions.changes.get(who).map_or(&[][..], Vec::as_slice);
         let end = |entry: &Operation| -> Gone<'a> {
             // An entry of unknown outcome may take effect at any time.
-            let entered = entry.completed_ns.filter(|_| entry.outcome == Outcome::Ok)?;
+            let entered = succeeded_ns(entry)?;
             let left = leaves.get(leaves.partition_point(|(begun, ..)| *begun <= entered));
             let left = left.map(|(_, done, by)| (*done, Why::Left(by)));
             let change = changes.get(changes.partition_point(|(time, _)| *time <= entered));
@@ -349,14 +361,14 @@ impl Why<'_> {
 /// left. A leave of unknown outcome may take effect at any time.
 fn stays<'a>(who: &'a str, own: &Moves<'a>, sessions: &Sessions<'_>) -> Vec<Stay<'a>> {
     let mut latest = 0;
-    let leaves = own.leaves.iter().map(|one| {
-        let done = one.completed_ns.filter(|_| one.outcome == Outcome::Ok).unwrap_or(u64::MAX);
+    let leaves = own.leaves.iter().map(|operation| {
+        let done = succeeded_ns(operation).unwrap_or(u64::MAX);
         latest = done.max(latest);
-        (one.invoked_ns, latest)
+        (operation.invoked_ns, latest)
     });
     let leaves: Vec<(u64, u64)> = leaves.collect();
     let mut stays: Vec<Stay<'_>> = Vec::new();
-    for entered in own.enters.iter().filter(|one| one.outcome == Outcome::Ok) {
+    for entered in own.enters.iter().filter(|operation| operation.outcome == Outcome::Ok) {
         let Some(from) = entered.completed_ns else { continue };
         let left = leaves.get(leaves.partition_point(|(_, done)| *done < entered.invoked_ns));
         let until = sessions.session_open_until(who, entered).min(left.map_or(u64::MAX, |(begun, _)| *begun));

@@ -148,10 +148,12 @@ impl Workload for Presence {
             _ => Completion::unanswered(op, reply),
         };
         // A failed operation also belongs to its owner.
-        match owner.filter(|_| completion.error.is_some()) {
-            Some(owner) => Completion { value: json!({"owner": owner}), ..completion },
-            None => completion,
+        if completion.error.is_some()
+            && let Some(owner) = owner
+        {
+            return Completion { value: json!({"owner": owner}), ..completion };
         }
+        completion
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
@@ -163,7 +165,7 @@ impl Workload for Presence {
         let expected = [enter, list].into_iter().chain(leave.map(|(leave, _)| leave));
         let stats = Stats::default()
             .expecting(expected)
-            .observing(&["hold", "join", "leave"], |one| has_elements(&one.output));
+            .observing(&["hold", "join", "leave"], |operation| has_elements(&operation.output));
         with_general(vec![property, Box::new(SessionsKept::default())], stats)
     }
 }

@@ -39,7 +39,10 @@ impl Checker for Synced {
         let mut judged = 0_u64;
         for of in by_key(&seen.operations) {
             let written = written(&of.operations);
-            for read in of.operations.iter().filter(|one| one.f == "read" && one.outcome == Outcome::Ok) {
+            for read in &of.operations {
+                if read.f != "read" || read.outcome != Outcome::Ok {
+                    continue;
+                }
                 let sync = before.get(&read.invoke_index).filter(|sync| fits(sync, read, &faults));
                 let Some(sync) = sync else { continue };
                 judged += 1;
@@ -58,9 +61,9 @@ impl Checker for Synced {
 fn before(operations: &[Operation]) -> BTreeMap<u64, &Operation> {
     let mut last = BTreeMap::new();
     let mut before = BTreeMap::new();
-    for one in operations {
-        if let Some(earlier) = last.insert(one.process, one) {
-            before.insert(one.invoke_index, earlier);
+    for operation in operations {
+        if let Some(earlier) = last.insert(operation.process, operation) {
+            before.insert(operation.invoke_index, earlier);
         }
     }
     before
@@ -81,9 +84,10 @@ fn fits(sync: &Operation, read: &Operation, faults: &[FaultWindow]) -> bool {
 }
 
 fn written<'a>(operations: &[&'a Operation]) -> Written<'a> {
-    let ok = operations.iter().filter(|one| one.f == "write" && one.outcome == Outcome::Ok);
-    let mut written: Written<'a> =
-        ok.filter_map(|one| Some((one.completed_ns?, one.output.as_u64()?, *one))).collect();
+    let ok = operations.iter().filter(|operation| operation.f == "write" && operation.outcome == Outcome::Ok);
+    let mut written: Written<'a> = ok
+        .filter_map(|operation| Some((operation.completed_ns?, operation.output.as_u64()?, *operation)))
+        .collect();
     written.sort_by_key(|(time, version, _)| (*time, *version));
     for at in 1..written.len() {
         if written[at].1 < written[at - 1].1 {

@@ -62,17 +62,17 @@ impl Checker for Watch {
         let mut findings = Findings::new(&["out-of-order", "rewritten", "lost"]);
         let faults = fault_windows(seen.events);
         let mut sessions = Sessions::new();
-        for one in seen.operations.iter().filter(|one| one.f == "session") {
-            if let Some(who) = text(one, "owner") {
-                sessions.entry(who).or_default().push((one.node.as_deref(), one.invoked_ns));
+        for operation in seen.operations.iter().filter(|operation| operation.f == "session") {
+            if let Some(who) = text(operation, "owner") {
+                sessions.entry(who).or_default().push((operation.node.as_deref(), operation.invoked_ns));
             }
         }
         let mut logs = 0;
         let mut judged = 0;
         for of in by_key(&seen.operations) {
-            let all = logs_of(&of, &mut findings);
-            logs += all.len();
-            judged += self.check_key(&of, &all, &sessions, &faults, &mut findings);
+            let key_logs = logs_of(&of, &mut findings);
+            logs += key_logs.len();
+            judged += self.check_key(&of, &key_logs, &sessions, &faults, &mut findings);
         }
         if logs == 0 {
             findings.unknown("nothing", || "no log of a watch was read".to_owned());
@@ -89,7 +89,10 @@ impl Checker for Watch {
 
 fn logs_of<'a>(of: &OfKey<'a>, findings: &mut Findings) -> Vec<Log<'a>> {
     let mut logs = Vec::new();
-    for operation in of.operations.iter().filter(|one| one.f == "watch_log" && one.outcome == Outcome::Ok) {
+    for operation in &of.operations {
+        if operation.f != "watch_log" || operation.outcome != Outcome::Ok {
+            continue;
+        }
         let list = operation
             .output
             .as_array()
@@ -134,8 +137,10 @@ impl Watch {
         let writes: Vec<(&Operation, u64)> = of
             .operations
             .iter()
-            .filter(|one| matches!(one.f.as_str(), "write" | "set" | "cas") && one.outcome == Outcome::Ok)
-            .filter_map(|one| Some((*one, version(one)?)))
+            .filter(|operation| {
+                matches!(operation.f.as_str(), "write" | "set" | "cas") && operation.outcome == Outcome::Ok
+            })
+            .filter_map(|operation| Some((*operation, version(operation)?)))
             .collect();
         // The first and the last log of each watch. The first log set the watch.
         let mut watches: BTreeMap<(&str, Option<&str>), (&Log<'_>, &Log<'_>)> = BTreeMap::new();

@@ -68,7 +68,7 @@ impl Checker for AnySessionsKept {
     }
 
     fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
-        if seen.operations.iter().any(|one| one.f == "session") {
+        if seen.operations.iter().any(|operation| operation.f == "session") {
             return self.0.judge(seen, budget);
         }
         let mut findings = Findings::new(&[]);
@@ -147,7 +147,7 @@ impl Workload for Watch {
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         let stats = Stats::default()
             .expecting(["write", "watch_log"])
-            .observing(&["write"], |one| has_elements(&one.output["versions"]));
+            .observing(&["write"], |operation| has_elements(&operation.output["versions"]));
         with_general(vec![Box::new(checker::Watch::default()), Box::new(AnySessionsKept::default())], stats)
     }
 }

@@ -22,14 +22,14 @@ pub(super) struct Attendance<'a> {
 
 impl<'a> Attendance<'a> {
     pub(super) fn new(node_events: &'a NodeEvents<'a>) -> Self {
-        let mut all = Self { node_events, rounds: BTreeMap::new(), writes: BTreeMap::new() };
+        let mut attendance = Self { node_events, rounds: BTreeMap::new(), writes: BTreeMap::new() };
         for step in node_events.steps.iter().filter(|step| step.operation.f != "wait") {
-            all.writes.entry(step.sensor).or_default().push(*step);
+            attendance.writes.entry(step.sensor).or_default().push(*step);
             if step.operation.f == "measure" {
-                all.rounds.entry(step.round).or_default().push(*step);
+                attendance.rounds.entry(step.round).or_default().push(*step);
             }
         }
-        all
+        attendance
     }
 
     /// The sensors that began to measure in a round.
@@ -51,14 +51,22 @@ impl<'a> Attendance<'a> {
         who: &str,
         is_listed: bool,
     ) -> bool {
+        // First find a time at which the sensor was certainly a member.
         let since =
             if is_listed { self.listed_since(round, release, who) } else { self.member_before(round, who) };
-        let later = self.writes_around(who, release.invoked_ns).1;
-        let proof = later.iter().find(|step| step.operation.outcome == Outcome::Ok);
-        let until = proof.and_then(|step| step.operation.completed_ns);
-        since.zip(until).is_some_and(|(since, until)| self.node_events.unbroken(who, since, until))
+        let Some(since) = since else { return false };
+
+        // A successful write after the release began proves that the sensor had a session then.
+        let (_, later_writes) = self.writes_around(who, release.invoked_ns);
+        let proof = later_writes.iter().find(|step| step.operation.outcome == Outcome::Ok);
+        let Some(until) = proof.and_then(|step| step.operation.completed_ns) else { return false };
+
+        // Both times must belong to the same session.
+        self.node_events.unbroken(who, since, until)
     }
 
+    /// Returns the time from which a sensor that the release expects must have kept its session.
+    ///
     /// The leader has counted the sensor as a member, so only its session in this round matters: the one in which it last
     /// began to measure before the release, or else the one that it had when the first sensor began.
     fn listed_since(&self, round: u64, release: &Operation, who: &str) -> Option<u64> {
@@ -73,7 +81,8 @@ impl<'a> Attendance<'a> {
     /// restarted sensor joins only when its earlier session has ended, and in between the leader sees it leave.
     fn member_before(&self, round: u64, who: &str) -> Option<u64> {
         let opened = self.node_events.first_release(round.checked_sub(1)?)?.invoked_ns;
-        let last = self.writes_around(who, opened).0.iter().rfind(|step| step.operation.f == "measure");
+        let (earlier_writes, _) = self.writes_around(who, opened);
+        let last = earlier_writes.iter().rfind(|step| step.operation.f == "measure");
         last.map(|step| step.operation.invoked_ns)
     }
 
@@ -83,7 +92,7 @@ impl<'a> Attendance<'a> {
 
     /// The writes of a sensor that began up to a time, and those that began later.
     fn writes_around(&self, who: &str, time_ns: u64) -> (&[Step<'a>], &[Step<'a>]) {
-        let all = self.writes.get(who).map_or(&[][..], Vec::as_slice);
-        all.split_at(all.partition_point(|step| step.operation.invoked_ns <= time_ns))
+        let writes = self.writes.get(who).map_or(&[][..], Vec::as_slice);
+        writes.split_at(writes.partition_point(|step| step.operation.invoked_ns <= time_ns))
     }
 }

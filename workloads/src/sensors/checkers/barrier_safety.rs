@@ -19,6 +19,8 @@
 //! round, and sensors without later events, cannot be checked. Rounds that may have been released before the history begins are
 //! not checked.
 
+use std::collections::BTreeMap;
+
 use ordalia_checker::wording::{events, node, wrong};
 use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message};
 use ordalia_history::{Operation, Outcome, Value};
@@ -47,9 +49,12 @@ impl Checker for BarrierSafety {
         check_starts(&node_events, &mut findings);
         check_own_passes(&node_events, &mut findings);
         check_values(&node_events, &mut findings);
+
+        // A history without releases of several sensors, or without passes, says nothing about the barrier.
         let passes = node_events.steps.iter().filter(|step| step.is("wait", Outcome::Ok)).count();
-        let released = node_events.releases.values().flatten().filter(|one| one.outcome == Outcome::Ok);
-        let together = released.clone().filter(|one| expected(one).nth(1).is_some()).count();
+        let released =
+            node_events.releases.values().flatten().filter(|release| release.outcome == Outcome::Ok);
+        let together = released.clone().filter(|release| expected(release).nth(1).is_some()).count();
         if released.clone().count() == 0 {
             findings.unknown("no-release", || "no release was ok".to_owned());
         } else if together == 0 {
@@ -73,20 +78,21 @@ fn has_value(release: &Operation, sensor: &str) -> bool {
     release.input.get("values").and_then(|values| values.get(sensor)).is_some()
 }
 
+/// Checks that no sensor passes a round before a release of that round began.
 fn check_passes(node_events: &NodeEvents<'_>, findings: &mut Findings) {
-    // The last measurement of each round.
-    let mut last = std::collections::BTreeMap::<u64, Step<'_>>::new();
+    // Find the last measurement of each round. It only serves to explain an early pass.
+    let mut last_measurements = BTreeMap::<u64, Step<'_>>::new();
     for step in node_events.steps.iter().filter(|step| step.is("measure", Outcome::Ok)) {
-        let known = last.entry(step.round).or_insert(*step);
+        let known = last_measurements.entry(step.round).or_insert(*step);
         if known.operation.completed_ns < step.operation.completed_ns {
             *known = *step;
         }
     }
-    for step in node_events
-        .steps
-        .iter()
-        .filter(|step| step.is("wait", Outcome::Ok) && node_events.on_record(step.round))
-    {
+
+    for step in &node_events.steps {
+        if !step.is("wait", Outcome::Ok) || !node_events.on_record(step.round) {
+            continue;
+        }
         let passed = step.operation.completed_ns.unwrap_or(u64::MAX);
         let release = node_events.first_release(step.round);
         if release.is_some_and(|release| release.invoked_ns <= passed) {
@@ -96,13 +102,16 @@ fn check_passes(node_events: &NodeEvents<'_>, findings: &mut Findings) {
             let round = step.round;
             let who = step.sensor;
             let when = ended(step.operation);
-            let late = last.get(&round).filter(|other| other.operation.completed_ns.unwrap_or(0) > passed);
+            let late = last_measurements
+                .get(&round)
+                .filter(|other| other.operation.completed_ns.unwrap_or(0) > passed);
             let before = late.map_or(Message::default(), |other| {
                 message!("; {} wrote its measurement only {}", other.sensor, ended(other.operation))
             });
             let never = || "its release is not in the history".into();
-            let by =
-                release.map_or_else(never, |one| message!("{} began the release {}", name(one), begun(one)));
+            let by = release.map_or_else(never, |release| {
+                message!("{} began the release {}", name(release), begun(release))
+            });
             message!(
                 "round {round}: {who} passed the barrier {}, before it was released{}; {}",
                 when,
@@ -114,12 +123,15 @@ fn check_passes(node_events: &NodeEvents<'_>, findings: &mut Findings) {
     }
 }
 
+/// Checks that no sensor begins to measure before a release of the previous round began.
 fn check_starts(node_events: &NodeEvents<'_>, findings: &mut Findings) {
     for step in node_events.steps.iter().filter(|step| step.operation.f == "measure") {
-        let Some(before) = step.round.checked_sub(1).filter(|before| node_events.on_record(*before)) else {
+        let Some(previous_round) =
+            step.round.checked_sub(1).filter(|previous_round| node_events.on_record(*previous_round))
+        else {
             continue;
         };
-        let release = node_events.first_release(before);
+        let release = node_events.first_release(previous_round);
         if release.is_some_and(|release| release.invoked_ns <= step.operation.invoked_ns) {
             continue;
         }
@@ -128,10 +140,11 @@ fn check_starts(node_events: &NodeEvents<'_>, findings: &mut Findings) {
             let who = step.sensor;
             let when = begun(step.operation);
             let never = || "it was never released".into();
-            let by =
-                release.map_or_else(never, |one| message!("{} released it only {}", name(one), begun(one)));
+            let by = release.map_or_else(never, |release| {
+                message!("{} released it only {}", name(release), begun(release))
+            });
             message!(
-                "round {round}: {who} began to measure {}, before round {before} was released; {}",
+                "round {round}: {who} began to measure {}, before round {previous_round} was released; {}",
                 when,
                 by
             )
@@ -140,51 +153,55 @@ fn check_starts(node_events: &NodeEvents<'_>, findings: &mut Findings) {
     }
 }
 
+/// Checks that a sensor that has measured waits at the barrier before it measures a later round in the same session.
 fn check_own_passes(node_events: &NodeEvents<'_>, findings: &mut Findings) {
     // The last measurement of each sensor that it must follow with a pass.
-    let mut bound = std::collections::BTreeMap::<&str, Step<'_>>::new();
+    let mut unpassed = BTreeMap::<&str, Step<'_>>::new();
     for step in &node_events.steps {
         let operation = step.operation;
         if operation.f == "wait" {
             // An open or failed wait means that the session or the process ended.
-            bound.remove(step.sensor);
+            unpassed.remove(step.sensor);
         }
         if operation.f != "measure" {
             continue;
         }
-        if let Some(last) = bound.remove(step.sensor) {
-            let kept = node_events.unbroken(step.sensor, last.operation.invoked_ns, operation.invoked_ns);
-            if step.round > last.round && kept {
-                findings.broken_at("unpassed", &[last.location()], || {
+        if let Some(measurement) = unpassed.remove(step.sensor) {
+            let kept_session =
+                node_events.unbroken(step.sensor, measurement.operation.invoked_ns, operation.invoked_ns);
+            if step.round > measurement.round && kept_session {
+                findings.broken_at("unpassed", &[measurement.location()], || {
                     let who = step.sensor;
-                    let round = last.round;
+                    let round = measurement.round;
                     let later = step.round;
                     let now = begun(operation);
-                    let then = ended(last.operation);
+                    let then = ended(measurement.operation);
                     message!("round {round}: {who}, which had measured {}, began round {later} {} without having passed", then, now).with([wrong(operation)])
                 });
             }
         }
         if operation.outcome == Outcome::Ok {
-            bound.insert(step.sensor, *step);
+            unpassed.insert(step.sensor, *step);
         }
     }
 }
 
+/// Checks that each release has a value of every sensor that it had to wait for.
 fn check_values(node_events: &NodeEvents<'_>, findings: &mut Findings) {
     let attendance = Attendance::new(node_events);
     for (round, releases) in &node_events.releases {
         for release in releases {
+            // The candidates are the sensors that measured or were expected, and have no value in the release.
             let mut omitted = attendance.sensors(*round);
             omitted.extend(expected(release));
             omitted.retain(|who| !has_value(release, who));
             for who in omitted {
                 let is_listed = expected(release).any(|name| name == who);
                 if attendance.had_to_be_awaited(*round, release, who, is_listed) {
-                    let own = attendance.written(*round, who);
+                    let measurement = attendance.written(*round, who);
                     let location = Location { round: Some(*round), sensor: Some(who) };
                     findings.broken_at("left-out", &[location], || {
-                        left_out(node_events, *round, release, who, own)
+                        left_out(node_events, *round, release, who, measurement)
                     });
                 }
             }
@@ -192,14 +209,15 @@ fn check_values(node_events: &NodeEvents<'_>, findings: &mut Findings) {
     }
 }
 
+/// Describes a release that lacks the value of the sensor `who`. `measurement` is what that sensor wrote in the round.
 fn left_out(
     node_events: &NodeEvents<'_>,
     round: u64,
     release: &Operation,
     who: &str,
-    own: Option<&Step<'_>>,
+    measurement: Option<&Step<'_>>,
 ) -> Message {
-    let wrote = own.map_or("it wrote none".into(), |step| match step.operation.completed_ns {
+    let wrote = measurement.map_or("it wrote none".into(), |step| match step.operation.completed_ns {
         Some(time) => message!("written at {}{}", seconds(time), events(step.operation)),
         None => "it wrote none".into(),
     });

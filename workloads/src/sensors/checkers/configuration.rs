@@ -66,41 +66,49 @@ impl<'a> Configurations<'a> {
             refusals: BTreeMap::new(),
             active: BTreeMap::new(),
         };
-        for one in operations {
-            let who = sensor(one).filter(|_| one.f != "posted");
+        for operation in operations {
+            // `posted` names a sensor, but is an event of the sink. So it does not show that the sensor is running.
+            let who = if operation.f == "posted" { None } else { sensor(operation) };
             if let Some(who) = who {
-                let span = known.active.entry(who).or_insert((one.invoked_ns, one.invoked_ns));
-                let last =
-                    one.completed_ns.filter(|_| one.outcome != Outcome::Info).unwrap_or(one.invoked_ns);
-                span.1 = span.1.max(last);
+                let (_, last_ns) =
+                    known.active.entry(who).or_insert((operation.invoked_ns, operation.invoked_ns));
+                // The completion of an event of unknown outcome does not show that the sensor was still running.
+                let running_ns = match operation.completed_ns {
+                    Some(completed_ns) if operation.outcome != Outcome::Info => completed_ns,
+                    _ => operation.invoked_ns,
+                };
+                *last_ns = running_ns.max(*last_ns);
             }
-            match (one.f.as_str(), one.outcome) {
+            match (operation.f.as_str(), operation.outcome) {
                 ("configure", Outcome::Ok) => {
-                    let version = one.output.as_u64().or_else(|| number(one, "version"));
-                    if let Some((name, version)) = one.key.as_ref().and_then(Value::as_str).zip(version) {
-                        known.ok.insert((name, version), one);
+                    let version = operation.output.as_u64().or_else(|| number(operation, "version"));
+                    if let Some((name, version)) = operation.key.as_ref().and_then(Value::as_str).zip(version)
+                    {
+                        known.ok.insert((name, version), operation);
                     }
                 }
-                ("configured", outcome) => known.note(one, who, outcome),
+                ("configured", outcome) => known.note(operation, who, outcome),
                 _ => {}
             }
         }
         known
     }
 
-    fn note(&mut self, one: &'a Operation, who: Option<&'a str>, outcome: Outcome) {
-        let Some((name, who)) = text(one, "name").zip(who) else { return };
-        let malformed = one.has_error("malformed");
+    /// Records a `configured` event: a value came into force at a sensor, or the sensor refused it.
+    fn note(&mut self, operation: &'a Operation, who: Option<&'a str>, outcome: Outcome) {
+        let Some((name, who)) = text(operation, "name").zip(who) else { return };
+        let malformed = operation.has_error("malformed");
         match outcome {
-            Outcome::Ok => self.in_force.entry((name, who)).or_default().push(one),
+            Outcome::Ok => self.in_force.entry((name, who)).or_default().push(operation),
             Outcome::Fail if malformed => {
-                self.refusals.entry((name, who)).or_default().push(one);
-                self.refused.extend(field(one, "value").map(|value| (name, value.to_string())));
+                self.refusals.entry((name, who)).or_default().push(operation);
+                self.refused.extend(field(operation, "value").map(|value| (name, value.to_string())));
             }
             Outcome::Fail | Outcome::Info => {}
         }
     }
 
+    /// Returns true if the value is not valid for this setting, or if any sensor refused it.
     fn is_malformed(&self, name: &str, value: &Value) -> bool {
         let wrong = match name {
             "sampling_period_ms" => value.as_u64().is_none_or(|period| period == 0),
@@ -132,11 +140,11 @@ impl Checker for Configuration {
         check_in_force(&node_events, &known, &mut findings);
         let faults = fault_windows(seen.events);
         let end = end_ns(&seen.operations);
-        let judged: u64 = known
-            .ok
-            .values()
-            .map(|one| self.check_arrival(one, &node_events, &known, (&faults, end), &mut findings))
-            .sum();
+        let mut judged: u64 = 0;
+        for configure in known.ok.values() {
+            judged += self.check_arrival(configure, &node_events, &known, &faults, end, &mut findings);
+        }
+
         if known.ok.is_empty() {
             findings.unknown("nothing", || "no configure was ok".to_owned());
         } else if judged == 0 {
@@ -162,39 +170,41 @@ impl Configuration {
         configure: &Operation,
         node_events: &NodeEvents<'_>,
         known: &Configurations<'_>,
-        (faults, end): (&[FaultWindow], u64),
+        faults: &[FaultWindow],
+        end: u64,
         findings: &mut Findings,
     ) -> u64 {
         let bound = self.bound_ns();
-        let (Some(name), Some(done)) =
-            (configure.key.as_ref().and_then(Value::as_str), configure.completed_ns)
-        else {
-            return 0;
-        };
+        let Some(name) = configure.key.as_ref().and_then(Value::as_str) else { return 0 };
+        let Some(done) = configure.completed_ns else { return 0 };
         let version = configure.output.as_u64().or_else(|| number(configure, "version")).unwrap_or(0);
+
+        // The value is due after a whole time limit without a fault. Nothing can be checked if the test ends earlier.
         let Some(due) = quiet_until(faults, done, bound).filter(|due| *due <= end) else { return 0 };
         if known.is_malformed(name, &configure.input) {
             return 0;
         }
         let mut judged = 0;
         for (who, (first, last)) in &known.active {
+            // Only a sensor that ran with the same session from the configure until the deadline must have the value.
             if *first > done || *last < due || !node_events.unbroken(who, done, due) {
                 continue;
             }
             judged += 1;
-            let own = known.in_force.get(&(name, *who)).map_or(&[][..], Vec::as_slice);
-            let reached = |one: &&Operation| {
-                one.invoked_ns <= due && number(one, "version").is_some_and(|at| at >= version)
+            let in_force = known.in_force.get(&(name, *who)).map_or(&[][..], Vec::as_slice);
+            let has_version = |event: &&Operation| {
+                event.invoked_ns <= due && number(event, "version").is_some_and(|at| at >= version)
             };
             // A sensor that refuses a later, malformed version keeps its old value.
             let refused = known.refusals.get(&(name, *who)).map_or(&[][..], Vec::as_slice);
-            if !own.iter().chain(refused).any(reached) {
+            if !in_force.iter().chain(refused).any(has_version) {
                 let location = node_events.location_at(who, due);
                 findings.broken_at("late", &[location], || {
                     let value = expected(&configure.input);
                     let when = ended(configure);
                     let within = seconds(bound);
-                    let still = own.iter().rev().find(|one| one.invoked_ns <= due).and_then(|one| field(one, "value"));
+                    let latest = in_force.iter().rev().find(|event| event.invoked_ns <= due);
+                    let still = latest.and_then(|event| field(event, "value"));
                     let still = still.map_or("no value".into(), found);
                     message!("{name}: {} was configured {} as version {version}, but {who} still had {} in force at {}{}; expected it within {within} without a fault", value, when, still, at(due), in_round(location)).with([node(who)])
                 });
@@ -206,49 +216,53 @@ impl Configuration {
 
 /// Checks that each value in force was configured with its version, is well formed, and does not go back.
 fn check_in_force(node_events: &NodeEvents<'_>, known: &Configurations<'_>, findings: &mut Findings) {
-    for ((name, who), all) in &known.in_force {
-        let mut before: Option<(u64, &Operation)> = None;
-        for one in all {
-            let (Some(value), version) = (field(one, "value"), number(one, "version")) else { continue };
-            let location = node_events.location_at(who, one.invoked_ns);
+    for ((name, who), events) in &known.in_force {
+        let mut previous: Option<(u64, &Operation)> = None;
+        for event in events {
+            let Some(value) = field(event, "value") else { continue };
+            let location = node_events.location_at(who, event.invoked_ns);
             if known.is_malformed(name, value) {
                 findings.broken_at("malformed", &[location], || {
                     let value = found(value);
-                    let when = begun(one);
+                    let when = begun(event);
                     let round = in_round(location);
                     message!("{name}: {who} had the malformed value {} in force from {}{round}", value, when)
-                        .with([wrong(one)])
+                        .with([wrong(event)])
                 });
             }
-            let Some(version) = version else { continue };
+
+            let Some(version) = number(event, "version") else { continue };
             // With a malformed version the old value stays in force.
-            let configure =
-                known.ok.get(&(*name, version)).filter(|one| !known.is_malformed(name, &one.input));
-            if let Some(configure) = configure.filter(|configure| configure.input != *value) {
+            if let Some(configure) = known.ok.get(&(*name, version))
+                && !known.is_malformed(name, &configure.input)
+                && configure.input != *value
+            {
                 findings.broken_at("other-value", &[location], || {
                     let other = found(value);
                     let right = expected(&configure.input);
                     let when = ended(configure);
-                    message!("{name}: {who} had {} in force as version {version} {}{}, but that version was configured {} as {}", other, begun(one), in_round(location), when, right).with([wrong(one)])
+                    message!("{name}: {who} had {} in force as version {version} {}{}, but that version was configured {} as {}", other, begun(event), in_round(location), when, right).with([wrong(event)])
                 });
             }
-            let higher = before.filter(|(last, _)| version < *last);
-            let higher =
-                higher.filter(|(_, earlier)| node_events.unbroken(who, earlier.invoked_ns, one.invoked_ns));
-            if let Some((last, earlier)) = higher {
+
+            // Versions must not go back within a session.
+            if let Some((previous_version, earlier)) = previous
+                && version < previous_version
+                && node_events.unbroken(who, earlier.invoked_ns, event.invoked_ns)
+            {
                 findings.broken_at("went-back", &[location], || {
-                    let now = begun(one);
+                    let now = begun(event);
                     let then = begun(earlier);
                     let round = in_round(location);
                     message!(
-                        "{name}: {who} went back to version {version} {}{round}, after version {last} {}",
+                        "{name}: {who} went back to version {version} {}{round}, after version {previous_version} {}",
                         now,
                         then
                     )
-                    .with([wrong(one)])
+                    .with([wrong(event)])
                 });
             }
-            before = Some((version, one));
+            previous = Some((version, event));
         }
     }
 }

@@ -57,13 +57,17 @@ impl Checker for Means {
             "post-skipped",
         ]);
         let node_events = NodeEvents::new(&seen.operations);
+
+        // Index the measurements that may have written a value.
         let mut measured = Measured::new();
         for step in node_events.steps.iter().filter(|step| step.operation.f == "measure") {
             if step.operation.outcome != Outcome::Fail {
                 measured.entry((step.round, step.sensor)).or_default().push(step.operation);
             }
         }
-        let named = |f: &'static str| seen.operations.iter().filter(move |one| one.f == f);
+
+        // Check the mean of each post against its own values, and group the posts by round.
+        let named = |f: &'static str| seen.operations.iter().filter(move |operation| operation.f == f);
         let mut posts: BTreeMap<u64, Vec<&Operation>> = BTreeMap::new();
         for post in named("post") {
             check_post(post, &mut findings);
@@ -71,9 +75,15 @@ impl Checker for Means {
                 posts.entry(round).or_default().push(post);
             }
         }
-        let sources = named("post").chain(node_events.releases.values().flatten().copied());
-        let unknown: usize =
-            sources.map(|one| check_values(one, &node_events, &measured, &mut findings)).sum();
+
+        // The values in posts and releases must be ones that the sensors measured.
+        let releases = node_events.releases.values().flatten().copied();
+        let mut unknown: usize = 0;
+        for source in named("post").chain(releases) {
+            unknown += check_values(source, &node_events, &measured, &mut findings);
+        }
+
+        // Compare what the sink recorded with what the leaders posted and released.
         let records = check_records(named("posted"), &node_events, &posts, &mut findings);
         check_kept(&records, &node_events, &posts, &mut findings);
         check_posted(&records, &node_events, &posts, named("lead"), &mut findings);
@@ -98,8 +108,9 @@ fn mean(operation: &Operation) -> Option<f64> {
     Some(numbers.iter().sum::<f64>() / numbers.len() as f64)
 }
 
-fn near(one: f64, other: f64) -> bool {
-    (one - other).abs() <= TOLERANCE * one.abs().max(other.abs()).max(1.0)
+/// Returns true if two numbers are equal except for rounding errors.
+fn near(left: f64, right: f64) -> bool {
+    (left - right).abs() <= TOLERANCE * left.abs().max(right.abs()).max(1.0)
 }
 
 fn reported_mean(operation: &Operation) -> Option<f64> {
@@ -118,12 +129,12 @@ fn check_post(post: &Operation, findings: &mut Findings) {
         findings.broken_at("wrong-mean", &[location(post)], || {
             let who = name(post);
             let when = begun(post).with([wrong(post)]);
-            let all = shown(post);
+            let listed_values = shown(post);
             message!(
                 "round {round}: {} posted the mean {reported} {}, but the mean of its values is {right}: {}",
                 who,
                 when,
-                all
+                listed_values
             )
         });
     }
@@ -136,38 +147,46 @@ fn shown(operation: &Operation) -> Message {
 
 /// Compares the values with the measurements; returns how many cannot be checked.
 fn check_values(
-    of: &Operation,
+    source: &Operation,
     node_events: &NodeEvents<'_>,
     measured: &Measured<'_>,
     findings: &mut Findings,
 ) -> usize {
-    let Some(round) = number(of, "round")
-        .filter(|round| round.checked_sub(1).is_none_or(|before| node_events.on_record(before)))
-    else {
+    let Some(round) = number(source, "round") else { return 0 };
+    // If the previous round was released before the history begins, the measurements of this round may be missing.
+    if let Some(previous_round) = round.checked_sub(1)
+        && !node_events.on_record(previous_round)
+    {
         return 0;
-    };
+    }
+
     let mut unknown = 0;
-    for (who, value) in values(of) {
-        let own = measured.get(&(round, who)).map_or(&[][..], Vec::as_slice);
-        let early: Vec<&&Operation> = own.iter().filter(|one| one.invoked_ns <= of.invoked_ns).collect();
-        if early.iter().any(|one| field(one, "value").is_some_and(|known| same(known, value))) {
+    for (who, value) in values(source) {
+        let measurements = measured.get(&(round, who)).map_or(&[][..], Vec::as_slice);
+        let earlier: Vec<&&Operation> =
+            measurements.iter().filter(|measurement| measurement.invoked_ns <= source.invoked_ns).collect();
+        if earlier
+            .iter()
+            .any(|measurement| field(measurement, "value").is_some_and(|known| same(known, value)))
+        {
             continue;
         }
-        if early.iter().any(|one| field(one, "value").is_none()) {
+        // A measurement without a value in the history may have written this value.
+        if earlier.iter().any(|measurement| field(measurement, "value").is_none()) {
             unknown += 1;
             continue;
         }
-        let locations = [Location { round: Some(round), sensor: Some(who) }, location(of)];
+        let locations = [Location { round: Some(round), sensor: Some(who) }, location(source)];
         findings.broken_at("wrong-value", &locations, || {
-            let leader = name(of);
-            let f = &of.f;
-            let when = begun(of).with([wrong(of)]);
+            let leader = name(source);
+            let f = &source.f;
+            let when = begun(source).with([wrong(source)]);
             let value = found(value);
-            let what = match own.last() {
-                Some(one) => message!(
+            let what = match measurements.last() {
+                Some(measurement) => message!(
                     "which measured {} {}",
-                    field(one, "value").map_or("nothing".into(), expected),
-                    begun(one)
+                    field(measurement, "value").map_or("nothing".into(), expected),
+                    begun(measurement)
                 ),
                 None => "which measured nothing in that round".into(),
             };
@@ -183,8 +202,8 @@ fn check_values(
     unknown
 }
 
-fn same(one: &Value, other: &Value) -> bool {
-    one == other || one.as_f64().zip(other.as_f64()).is_some_and(|(one, other)| near(one, other))
+fn same(left: &Value, right: &Value) -> bool {
+    left == right || left.as_f64().zip(right.as_f64()).is_some_and(|(left, right)| near(left, right))
 }
 
 /// Checks the first records, and returns them by round.
@@ -195,9 +214,11 @@ fn check_records<'a>(
     findings: &mut Findings,
 ) -> BTreeMap<u64, &'a Operation> {
     let mut records: BTreeMap<u64, &Operation> = BTreeMap::new();
-    for record in
-        posted.filter(|one| one.outcome == Outcome::Ok && field(one, "first") != Some(&Value::Bool(false)))
-    {
+    for record in posted {
+        let is_repetition = field(record, "first") == Some(&Value::Bool(false));
+        if record.outcome != Outcome::Ok || is_repetition {
+            continue;
+        }
         let (Some(round), Some(reported)) = (number(record, "round"), reported_mean(record)) else {
             let event = record.invoke_index;
             findings.unknown("unsupported", || {
@@ -205,6 +226,8 @@ fn check_records<'a>(
             });
             continue;
         };
+
+        // A round must have only one first record.
         if let Some(first) = records.get(&round) {
             findings.broken_at("recorded-twice", &[location(record), location(first)], || {
                 let who = name(record);
@@ -215,9 +238,11 @@ fn check_records<'a>(
             });
         }
         records.entry(round).or_insert(record);
+
+        // The recorded mean must be that of a release of the round, or of a post if the round has no release.
         let releases = node_events.releases.get(&round).map_or(&[][..], Vec::as_slice);
-        let own = posts.get(&round).map_or(&[][..], Vec::as_slice);
-        let sources = if releases.is_empty() { own } else { releases };
+        let round_posts = posts.get(&round).map_or(&[][..], Vec::as_slice);
+        let sources = if releases.is_empty() { round_posts } else { releases };
         if sources.iter().any(|source| mean(source).is_none_or(|right| near(right, reported))) {
             continue;
         }
@@ -231,9 +256,9 @@ fn check_records<'a>(
             let f = &source.f;
             let leader = name(source);
             let when = begun(source);
-            let all = shown(source);
+            let listed_values = shown(source);
             let right = mean(source).unwrap_or(f64::NAN);
-            message!("round {round}: {reported} was recorded {} as the mean, but the mean of the {f} by {} {} is {right}: {}", begun(record).with([wrong(record)]), leader, when, all)
+            message!("round {round}: {reported} was recorded {} as the mean, but the mean of the {f} by {} {} is {right}: {}", begun(record).with([wrong(record)]), leader, when, listed_values)
         });
     }
     records
@@ -246,10 +271,15 @@ fn check_kept(
     posts: &BTreeMap<u64, Vec<&Operation>>,
     findings: &mut Findings,
 ) {
-    for (round, posts) in
-        posts.iter().filter(|(round, _)| !records.contains_key(*round) && !records.is_empty())
-    {
-        let status =
+    // Without any record the verdict is unknown, which the caller reports.
+    if records.is_empty() {
+        return;
+    }
+    for (round, posts) in posts {
+        if records.contains_key(round) {
+            continue;
+        }
+        let is_accepted =
             |post: &Operation| number(post, "status").is_none_or(|status| (200..300).contains(&status));
         // The history must begin before the round's first post.
         let is_complete = match round.checked_sub(1) {
@@ -259,8 +289,9 @@ fn check_kept(
             }
             None => node_events.on_record(0),
         };
-        let mut posts = posts.iter().filter(|_| is_complete);
-        if let Some(post) = posts.find(|post| post.outcome == Outcome::Ok && status(post)) {
+        if is_complete
+            && let Some(post) = posts.iter().find(|post| post.outcome == Outcome::Ok && is_accepted(post))
+        {
             findings.broken_at("unrecorded", &[location(post)], || {
                 message!(
                     "round {round}: the post of {} was accepted{}, but no mean of the round was recorded",
@@ -280,6 +311,7 @@ fn check_posted<'a>(
     leads: impl Iterator<Item = &'a Operation>,
     findings: &mut Findings,
 ) {
+    // Find the event with which the leader of each epoch took over.
     let takeovers: BTreeMap<Option<u64>, &Operation> = leads
         .filter(|lead| field(lead, "ended").is_none())
         .map(|lead| (number(lead, "epoch"), lead))

@@ -90,32 +90,37 @@ impl<'a> NodeEvents<'a> {
     /// measures a round has passed the previous one. A sensor that first does another step may have passed the same
     /// round.
     fn released_before(&self) -> Option<u64> {
-        let first =
-            self.releases.iter().flat_map(|(round, of)| of.iter().map(|one| (one.invoked_ns, *round)));
-        let first = first.min();
-        let mut seen: BTreeMap<&str, Option<u64>> = BTreeMap::new();
+        // Find the start and the round of the earliest release in the history.
+        let first_release = self
+            .releases
+            .iter()
+            .flat_map(|(round, releases)| releases.iter().map(|release| (release.invoked_ns, *round)))
+            .min();
+
+        // Only steps before that release can show what was released before the history begins.
+        let mut passed_rounds: BTreeMap<&str, Option<u64>> = BTreeMap::new();
         for step in &self.steps {
-            if first.is_none_or(|(time, _)| step.operation.invoked_ns < time) {
-                let began = step.operation.f == "measure";
-                let known = if began { step.round.checked_sub(1) } else { Some(step.round) };
-                seen.entry(step.sensor).or_insert(known);
+            if first_release.is_none_or(|(time, _)| step.operation.invoked_ns < time) {
+                let is_measurement = step.operation.f == "measure";
+                let passed_round = if is_measurement { step.round.checked_sub(1) } else { Some(step.round) };
+                passed_rounds.entry(step.sensor).or_insert(passed_round);
             }
         }
-        if seen.is_empty() {
-            first.and_then(|(_, round)| round.checked_sub(1))
+        if passed_rounds.is_empty() {
+            first_release.and_then(|(_, round)| round.checked_sub(1))
         } else {
-            seen.into_values().flatten().max()
+            passed_rounds.into_values().flatten().max()
         }
     }
 
-    /// Whether the history must hold the release of a round.
+    /// Returns true if the round cannot have been released before the history begins, so that its release must be recorded.
     pub(super) fn on_record(&self, round: u64) -> bool {
         self.before.is_none_or(|before| round > before)
     }
 
     /// The first release of a round.
     pub(super) fn first_release(&self, round: u64) -> Option<&'a Operation> {
-        self.releases.get(&round).and_then(|of| of.first()).copied()
+        self.releases.get(&round).and_then(|releases| releases.first()).copied()
     }
 
     /// The round of the sensor's last step up to a time.
@@ -130,14 +135,14 @@ impl<'a> NodeEvents<'a> {
         Location { round: self.round_at(sensor, time_ns), sensor: Some(sensor) }
     }
 
-    /// Whether the sensor has no boundary after one time and up to another.
+    /// Returns true if the sensor has no boundary after `after_ns` and up to `until_ns`, so that it kept its session.
     pub(super) fn unbroken(&self, sensor: &str, after_ns: u64, until_ns: u64) -> bool {
         let Some(times) = self.boundaries.get(sensor) else { return true };
         let next = times.partition_point(|time| *time <= after_ns);
         times.get(next).is_none_or(|time| *time > until_ns)
     }
 
-    /// Whether the sensor's process may have ended after one time and up to another. It then lost its memory.
+    /// Returns true if the sensor's process may have ended, and so lost its memory, after `after_ns` and up to `until_ns`.
     pub(super) fn restarted(&self, sensor: &str, after_ns: u64, until_ns: u64) -> bool {
         let times = self.restarts.get(sensor).map_or(&[][..], Vec::as_slice);
         let next = times.partition_point(|time| *time <= after_ns);
@@ -145,6 +150,8 @@ impl<'a> NodeEvents<'a> {
     }
 }
 
+/// Returns the times by which the process of each sensor may have ended, in order.
+///
 /// A process ended when an event has the error `crashed`, or when a session was opened although the end of the earlier
 /// one was not observed.
 fn restarts(operations: &[Operation]) -> BTreeMap<&str, Vec<u64>> {
@@ -155,13 +162,15 @@ fn restarts(operations: &[Operation]) -> BTreeMap<&str, Vec<u64>> {
         let crashed = operation.has_error("crashed");
         let ended = match (operation.f.as_str(), text(operation, "state")) {
             ("session", Some("opened")) => {
-                (is_over.insert(who, false) != Some(true)).then_some(operation.invoked_ns)
+                let saw_end = is_over.insert(who, false) == Some(true);
+                if saw_end { None } else { Some(operation.invoked_ns) }
             }
             ("session", _) => {
                 is_over.insert(who, true);
                 None
             }
-            _ => operation.completed_ns.filter(|_| crashed),
+            _ if crashed => operation.completed_ns,
+            _ => None,
         };
         restarts.entry(who).or_default().extend(ended);
     }
@@ -171,6 +180,7 @@ fn restarts(operations: &[Operation]) -> BTreeMap<&str, Vec<u64>> {
     restarts
 }
 
+/// Returns the time at which the session of the sensor ended or may have ended, if the event shows such a time.
 fn boundary(operation: &Operation) -> Option<u64> {
     match (operation.f.as_str(), operation.outcome) {
         ("session", _) => Some(operation.invoked_ns),

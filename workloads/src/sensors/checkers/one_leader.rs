@@ -38,39 +38,44 @@ impl Checker for OneLeader {
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
         let mut findings = Findings::new(&["shared-epoch", "stale-release", "stale-post"]);
         let node_events = NodeEvents::new(&seen.operations);
+
+        // The first event of an epoch determines its leader. All later events must come from the same sensor.
         let mut leaders: BTreeMap<u64, &Operation> = BTreeMap::new();
         for operation in seen.operations.iter() {
-            let leads = matches!(operation.f.as_str(), "lead" | "post" | "release" | "posted");
-            let (Some(epoch), Some(who), true) = (number(operation, "epoch"), sensor(operation), leads)
-            else {
+            if !matches!(operation.f.as_str(), "lead" | "post" | "release" | "posted") {
                 continue;
-            };
+            }
+            let Some(epoch) = number(operation, "epoch") else { continue };
+            let Some(who) = sensor(operation) else { continue };
             let first = *leaders.entry(epoch).or_insert(operation);
             if sensor(first) != Some(who) {
-                let locations = [first, operation].map(|one| locate(&node_events, one));
+                let locations = [first, operation].map(|event| locate(&node_events, event));
                 findings.broken_at("shared-epoch", &locations, || {
-                    let one = describe(&node_events, first);
-                    let other = describe(&node_events, operation);
+                    let first_event = describe(&node_events, first);
+                    let second_event = describe(&node_events, operation);
                     message!(
                         "epoch {epoch}: {} ({}) and {who} ({}) both acted as its leader",
                         name(first),
-                        one,
-                        other
+                        first_event,
+                        second_event
                     )
                 });
             }
         }
+
+        // No leader may act after a leader of a higher epoch has released a round.
         let releases = ReleaseLog::new(&seen.operations);
         releases.check_releases(&seen.operations, &mut findings);
-        let clocks = fault_windows(seen.events).iter().any(|fault| fault.has(FaultEffect::MovesClock));
-        if !clocks {
+        let has_clock_faults =
+            fault_windows(seen.events).iter().any(|fault| fault.has(FaultEffect::MovesClock));
+        if !has_clock_faults {
             releases.check_posts(&seen.operations, &mut findings);
         }
         if releases.ends.is_empty() {
             findings.unknown("no-release", || "no release was ok, so no leader was observed".to_owned());
         }
         findings.detail("epochs", leaders.len());
-        findings.detail("posts_judged", !clocks);
+        findings.detail("posts_judged", !has_clock_faults);
         findings.conclude()
     }
 }
@@ -83,75 +88,107 @@ fn locate<'a>(node_events: &NodeEvents<'a>, event: &'a Operation) -> Location<'a
     }
 }
 
-/// `release at 3.204 s (events 7–9), in round 12`
+/// Describes an event, for example as `release at 3.204 s (events 7–9), in round 12`
 fn describe(node_events: &NodeEvents<'_>, event: &Operation) -> Message {
     message!("{} {}{}", &event.f, begun(event), in_round(locate(node_events, event)))
 }
 
 /// The successful releases by completion time, each with the release of the highest epoch up to then.
 struct ReleaseLog<'a> {
+    /// The completion time, the highest epoch up to that time, and a release of that epoch.
     ends: Vec<(u64, u64, &'a Operation)>,
 }
 
 impl<'a> ReleaseLog<'a> {
     fn new(operations: &'a [Operation]) -> Self {
-        let ok = operations.iter().filter(|one| one.f == "release" && one.outcome == Outcome::Ok);
-        let mut ends: Vec<(u64, u64, &Operation)> =
-            ok.filter_map(|one| Some((one.completed_ns?, number(one, "epoch")?, one))).collect();
+        let mut ends: Vec<(u64, u64, &Operation)> = Vec::new();
+        for operation in operations {
+            if operation.f == "release"
+                && operation.outcome == Outcome::Ok
+                && let Some(completed_ns) = operation.completed_ns
+                && let Some(epoch) = number(operation, "epoch")
+            {
+                ends.push((completed_ns, epoch, operation));
+            }
+        }
         ends.sort_by_key(|(time, epoch, _)| (*time, *epoch));
-        for at in 1..ends.len() {
-            if ends[at].1 < ends[at - 1].1 {
-                ends[at] = (ends[at].0, ends[at - 1].1, ends[at - 1].2);
+
+        // Carry the release of the highest epoch forward, so that a binary search by time finds it.
+        for position in 1..ends.len() {
+            let (_, highest_epoch, highest_release) = ends[position - 1];
+            let (completed_ns, epoch, _) = ends[position];
+            if epoch < highest_epoch {
+                ends[position] = (completed_ns, highest_epoch, highest_release);
             }
         }
         Self { ends }
     }
 
     /// The release of a higher epoch that completed before a time.
-    fn over(&self, epoch: u64, time: u64) -> Option<&'a Operation> {
+    fn superseding_release(&self, epoch: u64, time: u64) -> Option<&'a Operation> {
         let at = self.ends.partition_point(|(ended, ..)| *ended < time).checked_sub(1)?;
         let (_, highest, release) = self.ends[at];
         (highest > epoch).then_some(release)
     }
 
+    /// Checks that no release succeeds that began after a release of a higher epoch had completed.
     fn check_releases(&self, operations: &[Operation], findings: &mut Findings) {
-        for release in operations.iter().filter(|one| one.f == "release" && one.outcome == Outcome::Ok) {
+        for release in operations {
+            if release.f != "release" || release.outcome != Outcome::Ok {
+                continue;
+            }
             let Some(epoch) = number(release, "epoch") else { continue };
-            if let Some(later) = self.over(epoch, release.invoked_ns) {
+            if let Some(later) = self.superseding_release(epoch, release.invoked_ns) {
                 let locations = [location(release), location(later)];
                 findings.broken_at("stale-release", &locations, || stale("released", release, epoch, later));
             }
         }
     }
 
+    /// Checks that the sink records no post that began after a release of a higher epoch had completed.
     fn check_posts(&self, operations: &[Operation], findings: &mut Findings) {
-        let mut recorded: BTreeMap<(u64, u64), &Operation> = BTreeMap::new();
-        for one in operations.iter().filter(|one| one.f == "posted" && one.output["first"] == true) {
-            if let Some((epoch, round)) = number(one, "epoch").zip(number(one, "round")) {
-                recorded.insert((epoch, round), one);
+        // Collect the means that the sink recorded as the first of their round, by epoch and round.
+        let mut records: BTreeMap<(u64, u64), &Operation> = BTreeMap::new();
+        for operation in operations {
+            if operation.f == "posted"
+                && operation.output["first"] == true
+                && let Some(epoch) = number(operation, "epoch")
+                && let Some(round) = number(operation, "round")
+            {
+                records.insert((epoch, round), operation);
             }
         }
-        let mut posts: BTreeMap<(u64, u64), u64> = BTreeMap::new();
-        let mut last: BTreeMap<&str, u64> = BTreeMap::new();
-        for one in operations {
-            let Some(who) = sensor(one) else { continue };
-            let before = last.get(who).copied().unwrap_or(0);
-            if one.f != "posted" {
-                last.insert(who, one.invoked_ns);
+
+        let mut attempts: BTreeMap<(u64, u64), u64> = BTreeMap::new();
+        let mut last_event_ns: BTreeMap<&str, u64> = BTreeMap::new();
+        for operation in operations {
+            // Track when each sensor last began an event. `posted` is an event of the sink, so it does not count.
+            let Some(who) = sensor(operation) else { continue };
+            let previous_event_ns = last_event_ns.get(who).copied().unwrap_or(0);
+            if operation.f != "posted" {
+                last_event_ns.insert(who, operation.invoked_ns);
             }
-            let Some(at) = number(one, "epoch").zip(number(one, "round")).filter(|_| one.f == "post") else {
+
+            if operation.f != "post" {
                 continue;
-            };
-            *posts.entry(at).or_default() += 1;
-            let Some(later) = self.over(at.0, one.invoked_ns) else { continue };
-            let is_excused = later.completed_ns.is_none_or(|ended| ended >= before);
+            }
+            let Some(epoch) = number(operation, "epoch") else { continue };
+            let Some(round) = number(operation, "round") else { continue };
+            let attempt = attempts.entry((epoch, round)).or_default();
+            *attempt += 1;
+            let Some(later) = self.superseding_release(epoch, operation.invoked_ns) else { continue };
+
+            // If the sensor began no other event after the later release, it may have been paused just before the post.
+            let is_excused = later.completed_ns.is_none_or(|ended| ended >= previous_event_ns);
             // Only the record of a first attempt certainly belongs to this post.
-            let own = recorded.get(&at).filter(|_| posts[&at] == 1);
-            let own = own.filter(|record| record.invoked_ns >= one.invoked_ns);
-            if !is_excused && own.is_some() {
-                let locations = [location(one), location(later)];
+            let is_recorded = *attempt == 1
+                && records
+                    .get(&(epoch, round))
+                    .is_some_and(|record| record.invoked_ns >= operation.invoked_ns);
+            if !is_excused && is_recorded {
+                let locations = [location(operation), location(later)];
                 findings.broken_at("stale-post", &locations, || {
-                    stale("posted the recorded mean", one, at.0, later)
+                    stale("posted the recorded mean", operation, epoch, later)
                 });
             }
         }
@@ -162,14 +199,14 @@ fn stale(what: &str, operation: &Operation, epoch: u64, later: &Operation) -> Me
     let round = number(operation, "round").map_or(String::new(), |round| format!("round {round}: "));
     let who = name(operation);
     let when = begun(operation).with([wrong(operation)]);
-    let next = name(later);
-    let over = number(later, "epoch").unwrap_or(0);
+    let later_leader = name(later);
+    let later_epoch = number(later, "epoch").unwrap_or(0);
     let next_round = number(later, "round").map_or(String::new(), |round| format!("round {round} "));
     message!(
-        "{round}{} {what} for epoch {epoch} {}, after {} had released {next_round}for epoch {over} {}",
+        "{round}{} {what} for epoch {epoch} {}, after {} had released {next_round}for epoch {later_epoch} {}",
         who,
         when,
-        next,
+        later_leader,
         ended(later)
     )
 }

@@ -65,21 +65,23 @@ impl Checker for Progress {
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
         let mut findings = Findings::new(&["stuck"]);
         let reached = reached(&seen.operations);
+
+        // Progress is required only after the last heal, or from the first event if there were no faults.
         let faults = fault_windows(seen.events);
         let unhealed = faults.iter().find(|fault| fault.end_ns.is_none());
         let begin = seen.operations.first().map_or(0, |first| first.invoked_ns);
         let healed = faults.iter().filter_map(|fault| fault.end_ns).max().unwrap_or(begin).max(begin);
         if reached.len() < self.min_rounds {
             let count = reached.len();
-            let least = self.min_rounds;
-            findings.unknown("too-few", || format!("expected at least {least} rounds, found {count}"));
+            let min_rounds = self.min_rounds;
+            findings.unknown("too-few", || format!("expected at least {min_rounds} rounds, found {count}"));
         }
         if let Some(fault) = unhealed {
             findings
                 .unknown("unhealed", || format!("the fault {} {} was never healed", fault.kind, fault.label));
         } else {
             let node_events = NodeEvents::new(&seen.operations);
-            self.check_gaps(&node_events, &reached, (healed, end_ns(&seen.operations)), &mut findings);
+            self.check_gaps(&node_events, &reached, healed, end_ns(&seen.operations), &mut findings);
             check_attendance(&node_events, &reached, healed, &mut findings);
         }
         findings.detail("rounds", reached.len());
@@ -89,66 +91,77 @@ impl Checker for Progress {
 
 /// The newly reached rounds, by time.
 fn reached(operations: &[Operation]) -> Vec<Reached> {
-    let done = operations
-        .iter()
-        .filter(|one| matches!(one.f.as_str(), "release" | "wait") && one.outcome == Outcome::Ok);
-    let mut all: Vec<Reached> =
-        done.filter_map(|one| Some((one.completed_ns?, number(one, "round")?))).collect();
-    all.sort_unstable();
-    let mut highest = None;
-    all.retain(|(_, round)| {
-        let new = highest.is_none_or(|highest| *round > highest);
-        if new {
-            highest = Some(*round);
+    let mut completions: Vec<Reached> = Vec::new();
+    for operation in operations {
+        if matches!(operation.f.as_str(), "release" | "wait")
+            && operation.outcome == Outcome::Ok
+            && let Some(completed_ns) = operation.completed_ns
+            && let Some(round) = number(operation, "round")
+        {
+            completions.push((completed_ns, round));
         }
-        new
-    });
-    all
+    }
+    completions.sort_unstable();
+
+    // A completion is progress only if its round is higher than all earlier ones.
+    let mut reached: Vec<Reached> = Vec::new();
+    for (time, round) in completions {
+        if reached.last().is_none_or(|(_, highest)| round > *highest) {
+            reached.push((time, round));
+        }
+    }
+    reached
 }
 
 impl Progress {
+    /// Checks that a new round is reached within each time limit between the last heal and the end of the test.
     fn check_gaps(
         &self,
         node_events: &NodeEvents<'_>,
         reached: &[Reached],
-        (healed, end): (u64, u64),
+        healed: u64,
+        end: u64,
         findings: &mut Findings,
     ) {
         let bound = nanos(self.bound);
         let before = reached.iter().rev().find(|(time, _)| *time <= healed).map(|(_, round)| *round);
         let mut since = healed;
-        let mut last = before;
-        let mut worst = 0;
+        let mut last_round = before;
+        let mut longest_gap = 0;
+
+        // Each gap ends with a new round, except the last one, which ends with the test.
         let ends =
             reached.iter().filter(|(time, _)| *time > healed).map(|(time, round)| (*time, Some(*round)));
         for (time, round) in ends.chain([(end, None)]) {
             let gap = time.saturating_sub(since);
-            worst = worst.max(gap);
+            longest_gap = longest_gap.max(gap);
             if gap > bound {
                 let steps = last_steps(node_events, since.saturating_add(bound));
                 findings.broken_at("stuck", &locations(&steps), || {
-                    let text = stuck(gap, bound, since, last, round, since == healed);
+                    let text = stuck(gap, bound, since, last_round, round, since == healed);
                     let sensors =
                         locations(&steps).into_iter().filter_map(|location| location.sensor).map(node);
                     message!("{}{}", text, describe_steps(&steps)).with(sensors)
                 });
             }
             since = time.max(since);
-            last = round.or(last);
+            last_round = round.or(last_round);
         }
-        self.check_end(reached, (healed, end), findings);
-        let moved = reached.iter().any(|(time, _)| *time > healed);
-        if !moved && worst <= bound {
+        self.check_end(reached, healed, end, findings);
+
+        // If no round followed the heal but no gap was too long either, the test ended too early for a verdict.
+        let has_progressed = reached.iter().any(|(time, _)| *time > healed);
+        if !has_progressed && longest_gap <= bound {
             let span = seconds(end.saturating_sub(healed));
             findings.unknown("short", || {
                 format!("no round was reached after the last heal, but the test ended {span} later; expected at least {}", seconds(bound))
             });
         }
-        findings.detail("longest_gap_ns", worst);
+        findings.detail("longest_gap_ns", longest_gap);
     }
 
-    /// The test may have ended while the rounds had stopped, but before the time limit was over.
-    fn check_end(&self, reached: &[Reached], (healed, end): (u64, u64), findings: &mut Findings) {
+    /// Makes the verdict unknown if the rounds seem to have stopped, but the test ended before the time limit was over.
+    fn check_end(&self, reached: &[Reached], healed: u64, end: u64, findings: &mut Findings) {
         let Some(&(last_ns, round)) = reached.last().filter(|(time, _)| *time > healed) else { return };
         let silence = end.saturating_sub(last_ns);
         let bound = nanos(self.bound);
@@ -163,6 +176,8 @@ impl Progress {
     }
 }
 
+/// Makes the verdict unknown if a sensor has passed none of the rounds after the last heal.
+///
 /// A barrier that has lost a sensor for good goes on with the others. That is no evidence that the sensor can come back.
 fn check_attendance(node_events: &NodeEvents<'_>, reached: &[Reached], healed: u64, findings: &mut Findings) {
     let rounds = reached.iter().filter(|(time, _)| *time > healed).count();
@@ -199,21 +214,21 @@ fn last_steps<'a>(node_events: &NodeEvents<'a>, time_ns: u64) -> BTreeMap<&'a st
 
 /// The steps that were open, or if there are none, the last steps.
 fn locations<'a>(steps: &BTreeMap<&'a str, LastStep<'a>>) -> Vec<Location<'a>> {
-    let any = steps.values().any(|one| one.is_open);
-    steps.values().filter(|one| one.is_open || !any).map(|one| one.step.location()).collect()
+    let any_open = steps.values().any(|last| last.is_open);
+    steps.values().filter(|last| last.is_open || !any_open).map(|last| last.step.location()).collect()
 }
 
-/// `; by then n4, n6 waited in round 8, and n5 did nothing more after round 7`
+/// Describes the last steps: `; by then n4, n6 waited in round 8, and n5 did nothing more after round 7`
 fn describe_steps(steps: &BTreeMap<&str, LastStep<'_>>) -> String {
     let mut alike: BTreeMap<(u64, &str), Vec<&str>> = BTreeMap::new();
-    for (who, one) in steps {
-        let what = match (one.is_open, one.step.operation.f.as_str()) {
+    for (who, last) in steps {
+        let what = match (last.is_open, last.step.operation.f.as_str()) {
             (true, "measure") => "measured in",
             (true, "wait") => "waited in",
             (true, _) => "counted its pass in",
             (false, _) => "did nothing more after",
         };
-        alike.entry((one.step.round, what)).or_default().push(who);
+        alike.entry((last.step.round, what)).or_default().push(who);
     }
     let parts =
         alike.iter().rev().map(|((round, what), who)| format!("{} {what} round {round}", listed(who).text()));

@@ -55,29 +55,38 @@ impl Checker for SessionsKept {
         let faults = fault_windows(seen.events);
         let timeout = nanos(self.timeout);
         let sessions =
-            || seen.operations.iter().filter(|one| one.f == "session" && one.outcome == Outcome::Ok);
-        let state = |one: &Operation, name: &str| text(one, "state") == Some(name);
-        let clocks = faults.iter().any(|fault| fault.has(FaultEffect::MovesClock));
+            || seen.operations.iter().filter(|event| event.f == "session" && event.outcome == Outcome::Ok);
+        let has_state = |event: &Operation, name: &str| text(event, "state") == Some(name);
+        let has_clock_faults = faults.iter().any(|fault| fault.has(FaultEffect::MovesClock));
         let node_events = NodeEvents::new(&seen.operations);
-        let expired: Vec<&Operation> = sessions().filter(|one| state(one, "expired")).collect();
-        for one in &expired {
-            let from = one.invoked_ns.saturating_sub(timeout.saturating_mul(2));
-            let location = sensor(one).map(|who| node_events.location_at(who, one.invoked_ns));
+        let expired: Vec<&Operation> = sessions().filter(|event| has_state(event, "expired")).collect();
+        for event in &expired {
+            let from = event.invoked_ns.saturating_sub(timeout.saturating_mul(2));
+            let location = sensor(event).map(|who| node_events.location_at(who, event.invoked_ns));
             let location = location.unwrap_or(Location { round: None, sensor: None });
-            if quiet(&faults, from, one.invoked_ns) {
-                findings.broken_at("lost", &[location], || lost(one, location, from, &faults));
+
+            // Only a fault within the last two timeouts excuses an expiry.
+            if quiet(&faults, from, event.invoked_ns) {
+                findings.broken_at("lost", &[location], || lost(event, location, from, &faults));
             }
-            let silent = number(one, "silent_ms").filter(|_| !clocks).map(|ms| ms.saturating_mul(1_000_000));
-            if let Some(silent) = silent.filter(|silent| *silent < timeout - timeout / 10) {
-                findings.broken_at("early", &[location], || early(one, location, silent, timeout));
+
+            // Even during faults, a session must last for the timeout less ten percent after its last heartbeat.
+            if !has_clock_faults && let Some(silent_ms) = number(event, "silent_ms") {
+                let silent = silent_ms.saturating_mul(1_000_000);
+                if silent < timeout - timeout / 10 {
+                    findings.broken_at("early", &[location], || early(event, location, silent, timeout));
+                }
             }
         }
-        let opened = sessions().filter(|one| state(one, "opened")).map(|one| one.invoked_ns).min();
-        let rest = opened.and_then(|opened| quiet_until(&faults, opened, timeout.saturating_mul(3)));
+
+        // A verdict needs three timeouts without a fault after the first session was opened.
+        let opened =
+            sessions().filter(|event| has_state(event, "opened")).map(|event| event.invoked_ns).min();
+        let quiet_end = opened.and_then(|opened| quiet_until(&faults, opened, timeout.saturating_mul(3)));
         let end = end_ns(&seen.operations);
         if opened.is_none() {
             findings.unknown("nothing", || "no session was opened".to_owned());
-        } else if rest.is_none_or(|rest| rest > end) {
+        } else if quiet_end.is_none_or(|quiet_end| quiet_end > end) {
             findings.unknown("never-quiet", || {
                 format!("no session was open for {} without a fault", seconds(timeout.saturating_mul(3)))
             });
@@ -88,15 +97,15 @@ impl Checker for SessionsKept {
 }
 
 /// The owner of the session.
-fn owner(one: &Operation) -> &str {
-    text(one, "sensor").or_else(|| text(one, "owner")).or(one.node.as_deref()).unwrap_or("a client")
+fn owner(event: &Operation) -> &str {
+    text(event, "sensor").or_else(|| text(event, "owner")).or(event.node.as_deref()).unwrap_or("a client")
 }
 
-fn early(one: &Operation, location: Location<'_>, silent: u64, timeout: u64) -> Message {
-    let who = owner(one);
-    let when = begun(one);
+fn early(event: &Operation, location: Location<'_>, silent: u64, timeout: u64) -> Message {
+    let who = owner(event);
+    let when = begun(event);
     let round = in_round(location);
-    let session = number(one, "session").map_or(String::new(), |session| format!(" {session}"));
+    let session = number(event, "session").map_or(String::new(), |session| format!(" {session}"));
     let silent = seconds(silent);
     let timeout = seconds(timeout);
     message!(
@@ -105,9 +114,9 @@ fn early(one: &Operation, location: Location<'_>, silent: u64, timeout: u64) -> 
     )
 }
 
-fn lost(one: &Operation, location: Location<'_>, from: u64, faults: &[FaultWindow]) -> Message {
-    let who = owner(one);
-    let session = number(one, "session").map_or(String::new(), |session| format!(" {session}"));
+fn lost(event: &Operation, location: Location<'_>, from: u64, faults: &[FaultWindow]) -> Message {
+    let who = owner(event);
+    let session = number(event, "session").map_or(String::new(), |session| format!(" {session}"));
     let last = faults
         .iter()
         .filter_map(|fault| fault.end_ns.map(|end| (end, fault)))
@@ -117,7 +126,7 @@ fn lost(one: &Operation, location: Location<'_>, from: u64, faults: &[FaultWindo
         let label = if fault.label.is_empty() { &fault.kind } else { &fault.label };
         format!("the last fault ({label}) was healed at {}", seconds(end))
     });
-    let when = begun(one);
+    let when = begun(event);
     let round = in_round(location);
     message!("{who} learned {}{round} that its session{session} had expired, although {since}", when)
 }

@@ -23,14 +23,14 @@ pub(crate) use sensor_log::{Absence, AbsenceKind, Leadership};
 pub(crate) use view::{View, views};
 
 /// The section is drawn if the history has measurements.
-pub(crate) const SECTION: Section = Section { id: "rounds", heading: "Rounds", draw };
+pub(crate) const SECTION: Section = Section { id: "rounds", heading: "Rounds", draw: render };
 
-fn draw(run: &Run<'_>) -> Result<Option<Drawn>, ReportError> {
+fn render(run: &Run<'_>) -> Result<Option<Drawn>, ReportError> {
     if !run.has("measure") {
         return Ok(None);
     }
     let rounds = reading::read(run.operations(), run.verdict, run.end_ns);
-    let plots = picture::draw(run, &rounds)?;
+    let plots = picture::render(run, &rounds)?;
     Ok(Some(Drawn { body: page::body(&rounds, &plots), plots }))
 }
 

@@ -26,8 +26,8 @@ fn differing(rounds: &Rounds) -> Markup {
     let compared = rounds.compared();
     let found: Vec<(u64, f64, f64)> = compared
         .iter()
-        .filter_map(|one| match one.agreement {
-            Agreement::Differs(mean) => Some((one.record.round, one.record.mean, mean)),
+        .filter_map(|comparison| match comparison.agreement {
+            Agreement::Differs(mean) => Some((comparison.record.round, comparison.record.mean, mean)),
             _ => None,
         })
         .collect();
@@ -49,7 +49,9 @@ fn differing(rounds: &Rounds) -> Markup {
 /// The key numbers, and the rounds with problems.
 fn metrics(rounds: &Rounds) -> Markup {
     let compared = rounds.compared();
-    let count = |wanted: fn(Agreement) -> bool| compared.iter().filter(|one| wanted(one.agreement)).count();
+    let count = |wanted: fn(Agreement) -> bool| {
+        compared.iter().filter(|comparison| wanted(comparison.agreement)).count()
+    };
     let recorded = count(|agreement| agreement != Agreement::Repetition);
     let repeated = count(|agreement| agreement == Agreement::Repetition);
     let passes: usize = rounds.sensors.iter().map(|sensor| sensor.passes.len()).sum();

@@ -39,16 +39,21 @@ struct Reader {
 impl Reader {
     /// A reader with the names of all sensors.
     fn new(operations: &[Operation], end_ns: u64) -> Self {
-        let events =
-            operations.iter().filter(|one| NODE_EVENTS.contains(&one.f.as_str()) && one.f != "posted");
-        let names: BTreeSet<&str> = events.filter_map(|one| text(one, "sensor")).collect();
+        let events = operations
+            .iter()
+            .filter(|operation| NODE_EVENTS.contains(&operation.f.as_str()) && operation.f != "posted");
+        let names: BTreeSet<&str> = events.filter_map(|operation| text(operation, "sensor")).collect();
         let mut names: Vec<&str> = names.into_iter().collect();
         names.sort_by_key(|name| (name.parse::<NodeId>().map_or(u16::MAX, |node| node.number()), *name));
         let sensor = |name: &&str| Sensor { name: (*name).to_owned(), ..Sensor::default() };
         Self {
             rounds: Rounds { sensors: names.iter().map(sensor).collect(), ..Rounds::default() },
             logs: vec![SensorLog::default(); names.len()],
-            positions: names.into_iter().enumerate().map(|(at, name)| (name.to_owned(), at)).collect(),
+            positions: names
+                .into_iter()
+                .enumerate()
+                .map(|(position, name)| (name.to_owned(), position))
+                .collect(),
             totals: BTreeMap::new(),
             end_ns,
         }
@@ -104,7 +109,7 @@ impl Reader {
 
     fn activity(&mut self, operation: &Operation, activity: Activity) -> Option<()> {
         let at = self.sensor(operation)?;
-        let round = whole(operation, "round")?;
+        let round = integer(operation, "round")?;
         let end_ns = self.end(operation);
         let ending = self.ending(operation);
         let value = match (activity, ending) {
@@ -122,16 +127,16 @@ impl Reader {
 
     fn increment(&mut self, operation: &Operation) -> Option<()> {
         let at = self.sensor(operation)?;
-        let round = whole(operation, "round")?;
+        let round = integer(operation, "round")?;
         if self.ending(operation) == Ending::Done {
-            self.totals.insert((at, round), whole(operation, "total")?);
+            self.totals.insert((at, round), integer(operation, "total")?);
         }
         Some(())
     }
 
     fn lead(&mut self, operation: &Operation) -> Option<()> {
         let at = self.sensor(operation)?;
-        let epoch = whole(operation, "epoch")?;
+        let epoch = integer(operation, "epoch")?;
         let ended = match member(operation, "ended") {
             None | Some(Value::Null) => false,
             Some(ended) => ended.as_bool()?,
@@ -155,8 +160,8 @@ impl Reader {
 
     fn release(&mut self, operation: &Operation) -> Option<()> {
         let sensor = self.sensor(operation)?;
-        let round = whole(operation, "round")?;
-        let epoch = whole(operation, "epoch")?;
+        let round = integer(operation, "round")?;
+        let epoch = integer(operation, "epoch")?;
         let values = member(operation, "values")?.as_object()?;
         let value = |(name, value): (&String, &Value)| Some((name.clone(), plausible(value)?));
         let values = values.iter().map(value).collect::<Option<BTreeMap<String, f64>>>()?;
@@ -178,8 +183,8 @@ impl Reader {
 
     fn post(&mut self, operation: &Operation) -> Option<()> {
         let sensor = self.sensor(operation)?;
-        let round = whole(operation, "round")?;
-        let epoch = whole(operation, "epoch")?;
+        let round = integer(operation, "round")?;
+        let epoch = integer(operation, "epoch")?;
         let mean = real(operation, "mean")?;
         self.logs.get_mut(sensor)?.leader_events.push((operation.invoked_ns, epoch));
         let end_ns = self.end(operation);
@@ -208,11 +213,11 @@ impl Reader {
     fn posted(&mut self, operation: &Operation) -> Option<()> {
         let first = member(operation, "first")?.as_bool()?;
         let record = Record {
-            round: whole(operation, "round")?,
+            round: integer(operation, "round")?,
             at_ns: self.end(operation),
             mean: real(operation, "mean")?,
             sensor: text(operation, "sensor").unwrap_or("?").to_owned(),
-            epoch: whole(operation, "epoch"),
+            epoch: integer(operation, "epoch"),
             first,
         };
         self.rounds.records.push(record);
@@ -250,7 +255,7 @@ fn text<'a>(operation: &'a Operation, name: &str) -> Option<&'a str> {
     member(operation, name)?.as_str()
 }
 
-fn whole(operation: &Operation, name: &str) -> Option<u64> {
+fn integer(operation: &Operation, name: &str) -> Option<u64> {
     member(operation, name)?.as_u64()
 }
 

@@ -38,12 +38,14 @@ impl<'a> Scene<'a> {
         let mut cut = Cut { left_out: 0 };
         let share = MAX_SHAPES / view.lanes.len().max(1) + 1;
         let lanes = view.lanes.iter().filter_map(|at| lane(rounds, view, *at, share, &mut cut)).collect();
-        let leaderships = rounds.leaderships.iter().filter(|one| view.holds(one.start_ns, one.end_ns));
-        let releases = rounds.releases.iter().filter(|one| view.holds(one.start_ns, one.start_ns));
+        let leaderships =
+            rounds.leaderships.iter().filter(|leadership| view.holds(leadership.start_ns, leadership.end_ns));
+        let releases =
+            rounds.releases.iter().filter(|release| view.holds(release.start_ns, release.start_ns));
         let means =
-            rounds.compared().into_iter().filter(|one| view.holds(one.record.at_ns, one.record.at_ns));
-        let attempts = rounds.attempts.iter().filter(|one| view.holds(one.end_ns, one.end_ns));
-        let changes = rounds.changes.iter().filter(|one| view.holds(one.at_ns, one.at_ns));
+            rounds.compared().into_iter().filter(|mean| view.holds(mean.record.at_ns, mean.record.at_ns));
+        let attempts = rounds.attempts.iter().filter(|attempt| view.holds(attempt.end_ns, attempt.end_ns));
+        let changes = rounds.changes.iter().filter(|change| view.holds(change.at_ns, change.at_ns));
         Self {
             lanes,
             leaderships: cut.take(leaderships, MAX_LEADERSHIPS),
@@ -72,27 +74,27 @@ struct Cut {
 }
 
 impl Cut {
-    fn take<T>(&mut self, all: impl Iterator<Item = T>, most: usize) -> Vec<T> {
-        let mut kept: Vec<T> = all.collect();
-        self.left_out += kept.len().saturating_sub(most);
-        kept.truncate(most);
+    fn take<T>(&mut self, items: impl Iterator<Item = T>, max_items: usize) -> Vec<T> {
+        let mut kept: Vec<T> = items.collect();
+        self.left_out += kept.len().saturating_sub(max_items);
+        kept.truncate(max_items);
         kept
     }
 }
 
 /// Selects the data of one sensor.
-fn lane<'a>(rounds: &'a Rounds, view: &View, at: usize, most: usize, cut: &mut Cut) -> Option<Lane<'a>> {
+fn lane<'a>(rounds: &'a Rounds, view: &View, at: usize, max_items: usize, cut: &mut Cut) -> Option<Lane<'a>> {
     let sensor = rounds.sensors.get(at)?;
     let bars = sensor.bars.iter().filter(|bar| view.holds(bar.start_ns, bar.end_ns));
     let passes = sensor.passes.iter().filter(|pass| view.holds(pass.at_ns, pass.at_ns));
-    let absences = sensor.absences.iter().filter(|one| view.holds(one.start_ns, one.end_ns));
+    let absences = sensor.absences.iter().filter(|absence| view.holds(absence.start_ns, absence.end_ns));
     let expiries = sensor.expiries.iter().copied().filter(|time| view.holds(*time, *time));
     Some(Lane {
         sensor: at,
         name: &sensor.name,
-        bars: cut.take(bars, most),
-        passes: cut.take(passes, most),
-        absences: cut.take(absences, most),
-        expiries: cut.take(expiries, most),
+        bars: cut.take(bars, max_items),
+        passes: cut.take(passes, max_items),
+        absences: cut.take(absences, max_items),
+        expiries: cut.take(expiries, max_items),
     })
 }

@@ -11,7 +11,7 @@ pub(super) struct SensorLog {
     pub crashes: Vec<u64>,
     /// The sessions: opened (true) or expired.
     pub sessions: Vec<(u64, bool)>,
-    /// The epochs that it began or stopped (true) to lead.
+    /// The `lead` events: the time, the epoch, and true if the sensor stopped leading rather than began.
     pub leads: Vec<(u64, u64, bool)>,
     /// The time and epoch of its events as leader.
     pub leader_events: Vec<(u64, u64)>,
@@ -88,15 +88,21 @@ pub(super) fn leaderships(sensor: usize, log: &SensorLog, end_ns: u64) -> Vec<Le
     // The last event of each epoch. The events are sorted by time.
     let last: BTreeMap<u64, u64> = log.leader_events.iter().map(|(time, epoch)| (*epoch, *time)).collect();
     let opened: Vec<u64> = log.sessions.iter().filter(|(_, open)| *open).map(|(time, _)| *time).collect();
-    let begins = log.leads.iter().enumerate().filter(|(_, (.., ended))| !ended);
-    let leadership = |(at, &(start_ns, epoch, _)): (usize, &(u64, u64, bool))| {
-        let next = log.leads.get(at + 1).map(|(time, ..)| *time);
-        let opened = opened.get(opened.partition_point(|time| *time <= start_ns)).copied();
-        let over = [next, opened, log.crash_after(start_ns)].into_iter().flatten().min().unwrap_or(end_ns);
-        let last = last.get(&epoch).copied().unwrap_or(start_ns);
-        Leadership { sensor, epoch, start_ns, end_ns: over.max(last) }
-    };
-    begins.map(leadership).collect()
+
+    let mut leaderships = Vec::new();
+    for (position, &(start_ns, epoch, ended)) in log.leads.iter().enumerate() {
+        if ended {
+            continue;
+        }
+        let next_lead = log.leads.get(position + 1).map(|(time, ..)| *time);
+        let next_session = opened.get(opened.partition_point(|time| *time <= start_ns)).copied();
+        let next_crash = log.crash_after(start_ns);
+        let first_end_ns =
+            [next_lead, next_session, next_crash].into_iter().flatten().min().unwrap_or(end_ns);
+        let last_event_ns = last.get(&epoch).copied().unwrap_or(start_ns);
+        leaderships.push(Leadership { sensor, epoch, start_ns, end_ns: first_end_ns.max(last_event_ns) });
+    }
+    leaderships
 }
 
 #[cfg(test)]

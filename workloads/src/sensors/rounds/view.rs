@@ -36,26 +36,29 @@ pub(crate) fn views(rounds: &Rounds, end_ns: u64) -> (View, Option<View>) {
     let focus = focus(rounds);
     let whole = whole(rounds, focus.map(|(round, _)| round), end_ns);
     let is_large = rounds.spans.len() > LEGIBLE_ROUNDS || rounds.sensors.len() > CLOSE_LANES;
-    let close = focus.filter(|_| is_large).map(|(round, why)| close(rounds, round, why));
+    let close = match focus {
+        Some((round, why)) if is_large => Some(close(rounds, round, why)),
+        _ => None,
+    };
     (whole, close)
 }
 
 /// The most interesting round, and why: the first with a violation, the first with a wrong mean, or the longest.
 fn focus(rounds: &Rounds) -> Option<(u64, &'static str)> {
-    let known = |round: &u64| rounds.spans.contains_key(round);
-    let named = rounds.marks.rounds.keys().copied().find(known);
-    let differs = || {
-        let compared = rounds.compared();
-        let found = compared.iter().find(|one| matches!(one.agreement, Agreement::Differs(_)));
-        found.map(|one| one.record.round).filter(known)
-    };
-    let longest = || {
-        let longest = rounds.spans.iter().max_by_key(|(_, span)| span.end_ns.saturating_sub(span.start_ns));
-        longest.map(|(round, _)| *round)
-    };
-    let named = named.map(|round| (round, "it has a violation"));
-    let differs = || differs().map(|round| (round, "its recorded mean is wrong"));
-    named.or_else(differs).or_else(|| longest().map(|round| (round, "it took longest")))
+    let is_known = |round: &u64| rounds.spans.contains_key(round);
+    if let Some(round) = rounds.marks.rounds.keys().copied().find(is_known) {
+        return Some((round, "it has a violation"));
+    }
+
+    let compared = rounds.compared();
+    if let Some(wrong) = compared.iter().find(|mean| matches!(mean.agreement, Agreement::Differs(_)))
+        && is_known(&wrong.record.round)
+    {
+        return Some((wrong.record.round, "its recorded mean is wrong"));
+    }
+
+    let (round, _) = rounds.spans.iter().max_by_key(|(_, span)| span.end_ns.saturating_sub(span.start_ns))?;
+    Some((*round, "it took longest"))
 }
 
 /// The whole run, or as many rounds around the focus as a plot can show.
@@ -63,14 +66,16 @@ fn whole(rounds: &Rounds, focus: Option<u64>, end_ns: u64) -> View {
     let lanes = lanes(rounds, focus, MAX_LANES);
     let mut view = View { start_ns: 0, end_ns, lanes, about: None, left_out: Vec::new() };
     let total: usize = rounds.spans.values().map(|span| span.shapes).sum();
-    if let Some(focus) = focus.filter(|_| total > MAX_SHAPES) {
+    if total > MAX_SHAPES
+        && let Some(focus) = focus
+    {
         let numbers: Vec<u64> = rounds.spans.keys().copied().collect();
         let (from, to) = about(rounds, &numbers, focus);
         (view.start_ns, view.end_ns) = extent(rounds, &numbers[from..=to]);
         let first = numbers[from];
         let last = numbers[to];
-        let all = numbers.len();
-        view.left_out.push(format!("Of {all} rounds only {first} to {last} are drawn."));
+        let round_count = numbers.len();
+        view.left_out.push(format!("Of {round_count} rounds only {first} to {last} are drawn."));
     }
     view.note_lanes(rounds);
     view
@@ -79,23 +84,25 @@ fn whole(rounds: &Rounds, focus: Option<u64>, end_ns: u64) -> View {
 /// The largest range of rounds around the focus that a plot can show.
 fn about(rounds: &Rounds, numbers: &[u64], focus: u64) -> (usize, usize) {
     let shapes =
-        |at: usize| numbers.get(at).and_then(|round| rounds.spans.get(round)).map_or(0, |s| s.shapes);
+        |at: usize| numbers.get(at).and_then(|round| rounds.spans.get(round)).map_or(0, |span| span.shapes);
     let middle = numbers.binary_search(&focus).unwrap_or(0);
     let mut from = middle;
     let mut to = middle;
     let mut sum = shapes(middle);
+
+    // Grow the range by one round on each side in turn, until no further round fits.
     loop {
-        let before = from.checked_sub(1).filter(|at| sum + shapes(*at) <= MAX_SHAPES);
-        if let Some(at) = before {
-            from = at;
-            sum += shapes(at);
+        let grows_back = from > 0 && sum + shapes(from - 1) <= MAX_SHAPES;
+        if grows_back {
+            from -= 1;
+            sum += shapes(from);
         }
-        let after = Some(to + 1).filter(|at| *at < numbers.len() && sum + shapes(*at) <= MAX_SHAPES);
-        if let Some(at) = after {
-            to = at;
-            sum += shapes(at);
+        let grows_forward = to + 1 < numbers.len() && sum + shapes(to + 1) <= MAX_SHAPES;
+        if grows_forward {
+            to += 1;
+            sum += shapes(to);
         }
-        if before.is_none() && after.is_none() {
+        if !grows_back && !grows_forward {
             return (from, to);
         }
     }
@@ -125,18 +132,18 @@ fn extent(rounds: &Rounds, numbers: &[u64]) -> (u64, u64) {
     (start.saturating_sub(margin), end.saturating_add(margin))
 }
 
-/// At most `most` sensors: first those with a violation, then the leaders, then those that failed or were last to
+/// Chooses at most `max_lanes` sensors: first those with a violation, then the leaders, then those that failed or were last to
 /// measure in the focused round, then others. They are returned in their own order.
-fn lanes(rounds: &Rounds, focus: Option<u64>, most: usize) -> Vec<usize> {
-    let all = 0..rounds.sensors.len();
-    if all.len() <= most {
-        return all.collect();
+fn lanes(rounds: &Rounds, focus: Option<u64>, max_lanes: usize) -> Vec<usize> {
+    let positions = 0..rounds.sensors.len();
+    if positions.len() <= max_lanes {
+        return positions.collect();
     }
-    let named = |at: &usize| {
+    let has_violation = |at: &usize| {
         let name = rounds.name(*at);
         rounds.marks.rounds.values().any(|mark| mark.sensors.contains(name))
     };
-    let late = |at: &usize| {
+    let lateness = |at: &usize| {
         let bars = rounds.sensors.get(*at).map_or(&[][..], |sensor| &sensor.bars);
         let own = bars.iter().filter(|bar| Some(bar.round) == focus);
         let time = |bar: &super::Bar| match (bar.ending, bar.activity) {
@@ -147,13 +154,15 @@ fn lanes(rounds: &Rounds, focus: Option<u64>, most: usize) -> Vec<usize> {
         };
         own.map(time).max().unwrap_or(0)
     };
-    let mut latest: Vec<usize> = all.clone().collect();
-    latest.sort_by_cached_key(|at| std::cmp::Reverse(late(at)));
-    let order =
-        all.filter(named).chain(rounds.leaderships.iter().map(|leadership| leadership.sensor)).chain(latest);
+    let mut latest: Vec<usize> = positions.clone().collect();
+    latest.sort_by_cached_key(|at| std::cmp::Reverse(lateness(at)));
+    let order = positions
+        .filter(has_violation)
+        .chain(rounds.leaderships.iter().map(|leadership| leadership.sensor))
+        .chain(latest);
     let mut kept = BTreeSet::new();
     for at in order {
-        if kept.len() == most {
+        if kept.len() == max_lanes {
             break;
         }
         kept.insert(at);
@@ -165,10 +174,10 @@ impl View {
     /// Adds a sentence on the sensors that are not shown.
     fn note_lanes(&mut self, rounds: &Rounds) {
         let shown = self.lanes.len();
-        let all = rounds.sensors.len();
-        if shown < all {
+        let total = rounds.sensors.len();
+        if shown < total {
             self.left_out.push(format!(
-                "Of {all} sensors {shown} are drawn: those with a violation, the leaders, and the last ones to measure."
+                "Of {total} sensors {shown} are drawn: those with a violation, the leaders, and the last ones to measure."
             ));
         }
     }

@@ -32,7 +32,7 @@ pub(super) fn names<'a>(scene: &Scene<'a>) -> Vec<&'a str> {
 }
 
 /// Draws the rows of all configured names.
-pub(super) fn draw(
+pub(super) fn render(
     frame: &Frame,
     layout: &Layout,
     rounds: &Rounds,
@@ -82,7 +82,9 @@ fn abbreviated(value: &str) -> String {
 fn labels(frame: &Frame, changes: &[&Change], y: f64) -> Markup {
     let mut placed: Vec<(f64, String, bool)> = Vec::new();
     let mut free_x = f64::MIN;
-    for same in changes.chunk_by(|one, next| one.value == next.value && one.accepted == next.accepted) {
+    for same in
+        changes.chunk_by(|change, next| change.value == next.value && change.accepted == next.accepted)
+    {
         let change = same[0];
         let mut text = abbreviated(&change.value);
         if placed.is_empty() {

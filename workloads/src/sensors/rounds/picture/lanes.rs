@@ -17,8 +17,8 @@ const NUMBER_SPACING: f64 = 34.0;
 
 /// The average distance between rounds, in pixels.
 fn spacing(frame: &Frame, scene: &Scene<'_>) -> f64 {
-    let most = scene.lanes.iter().map(|lane| lane.passes.len()).max().unwrap_or(0);
-    (RIGHT - frame.x(frame.start_ns)) / most.max(1) as f64
+    let max_passes = scene.lanes.iter().map(|lane| lane.passes.len()).max().unwrap_or(0);
+    (RIGHT - frame.x(frame.start_ns)) / max_passes.max(1) as f64
 }
 
 /// The positions within a lane, in pixels.
@@ -56,7 +56,7 @@ impl Track {
 }
 
 /// All lanes, layer by layer. Without tooltips each layer of a lane is a single path.
-pub(super) fn draw(
+pub(super) fn render(
     frame: &Frame,
     layout: &Layout,
     rounds: &Rounds,
@@ -67,7 +67,9 @@ pub(super) fn draw(
         let positions = scene.lanes.iter().enumerate();
         positions.map(|(position, lane)| (lane, Track::new(frame, layout, position)))
     };
-    let every = (SMALL / layout.lane).ceil().max(1.0) as usize;
+
+    // If the lanes are lower than the font, only some of them get a label, so that the labels do not overlap.
+    let label_step = (SMALL / layout.lane).ceil().max(1.0) as usize;
     let layer =
         |class: &str, ink: Ink, opacity: &str, activity: Activity, wanted: &dyn Fn(Ending) -> bool| {
             html! {
@@ -78,12 +80,13 @@ pub(super) fn draw(
         };
     html! {
         @for (position, (lane, track)) in tracks().enumerate() {
-            @if position % every == 0 { (label(lane, &track)) }
+            @if position % label_step == 0 { (label(lane, &track)) }
             @if layout.lane >= 10.0 {
                 path d=(format!("M{LEFT} {}H{RIGHT}", px(track.top + track.height))) stroke=(palette::GRID.hex()) {}
             }
         }
         g class="absent" { @for (lane, track) in tracks() { (absences(frame, lane, &track)) } }
+        // Activities that did not end successfully are paler than the others.
         (layer("measuring", palette::TEAL, "0.72", Activity::Measuring, &|ending| ending == Ending::Done))
         (layer("waiting", palette::BLUE, "0.45", Activity::Waiting, &|ending| ending == Ending::Done))
         (layer("measuring-undone", palette::TEAL, "0.3", Activity::Measuring, &|ending| ending != Ending::Done))
@@ -94,6 +97,7 @@ pub(super) fn draw(
         g class="passed" fill=(palette::OK.hex()) {
             @for (lane, track) in tracks() { (passes(frame, lane, &track, spacing(frame, scene), titled)) }
         }
+        // The numbers of the rounds are drawn only if there is room for them.
         @if layout.lane >= 13.0 && spacing(frame, scene) >= NUMBER_SPACING {
             g class="number" font-size=(SMALL - 1.0) text-anchor="end" font-weight="600" pointer-events="none" {
                 @for (lane, track) in tracks() { (numbers(frame, lane, &track)) }

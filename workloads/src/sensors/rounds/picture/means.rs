@@ -34,8 +34,8 @@ impl<'a> Panel<'a> {
         });
         let counted: Vec<(&Release, f64)> =
             shown.filter_map(|release| Some((*release, release.mean()?))).collect();
-        let recorded = scene.means.iter().map(|one| one.record.mean);
-        let attempted = scene.attempts.iter().map(|one| one.mean);
+        let recorded = scene.means.iter().map(|compared| compared.record.mean);
+        let attempted = scene.attempts.iter().map(|attempt| attempt.mean);
         let metrics: Vec<f64> =
             counted.iter().map(|(_, mean)| *mean).chain(recorded).chain(attempted).collect();
         let low = metrics.iter().copied().fold(f64::INFINITY, f64::min);
@@ -66,7 +66,7 @@ impl<'a> Panel<'a> {
     }
 
     /// Draws the panel.
-    pub(super) fn draw(&self, frame: &Frame, rounds: &Rounds, scene: &Scene<'_>) -> Markup {
+    pub(super) fn render(&self, frame: &Frame, rounds: &Rounds, scene: &Scene<'_>) -> Markup {
         let entries = [
             ("mean of released values", palette::VIOLET, Mark::Line),
             ("recorded", palette::BLUE, Mark::Dot),
@@ -92,21 +92,21 @@ impl<'a> Panel<'a> {
                 }
             }
             (self.attempts(frame, rounds, scene))
-            g class="recorded-mean" { @for one in &scene.means { (self.record(frame, one)) } }
+            g class="recorded-mean" { @for compared in &scene.means { (self.record(frame, compared)) } }
             (self.labels(frame, scene))
         }
     }
 
     /// A recorded mean. If it is wrong, a line connects it to the correct one.
-    fn record(&self, frame: &Frame, one: &Compared<'_>) -> Markup {
-        let x = frame.x(one.record.at_ns as f64);
-        let y = self.y(frame, one.record.mean);
-        let (ink, r) = appearance(one.agreement);
+    fn record(&self, frame: &Frame, compared: &Compared<'_>) -> Markup {
+        let x = frame.x(compared.record.at_ns as f64);
+        let y = self.y(frame, compared.record.mean);
+        let (ink, r) = appearance(compared.agreement);
         html! {
-            @if let Agreement::Differs(mean) = one.agreement {
+            @if let Agreement::Differs(mean) = compared.agreement {
                 path d=(format!("M{} {}V{}", px(x), px(y), px(self.y(frame, mean)))) stroke=(palette::BAD.hex()) stroke-dasharray="2 2" {}
             }
-            circle class=(class(one.agreement)) cx=(px(x)) cy=(px(y)) r=(px(r)) fill=(ink.hex()) { title { (tooltip(one)) } }
+            circle class=(class(compared.agreement)) cx=(px(x)) cy=(px(y)) r=(px(r)) fill=(ink.hex()) { title { (tooltip(compared)) } }
         }
     }
 
@@ -129,19 +129,19 @@ impl<'a> Panel<'a> {
     fn labels(&self, frame: &Frame, scene: &Scene<'_>) -> Markup {
         let mut taken = f64::MIN;
         let mut placed = Vec::new();
-        for one in &scene.means {
-            let Agreement::Differs(mean) = one.agreement else { continue };
+        for compared in &scene.means {
+            let Agreement::Differs(mean) = compared.agreement else { continue };
             let text = format!(
                 "round {}: {} instead of {}",
-                one.record.round,
-                decimal(one.record.mean),
+                compared.record.round,
+                decimal(compared.record.mean),
                 decimal(mean)
             );
             let width = text_width(&text, SMALL);
-            let x = (frame.x(one.record.at_ns as f64) + 7.0).min(RIGHT - width);
+            let x = (frame.x(compared.record.at_ns as f64) + 7.0).min(RIGHT - width);
             if x >= taken {
                 taken = x + width + 10.0;
-                placed.push((x, self.y(frame, one.record.mean), text));
+                placed.push((x, self.y(frame, compared.record.mean), text));
             }
         }
         html! {
@@ -173,11 +173,11 @@ fn class(agreement: Agreement) -> &'static str {
 }
 
 /// The tooltip of a recorded mean.
-fn tooltip(one: &Compared<'_>) -> String {
-    let record = one.record;
+fn tooltip(compared: &Compared<'_>) -> String {
+    let record = compared.record;
     let epoch = record.epoch.map(|epoch| format!(" in epoch {epoch}")).unwrap_or_default();
     let sender = format::shorten(&record.sensor, 40);
-    let how = match one.agreement {
+    let how = match compared.agreement {
         Agreement::Same => "the mean of the released values".to_owned(),
         Agreement::Differs(mean) => format!("the mean of the released values is {}", decimal(mean)),
         Agreement::NothingReleased => "this round has no release".to_owned(),

@@ -43,10 +43,10 @@ impl Layout {
         has_means: bool,
         room: [f64; 3],
     ) -> Self {
-        let [room, least, most] = room;
+        let [room, min_height, max_height] = room;
         let released = leader_rows as f64 * strips::LEADER_ROW + 4.0;
         let lanes = released + strips::RELEASED_ROW;
-        let lane = (room / lane_count.max(1) as f64).clamp(least, most);
+        let lane = (room / lane_count.max(1) as f64).clamp(min_height, max_height);
         let lanes_end = lanes + lane * lane_count as f64;
         let config = lanes_end + GAP;
         let means = if config_rows > 0 { config + config_rows as f64 * config::ROW + GAP } else { config };
@@ -64,7 +64,7 @@ struct Style {
 }
 
 /// Draws the plots.
-pub(super) fn draw(run: &Run<'_>, rounds: &Rounds) -> Result<Vec<Plot>, ReportError> {
+pub(super) fn render(run: &Run<'_>, rounds: &Rounds) -> Result<Vec<Plot>, ReportError> {
     let (whole, close) = views(rounds, run.end_ns);
     let style = Style { file: FILE, title: "Rounds by sensor", room: [540.0, 4.5, 30.0] };
     let mut plots = vec![picture(run, rounds, &whole, &style)?];
@@ -87,11 +87,11 @@ fn picture(run: &Run<'_>, rounds: &Rounds, view: &View, style: &Style) -> Result
     let above = html! {
         (strips::marked_rounds(&frame, &layout, rounds, view))
         (strips::release_lines(&frame, &layout, rounds, &scene))
-        (lanes::draw(&frame, &layout, rounds, &scene, titled))
+        (lanes::render(&frame, &layout, rounds, &scene, titled))
         (strips::leaders(&frame, &layout, rounds, &scene, &leader_rows))
         (strips::release_dots(&frame, &layout, rounds, &scene))
-        (config::draw(&frame, &layout, rounds, &scene, &names))
-        @if let Some(panel) = &panel { (panel.draw(&frame, rounds, &scene)) }
+        (config::render(&frame, &layout, rounds, &scene, &names))
+        @if let Some(panel) = &panel { (panel.render(&frame, rounds, &scene)) }
     };
     let axis = panel.as_ref().map_or_else(
         || Axis::new(0.0, 1.0, Vec::new(), |_| String::new()),
