@@ -102,6 +102,7 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
         Ok(self.engine.interpreter().suspend(now_ns))
     }
 
+    /// Runs the heal phase. The replicas of a workload that converges also get time to settle.
     async fn run_heal(&mut self) -> Result<HealInfo, E::Error> {
         self.engine.show_activity("healing");
         let start_ns = self.engine.now_ns();
@@ -123,6 +124,7 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
         Ok(heal)
     }
 
+    /// Runs the final operations, and repeats them under each leader if the plan asks for that.
     async fn run_final_phase(&mut self) -> Result<(), E::Error> {
         self.engine.show_activity("final phase");
         let start_ns = self.engine.now_ns();
@@ -170,10 +172,12 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
         Ok(())
     }
 
+    /// The time within which a healed cluster must answer.
     fn liveness(&mut self) -> Duration {
         self.engine.info().plan.liveness()
     }
 
+    /// True if the record has a heal, and that heal has left no problems with the nodes.
     pub(crate) fn has_recovered(&mut self) -> bool {
         self.engine.info().heal.as_ref().is_some_and(|heal| heal.problems.is_empty())
     }

@@ -12,7 +12,7 @@ use ordalia_node::{Group, NodeId};
 
 use crate::{Driver, Engine};
 
-/// One of two nodes cannot be elected without the other.
+/// The smallest number of nodes that can lead in turn. Of two nodes, neither can be elected while the other is cut off.
 const MIN_CANDIDATES: usize = 3;
 
 /// How often the leader is replaced for the sake of one node. Among three nodes, the other follower wins half of the elections.
@@ -30,6 +30,7 @@ impl<'a, E: Engine<'a>> Driver<'a, '_, E> {
                 .show_note("the nodes do not lead in turn: that needs a workload that ends with reads alone");
             return Ok(());
         }
+
         let mut candidates = Group::electing(&self.groups);
         candidates.retain(|node| self.engine.can_run(*node));
         if candidates.len() < MIN_CANDIDATES {
@@ -42,11 +43,16 @@ impl<'a, E: Engine<'a>> Driver<'a, '_, E> {
             return Ok(());
         }
 
+        // The first leader goes to the end, so that it reads again after all others have led.
         candidates.retain(|node| *node != first);
         candidates.push(first);
         for candidate in candidates {
             let is_responsive = self.try_to_elect(candidate).await?;
-            if self.engine.is_stopping() || !self.has_recovered() || !self.read_under_leader().await? {
+            if self.engine.is_stopping() || !self.has_recovered() {
+                return Ok(());
+            }
+            let can_continue = self.read_under_leader().await?;
+            if !can_continue {
                 return Ok(());
             }
             if !is_responsive {
@@ -74,6 +80,8 @@ impl<'a, E: Engine<'a>> Driver<'a, '_, E> {
                 // An election is under way, and the heal waits for its result.
                 None => {}
             }
+
+            // A failed recovery replaces the successful one in the record, so that the verdict reports it.
             let heal = self.heal().await?;
             if !heal.problems.is_empty() || !heal.network_problems.is_empty() {
                 self.engine.info().heal = Some(heal);
@@ -84,7 +92,8 @@ impl<'a, E: Engine<'a>> Driver<'a, '_, E> {
 
     /// Cuts all links but those between `hub` and the other followers, until there is a new leader. Returns whether there is one.
     ///
-    /// The history has the cut, because it may be the cause of a finding. The schedule does not, because a repetition makes its own.
+    /// The cut is recorded in the history, because it may be the cause of a finding. It is not added to the schedule, because a
+    /// repeated run makes its own cuts.
     async fn replace(&mut self, leader: NodeId, hub: NodeId) -> Result<bool, E::Error> {
         let fault = self.next_fault;
         self.next_fault = fault.saturating_add(1);
@@ -148,7 +157,7 @@ impl<'a, E: Engine<'a>> Driver<'a, '_, E> {
         unread == 0
     }
 
-    /// Makes the run unknown at best.
+    /// Records why the run has ended early, unless it has a reason already. The verdict can then no longer be valid.
     fn end_early(&mut self, why: String) {
         self.engine.info().ended_early.get_or_insert(why);
     }

@@ -193,10 +193,12 @@ impl Deployment {
     /// A command on the machine of a node.
     pub fn launch(&self, member: &Member, command: &Words) -> LaunchSpec {
         let launch = self.launch_in_directory(member, command);
-        match command.0.first().filter(|_| self.file.compose.is_some()) {
+        match command.0.first() {
             // A container does not have our directory.
-            Some(program) => LaunchSpec { program: member.render(program).into(), ..launch },
-            None => launch,
+            Some(program) if self.file.compose.is_some() => {
+                LaunchSpec { program: member.render(program).into(), ..launch }
+            }
+            _ => launch,
         }
     }
 

@@ -23,7 +23,7 @@ fn succeeds(request: &Value) -> Sample {
 }
 
 pub(crate) fn requests(file: &Description, supports: &[&str]) -> Samples {
-    let mut samples = if supports.contains(&"write") { of_store(supports) } else { of_others() };
+    let mut samples = if supports.contains(&"write") { store_samples(supports) } else { other_samples() };
     samples.in_order.push(succeeds(&json!({"type": "txn", "txn": [["r", 1, null]]})));
     samples.in_order.retain(|sample| supports.contains(&sample.request.kind()));
     samples.update = samples.update.or_else(|| Some(samples.in_order.first()?.request.clone()));
@@ -55,7 +55,7 @@ pub(crate) fn requests(file: &Description, supports: &[&str]) -> Samples {
     samples
 }
 
-fn of_store(supports: &[&str]) -> Samples {
+fn store_samples(supports: &[&str]) -> Samples {
     let write = |key: &str, value: u64| json!({"type": "write", "key": key, "value": value});
     let cas = |key: &str, from: u64| json!({"type": "cas", "key": key, "from": from, "to": 2});
     let read = |key: &str| json!({"type": "read", "key": key});
@@ -101,7 +101,7 @@ fn of_store(supports: &[&str]) -> Samples {
     samples
 }
 
-fn of_others() -> Samples {
+fn other_samples() -> Samples {
     /// A system that runs already keeps this lease after the check, so it is far from those that a run grants.
     const LEASE: u64 = 2_000_000_000;
     let requests = [

@@ -39,6 +39,8 @@ pub fn behind_redis(
             )
         };
         let program = installed_program("redis-server").ok_or_else(missing)?;
+
+        // Start a Redis server on a reserved port, with its files in `directory`.
         let ports = PortBlock::reserve()?;
         let args = format!("--bind 127.0.0.1 --port {} --appendonly yes --logfile log", ports.first)
             .split(' ')
@@ -56,6 +58,8 @@ pub fn behind_redis(
             ..LaunchSpec::default()
         })
         .await?;
+
+        // The server needs a moment until it listens, so connecting is retried until the timeout.
         let client = redis::Client::open(("127.0.0.1", ports.first)).map_err(io::Error::other)?;
         let begun = Instant::now();
         let redis = loop {
@@ -69,6 +73,8 @@ pub fn behind_redis(
             }
         };
         redis.set_read_timeout(Some(TIMEOUT)).map_err(io::Error::other)?;
+
+        // The sink owns the server and its ports, so they last as long as the sink.
         let sink = Sink { front, redis: Some(redis), unconnected: None, _server: Some((server, ports)) };
         Ok(Box::new(sink) as Box<dyn ExternalService>)
     })

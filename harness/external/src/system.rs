@@ -46,8 +46,8 @@ pub(crate) struct Described {
     /// The directory of the file. For a built-in one, the current directory.
     pub directory: PathBuf,
     pub info: Declaration,
-    /// The description with the usual options.
-    usual: Description,
+    /// The description with the default value of each option.
+    default_description: Description,
     defaults: TestPlan,
 }
 
@@ -78,7 +78,7 @@ pub fn load(path: &Path) -> Result<Arc<dyn System>, String> {
         .or(directory.file_name());
     let name = name.unwrap_or_default().to_string_lossy().into_owned();
     let system = Described::new(source, &name, directory)?;
-    for (name, option) in &system.usual.options {
+    for (name, option) in &system.default_description.options {
         for value in &option.values {
             system.source.read(&[(name.clone(), value.clone())].into())?;
         }
@@ -88,29 +88,29 @@ pub fn load(path: &Path) -> Result<Arc<dyn System>, String> {
 
 impl Described {
     fn new(source: Source, name: &str, directory: PathBuf) -> Result<Self, String> {
-        let usual = source.read(&Values::new())?;
-        let directory = usual.directory.iter().fold(directory, |own, other| own.join(other));
+        let default_description = source.read(&Values::new())?;
+        let directory = default_description.directory.iter().fold(directory, |own, other| own.join(other));
         let option = |(name, option): (&String, &OptionSpec)| DeclaredOption {
             name: name.clone(),
             values: option.values.clone(),
             default: option.usual().cloned().unwrap_or_default(),
             about: option.about.clone(),
         };
-        let supports = usual.operations();
+        let supports = default_description.operations();
         let level = supports.iter().any(|kind| kind == "txn").then(|| LEVEL.into());
-        let of_site = match (&usual.compose, &usual.running) {
+        let site_option = match (&default_description.compose, &default_description.running) {
             (None, None) => Some(NETWORK.into()),
             (compose, _) => compose.as_ref().map(|_| ENGINE.into()),
         };
         let info = Declaration {
-            name: usual.name.as_deref().unwrap_or(name).to_owned(),
-            about: usual.about.clone().unwrap_or_default(),
+            name: default_description.name.as_deref().unwrap_or(name).to_owned(),
+            about: default_description.about.clone().unwrap_or_default(),
             supports,
-            options: usual.options.iter().map(option).chain(of_site).chain(level).collect(),
+            options: default_description.options.iter().map(option).chain(site_option).chain(level).collect(),
             bugs: &[],
         };
-        let defaults = defaults(&usual, &info, &directory);
-        Ok(Self { source, directory, defaults, info, usual })
+        let defaults = defaults(&default_description, &info, &directory);
+        Ok(Self { source, directory, defaults, info, default_description })
     }
 }
 
@@ -139,7 +139,7 @@ impl System for Described {
     }
 
     fn missing(&self) -> Option<String> {
-        if let Some(why) = self.usual.client.missing_feature() {
+        if let Some(why) = self.default_description.client.missing_feature() {
             return Some(why);
         }
         let is_there = |name: &str| {
@@ -149,9 +149,9 @@ impl System for Described {
                 installed_program(name).is_some()
             }
         };
-        let absent = self.usual.requires.iter().find(|name| !is_there(name))?;
+        let absent = self.default_description.requires.iter().find(|name| !is_there(name))?;
         let remedy = self
-            .usual
+            .default_description
             .install
             .as_ref()
             .map_or(String::new(), |command| format!("; install it with: {command}"));
@@ -159,10 +159,12 @@ impl System for Described {
     }
 
     fn check_size(&self, nodes: u16) -> Result<(), String> {
-        if let Some(listed) = self.usual.listed_nodes().filter(|listed| *listed != usize::from(nodes)) {
+        if let Some(listed) =
+            self.default_description.listed_nodes().filter(|listed| *listed != usize::from(nodes))
+        {
             return Err(format!("its number of nodes is {listed}, found {nodes}"));
         }
-        match self.usual.counted() {
+        match self.default_description.counted() {
             _ if nodes > 99 => Err(format!("expected at most 99 nodes, found {nodes}")),
             (counted, true) if nodes <= counted => {
                 Err(format!("its roles need more than {counted} nodes, found {nodes}"))
@@ -180,7 +182,7 @@ impl System for Described {
 
     fn samples(&self) -> Samples {
         crate::samples::requests(
-            &self.usual,
+            &self.default_description,
             &self.info.supports.iter().map(String::as_str).collect::<Vec<_>>(),
         )
     }

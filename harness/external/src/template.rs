@@ -61,7 +61,9 @@ fn replace<'t>(mut rest: &'t str, mut value: impl FnMut(&'t str, Option<&'t str>
             .strip_prefix('{')
             .and_then(name)
             .and_then(|(name, after)| Some((name, after.strip_prefix('}')?)));
-        let (text, after) = match (escaped, name(after).filter(|_| !before.ends_with('$'))) {
+        // `${name}` is not a placeholder, so that a shell can expand it.
+        let placeholder = if before.ends_with('$') { None } else { name(after) };
+        let (text, after) = match (escaped, placeholder) {
             (Some((name, after)), _) => (format!("{{{name}}}"), after),
             (None, Some((name, after))) => match name.split_once(':') {
                 Some((name, encoding)) => (value(name, Some(encoding)), after),
@@ -79,8 +81,10 @@ fn replace<'t>(mut rest: &'t str, mut value: impl FnMut(&'t str, Option<&'t str>
 fn name(text: &str) -> Option<(&str, &str)> {
     let (name, rest) =
         text.split_at(text.find(|letter: char| !letter.is_ascii_alphanumeric() && !"_-:".contains(letter))?);
+    if !name.starts_with(|letter: char| letter.is_ascii_alphabetic()) {
+        return None;
+    }
     Some((name, rest.strip_prefix('}')?))
-        .filter(|_| name.starts_with(|letter: char| letter.is_ascii_alphabetic()))
 }
 
 #[cfg(test)]

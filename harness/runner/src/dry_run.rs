@@ -34,7 +34,9 @@ pub fn dry_run(target: &dyn Target, settings: &TestSettings) -> Result<Vec<Secti
     let companion = target.setup().start_companion(&places, Weak::<Local>::new());
     let _companion = companion.map_err(RunError::system("the companion of the nodes cannot be started"))?;
     let has_link_faults = settings.schedule.faults.iter().any(|timed| timed.fault.kind().is_of_links());
-    let of_node = |place: &NodePlace| {
+
+    // Each node gets a section: how it is started at its site, and then the other commands that concern it.
+    let node_section = |place: &NodePlace| {
         let node = place.node;
         let index = place.node.index();
         let commands = target
@@ -59,6 +61,8 @@ pub fn dry_run(target: &dyn Target, settings: &TestSettings) -> Result<Vec<Secti
             lines: lines.into_iter().chain(commands).map(|line| with_names(&line, &places, &site)).collect(),
         }
     };
+
+    // The schedule gets a section with one line for each fault.
     let fault = |timed: &ordalia_nemesis::TimedFault| {
         let [at, lasting] =
             [timed.at_ms, timed.for_ms].map(|ms| span::text(std::time::Duration::from_millis(ms)));
@@ -66,7 +70,9 @@ pub fn dry_run(target: &dyn Target, settings: &TestSettings) -> Result<Vec<Secti
     };
     let faults =
         Section { heading: "faults".to_owned(), lines: settings.schedule.faults.iter().map(fault).collect() };
-    let mut sections = Vec::from_iter(places.iter().map(of_node));
+
+    // The notes and the hazards of the site get sections only if there are any.
+    let mut sections = Vec::from_iter(places.iter().map(node_section));
     let notes = site.notes();
     if !notes.is_empty() {
         sections.push(Section { heading: "before the test".to_owned(), lines: notes });
@@ -161,8 +167,8 @@ fn at_address(plan: &RunningPlan, node: NodeId) -> (String, Vec<String>) {
         |what: &str, words: &[String]| format!("{what}: {}", Command::new(words.iter().map(String::as_str)));
     let stops =
         own.stop_and_start.iter().flat_map(|(stop, start)| [line("stop", stop), line("start", start)]);
-    let cuts = plan.links.iter().filter(|(link, _)| link.to == node).flat_map(|(link, it)| {
-        [("cut", &it.cut), ("heal", &it.heal), ("test", &it.reaches)]
+    let cuts = plan.links.iter().filter(|(link, _)| link.to == node).flat_map(|(link, commands)| {
+        [("cut", &commands.cut), ("heal", &commands.heal), ("test", &commands.reaches)]
             .map(|(what, words)| line(&format!("{what} {link}"), words))
     });
     let clients = "send requests with keys that only this run uses".to_owned();

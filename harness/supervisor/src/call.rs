@@ -223,6 +223,7 @@ pub(crate) enum Length {
 
 impl Call {
     pub(crate) fn new(notification: &Notification) -> Self {
+        // These are the six arguments of the system call, in the order of its manual page.
         let [a, b, c, d, e, f] = notification.arguments;
         let write = |descriptor: u64, offset, length, flags: u64| {
             Self::Write(Write { descriptor: descriptor as i32, offset, length, flags: flags as i32 })
@@ -233,10 +234,12 @@ impl Call {
             libc::SYS_pwrite64 => write(a, Offset::At(d), Length::Bytes(c), 0),
             libc::SYS_writev => write(a, Offset::Current, vectors, 0),
             libc::SYS_pwritev => write(a, Offset::At(d), vectors, 0),
+            // An offset of -1 means the current position of the file.
             libc::SYS_pwritev2 => {
                 write(a, if d == u64::MAX { Offset::Current } else { Offset::At(d) }, vectors, f)
             }
             SENDFILE => write(a, Offset::Current, Length::Bytes(d), 0),
+            // The target is the third argument. The fourth points to its offset, or is null for the current position.
             libc::SYS_splice | libc::SYS_copy_file_range => {
                 write(c, if d == 0 { Offset::Current } else { Offset::StoredAt(d) }, Length::Bytes(e), 0)
             }
@@ -249,6 +252,7 @@ impl Call {
                 Self::Resize { file: FileName::Path { directory: a as i32, address: b }, length: 0 }
             }
             number if Some(number) == OPEN => Self::Resize { file: FileName::path(a), length: 0 },
+            // An anonymous mapping has no file.
             libc::SYS_mmap if d as i32 & libc::MAP_ANONYMOUS != 0 => Self::Other,
             libc::SYS_mmap => {
                 Self::Map { descriptor: e as i32, is_writable: c as i32 & libc::PROT_WRITE != 0 }

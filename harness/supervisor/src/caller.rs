@@ -202,7 +202,10 @@ fn overlap(line: &str, addresses: &Range<u64>) -> Option<(u64, Range<u64>)> {
     let offset = hex(offset)?;
     let from = addresses.start.max(first);
     let to = addresses.end.min(last);
-    (from < to).then(|| Some((inode.parse().ok()?, offset + (from - first)..offset + (to - first))))?
+    if from >= to {
+        return None;
+    }
+    Some((inode.parse().ok()?, offset + (from - first)..offset + (to - first)))
 }
 
 #[cfg(test)]

@@ -138,11 +138,13 @@ fn entries(root: &Path) -> io::Result<Vec<Entry>> {
         for entry in fs::read_dir(root.join(&directory))? {
             let (path, metadata) =
                 entry.and_then(|entry| Ok((directory.join(entry.file_name()), entry.metadata()?)))?;
-            directories.extend(metadata.is_dir().then(|| (path.clone(), Inode::new(&metadata))));
+            if metadata.is_dir() {
+                directories.push((path.clone(), Inode::new(&metadata)));
+            }
             found.push(Entry { path, metadata, parent });
         }
     }
-    found.sort_by(|one, other| one.path.cmp(&other.path));
+    found.sort_by(|left, right| left.path.cmp(&right.path));
     Ok(found)
 }
 

@@ -54,7 +54,9 @@ impl Service<'_> {
                 lock(self.state).interruptions.note_call(Caller(call.thread), call.follows_gap);
                 self.decide(&listener, call, None)?;
             }
-            self.listeners.extend((!events.contains(PollFlags::POLLHUP)).then_some(listener));
+            if !events.contains(PollFlags::POLLHUP) {
+                self.listeners.push(listener);
+            }
         }
         if is_woken {
             self.accept()?;
@@ -90,9 +92,10 @@ impl Service<'_> {
         let mut polled =
             Vec::from_iter(descriptors.map(|descriptor| PollFd::new(descriptor, PollFlags::POLLIN)));
         match poll(&mut polled, timeout) {
-            Ok(_) | Err(Errno::EINTR) => {
-                Ok(polled.iter().map(|one| one.revents().unwrap_or(PollFlags::empty())).collect())
-            }
+            Ok(_) | Err(Errno::EINTR) => Ok(polled
+                .iter()
+                .map(|descriptor| descriptor.revents().unwrap_or(PollFlags::empty()))
+                .collect()),
             Err(errno) => Err(errno.into()),
         }
     }

@@ -40,7 +40,7 @@ pub(crate) struct Job {
 
 impl Job {
     /// The job for which this process was started, if any.
-    pub(crate) fn of_this_process() -> Option<Self> {
+    pub(crate) fn for_this_process() -> Option<Self> {
         let file = directory()?.join(JOB);
         PARENT.get_or_init(parent_id);
         let job =
@@ -87,7 +87,7 @@ pub(crate) struct Launcher {
 
 impl Launcher {
     /// The test harness names the thread of a test after its function. Any other program gets its own arguments again.
-    pub(crate) fn of_this_thread() -> Self {
+    pub(crate) fn for_this_thread() -> Self {
         let arguments = match thread::current().name().filter(|name| *name != "main") {
             Some(test) => {
                 [test, "--exact", "--include-ignored", "--nocapture", "--quiet"].map(Into::into).into()

@@ -20,7 +20,7 @@ pub fn target<S: Service>() -> TargetEntry {
     let engine = Turmoil {
         service: TypeId::of::<S>(),
         turn: AtomicU64::new(0),
-        launcher: Launcher::of_this_thread(),
+        launcher: Launcher::for_this_thread(),
         run: |job, workload, fail| {
             let Job { settings, watch, .. } = job;
             sandbox::run(settings.seed, S::STEP_LIMIT, fail, || {
@@ -131,8 +131,9 @@ impl Simulator for Turmoil {
 
     fn take_over(&self, catalog: &Catalog) -> bool {
         self.turn.store(TURNS.replace(TURNS.get() + 1), Relaxed);
-        let Some(job) = Job::of_this_process() else { return false };
-        if let Some(workload) = catalog.find_workload(&job.workload).ok().filter(|_| job.test == self.test())
+        let Some(job) = Job::for_this_process() else { return false };
+        if let Ok(workload) = catalog.find_workload(&job.workload)
+            && job.test == self.test()
         {
             let make = || (workload.make)(&job.settings.workload());
             Job::finish(&(self.run)(&job, &make, |why| Job::finish(&Err(why))));

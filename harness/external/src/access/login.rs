@@ -24,9 +24,12 @@ impl Deployment {
     ///
     /// Fails if a node refuses them, or if no node replies within `start_timeout`.
     pub async fn log_in(self: &Arc<Self>) -> Result<(), String> {
+        if !self.file.client.has_credentials() {
+            return Ok(());
+        }
         let operations = self.file.operations();
         let kind = HARMLESS.into_iter().find(|kind| operations.iter().any(|known| known == kind));
-        let Some(kind) = kind.filter(|_| self.file.client.has_credentials()) else { return Ok(()) };
+        let Some(kind) = kind else { return Ok(()) };
         let request = Body::new(&json!({"type": kind, "key": "k0", "echo": "hello"}));
         let begun = Instant::now();
         loop {

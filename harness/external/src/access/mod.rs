@@ -71,9 +71,12 @@ impl Access {
         };
         let user = client.user.as_ref().map(|user| member.render(user));
         let password = read("password", &client.password)?;
-        let basic = user.as_ref().zip(password.as_ref()).filter(|_| client.protocol == Protocol::Http).map(
-            |(user, password)| format!("Basic {}", BASE64_STANDARD.encode(format!("{user}:{password}"))),
-        );
+        let basic = match (&user, &password) {
+            (Some(user), Some(password)) if client.protocol == Protocol::Http => {
+                Some(format!("Basic {}", BASE64_STANDARD.encode(format!("{user}:{password}"))))
+            }
+            _ => None,
+        };
         Ok(Self {
             authorization: read("token", &client.token)?.map(|token| format!("Bearer {token}")).or(basic),
             tls: client.tls.as_ref().map(|tls| Tls::load(tls, member)).transpose()?,

@@ -59,18 +59,18 @@ impl Http {
         headers: &Values,
         body: Option<String>,
     ) -> io::Result<Response<Incoming>> {
-        let mut all = Values::from([("host".to_owned(), self.host.clone())]);
-        all.extend(self.authorization.clone().map(|value| ("authorization".to_owned(), value)));
+        let mut all_headers = Values::from([("host".to_owned(), self.host.clone())]);
+        all_headers.extend(self.authorization.clone().map(|value| ("authorization".to_owned(), value)));
         if let Some(body) = &body {
             let is_json = serde_json::from_str::<serde::de::IgnoredAny>(body).is_ok();
-            all.insert(
+            all_headers.insert(
                 "content-type".to_owned(),
                 format!("application/{}", if is_json { "json" } else { "x-www-form-urlencoded" }),
             );
         }
-        all.extend(headers.iter().map(|(name, value)| (name.to_lowercase(), value.clone())));
+        all_headers.extend(headers.iter().map(|(name, value)| (name.to_lowercase(), value.clone())));
         let request =
-            all.iter().fold(Request::builder().method(method).uri(path), |request, (name, value)| {
+            all_headers.iter().fold(Request::builder().method(method).uri(path), |request, (name, value)| {
                 request.header(name, value)
             });
         let request = request

@@ -58,14 +58,19 @@ impl Client for OwnKeys {
     fn call<'a>(&'a mut self, request: &'a Body, within: Duration) -> Async<'a, Reply> {
         Box::pin(async move {
             let mut fields: Map<String, Value> = request.read().unwrap_or_default();
+            let mut renamed = Vec::new();
             // The answers of a log name its keys in other places.
-            let renamed = keys(&mut fields).filter(|_| request.kind() != "send").map(|key| {
-                let sent = own(&self.token, key);
-                (sent.clone(), std::mem::replace(key, sent))
-            });
-            let renamed = Vec::from_iter(renamed);
+            if request.kind() != "send" {
+                for key in keys(&mut fields) {
+                    let sent = own(&self.token, key);
+                    let chosen = std::mem::replace(key, sent.clone());
+                    renamed.push((sent, chosen));
+                }
+            }
             // A node is watched by its name, so only that gets the prefix.
-            if let Some(Value::String(path)) = fields.get_mut("path").filter(|_| request.kind() == "SET") {
+            if request.kind() == "SET"
+                && let Some(Value::String(path)) = fields.get_mut("path")
+            {
                 path.insert_str(path.rfind('/').map_or(0, |slash| slash + 1), &prefix(&self.token));
             }
             let answer = match self.client.call(&Body::new(&fields), within).await {

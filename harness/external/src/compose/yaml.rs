@@ -80,7 +80,9 @@ impl<'t> Reader<'t> {
             _ => return self.wrong("expected a value"),
         };
         // The number of no anchor is 0.
-        self.anchors.extend((anchor > 0).then(|| (anchor, value.clone())));
+        if anchor > 0 {
+            self.anchors.insert(anchor, value.clone());
+        }
         Ok(value)
     }
 
@@ -119,8 +121,8 @@ impl<'t> Reader<'t> {
             self.lines.insert(keys.clone(), self.line);
             let first = self.next()?;
             match (key.as_str(), self.value(first, &keys)?) {
-                ("<<", Value::Array(all)) => merged.extend(all),
-                ("<<", one) => merged.push(one),
+                ("<<", Value::Array(mappings)) => merged.extend(mappings),
+                ("<<", mapping) => merged.push(mapping),
                 (_, value) => _ = own.insert(key, value),
             }
         }

@@ -31,11 +31,15 @@ pub(super) fn all(file: &mut Description, root: &DeTable<'_>) -> Result<(), Mist
     for (key, value) in root {
         gather(&[key.get_ref()], value, &mut entries);
     }
+
+    // Note the placeholders that reach a node through its command, its environment or its files.
     let given = entries
         .iter()
         .filter(|entry| matches!(entry.keys[..], ["node" | "roles", "command" | "env" | "files", ..]));
     file.given_to_nodes =
         given.flat_map(|entry| placeholders(entry.text)).map(|(name, _)| name.to_owned()).collect();
+
+    // Note the texts that are used on the machines of the nodes. The files that they name are uploaded to remote hosts.
     let on_nodes = entries.iter().filter(|entry| match entry.keys[..] {
         ["client" | "requests" | "workload" | "model" | "checkers", ..] => false,
         ["setup"] | ["membership" | "upgrade" | "faults", ..] | ["node" | "roles", "env" | "reset", ..] => {
@@ -45,6 +49,8 @@ pub(super) fn all(file: &mut Description, root: &DeTable<'_>) -> Result<(), Mist
         [] => false,
     });
     file.words_on_nodes = on_nodes.map(|entry| entry.text.to_owned()).collect();
+
+    // Only the first mistake is reported, so the order of the checks decides what the user sees.
     let check = Check { file, entries };
     check.names()?;
     check.elsewhere()?;
@@ -62,6 +68,9 @@ pub(super) fn all(file: &mut Description, root: &DeTable<'_>) -> Result<(), Mist
     check.triggers()?;
     check.reports()?;
     check.roles()?;
+
+    // A system that is already running must have keys of its own for the test. For other systems, the reason is kept
+    // until it is known whether their data outlasts a run.
     match shared {
         Some(mistake) if file.running.is_some() => return Err(mistake),
         shared => file.shares_data = shared.map(|(_, why)| why),
@@ -123,8 +132,8 @@ impl Check<'_> {
                 &["options", name],
                 format!("{name:?} has a meaning already; choose another name"),
             )?;
-            let is_listed =
-                option.values.is_empty() || option.usual().is_some_and(|usual| option.values.contains(usual));
+            let is_listed = option.values.is_empty()
+                || option.usual().is_some_and(|default| option.values.contains(default));
             self.demand(is_listed, &["options", name, "default"], "expected one of its values")?;
         }
         for (name, role) in
@@ -208,6 +217,8 @@ impl Check<'_> {
             &[table],
             "expected a role that takes clients",
         )?;
+
+        // A node must learn its address from a placeholder or a list, unless it needs none or has a fixed port.
         let is_told = ["listen", "port", "client", "client_port", "peer_addr"]
             .iter()
             .any(|name| given_to_nodes.contains(*name));
@@ -219,14 +230,16 @@ impl Check<'_> {
             || self.file.listed_nodes().is_some();
         let why = "the nodes are not told where to listen; use {listen} or {port}, or name their fixed port: port = 8080";
         self.demand(is_told || is_listed || needs_none, &[table, "command"], why)?;
+
+        // Check the files, the probes and the name of each role.
         for role in roles {
-            role.files.keys().try_for_each(|name| {
+            for name in role.files.keys() {
                 self.demand(
                     is_name(name),
                     &[table, "files", name],
                     "expected the name of a file, without a directory",
-                )
-            })?;
+                )?;
+            }
             self.probe(role.ready.as_ref(), &[table, "ready"])?;
             self.probe(role.healthy.as_ref(), &[table, "healthy"])?;
             self.probe(role.leader.as_ref(), &[table, "leader"])?;
@@ -242,6 +255,7 @@ impl Check<'_> {
                 "a role with a leader of its own needs a name; for all nodes, use [leader]",
             )?;
         }
+
         self.demand(
             self.file.node.leader.is_none(),
             &["node", "leader"],
@@ -259,6 +273,8 @@ impl Check<'_> {
             &["upload"],
             "expected paths within the directory of this file",
         )?;
+
+        // The remaining checks apply only to [compose] and [running].
         let Some(count) = self.file.listed_nodes() else { return Ok(()) };
         let (table, what) = if compose.is_some() {
             ("compose", "containers")
@@ -271,6 +287,8 @@ impl Check<'_> {
             "expected [compose] or [running], not both",
         )?;
         self.demand((1..=99).contains(&count), &[table], format!("expected 1 to 99 nodes, found {count}"))?;
+
+        // Reject each key that has no effect on nodes that are placed in this way.
         for Entry { keys, .. } in &self.entries {
             let has_meaning = match keys[..] {
                 [
@@ -286,11 +304,13 @@ impl Check<'_> {
             };
             self.demand(has_meaning, keys, format!("{} has no meaning for {what}", keys.join(".")))?;
         }
+
+        // Each node of [compose] needs a port for the clients, and a service of its own.
         let Some(services) = compose.as_ref().map(|compose| &compose.nodes) else { return Ok(()) };
         let has_ports = port.is_some() || services.iter().all(|service| service.port.is_some());
         self.demand(has_ports, &[table], "expected the `port` of the clients, inside of the containers")?;
         self.demand(
-            BTreeSet::from_iter(services.iter().map(|it| &it.name)).len() == count,
+            BTreeSet::from_iter(services.iter().map(|service| &service.name)).len() == count,
             &[table],
             "a service is listed twice",
         )
@@ -313,7 +333,9 @@ impl Check<'_> {
     fn own_keys(&self) -> Result<(), Mistake> {
         let Description { requests, roles, client, .. } = self.file;
         let is_reset = roles.iter().any(|role| role.reset.is_some());
-        for (kind, fields, _) in RequestSpec::TYPES.iter().filter(|it| requests.contains_key(it.0)) {
+        for (kind, fields, _) in
+            RequestSpec::TYPES.iter().filter(|request_type| requests.contains_key(request_type.0))
+        {
             // The read of a set or a counter has no key.
             let name = match *kind {
                 "add" | "read"
@@ -325,8 +347,8 @@ impl Check<'_> {
                 _ if fields.contains(&"key") => "key",
                 _ => continue,
             };
-            let texts = self.entries.iter().filter(|it| it.keys.starts_with(&["requests", kind]));
-            let is_used = texts.flat_map(|it| placeholders(it.text)).any(|(found, _)| found == name);
+            let texts = self.entries.iter().filter(|entry| entry.keys.starts_with(&["requests", kind]));
+            let is_used = texts.flat_map(|entry| placeholders(entry.text)).any(|(found, _)| found == name);
             let why = format!(
                 "expected {{{name}}} in the request {kind}; without it a run would use data that is not its own"
             );
@@ -460,6 +482,8 @@ impl Check<'_> {
             &["client"],
             "expected at least one request, such as `read`, in the table `requests` beside `client`",
         )?;
+
+        // Reject each key that the chosen protocol would ignore.
         for Entry { keys, .. } in &self.entries {
             let fits = match keys[..] {
                 ["client", "command"] => protocol == Protocol::Exec,

@@ -177,18 +177,18 @@ impl OptionSpec {
 }
 
 impl Role {
-    fn inherit(self, all: &Role) -> Self {
-        let all = all.clone();
+    fn inherit(self, common: &Role) -> Self {
+        let common = common.clone();
         Self {
-            command: self.command.or(all.command),
-            reset: self.reset.or(all.reset),
-            env: all.env.into_iter().chain(self.env).collect(),
-            files: all.files.into_iter().chain(self.files).collect(),
-            working_directory: self.working_directory.or(all.working_directory),
-            data: self.data.or(all.data),
-            log: self.log.or(all.log),
-            ready: self.ready.or(all.ready),
-            healthy: self.healthy.or(all.healthy),
+            command: self.command.or(common.command),
+            reset: self.reset.or(common.reset),
+            env: common.env.into_iter().chain(self.env).collect(),
+            files: common.files.into_iter().chain(self.files).collect(),
+            working_directory: self.working_directory.or(common.working_directory),
+            data: self.data.or(common.data),
+            log: self.log.or(common.log),
+            ready: self.ready.or(common.ready),
+            healthy: self.healthy.or(common.healthy),
             ..self
         }
     }
@@ -253,17 +253,21 @@ impl Description {
     pub fn reported(&self) -> Vec<Reported> {
         let of_leader =
             |has: fn(&Probe) -> bool| self.roles.iter().filter_map(|role| self.leader_probe(role)).any(has);
-        let all = [
+        let parts = [
             (Reported::Term, of_leader(|probe| probe.term.is_some())),
             (Reported::CommitIndex, of_leader(|probe| probe.commit_index.is_some())),
             (Reported::State, self.state.is_some()),
         ];
-        all.into_iter().filter_map(|(part, is_reported)| is_reported.then_some(part)).collect()
+        parts.into_iter().filter_map(|(part, is_reported)| is_reported.then_some(part)).collect()
     }
 
     /// The number of nodes, if the description lists them.
     pub fn listed_nodes(&self) -> Option<usize> {
-        self.compose.as_ref().map(|it| it.nodes.len()).or(self.running.as_ref().map(|it| it.addresses.len()))
+        match (&self.compose, &self.running) {
+            (Some(compose), _) => Some(compose.nodes.len()),
+            (None, Some(running)) => Some(running.addresses.len()),
+            (None, None) => None,
+        }
     }
 
     /// The nodes of all roles that have a `count`, and whether another role takes the rest.
@@ -275,9 +279,9 @@ impl Description {
     /// Each role with its nodes.
     pub fn cast(&self, nodes: u16) -> Vec<(&Role, Vec<NodeId>)> {
         let rest = nodes.saturating_sub(self.counted().0);
-        let mut all = NodeId::all(nodes).into_iter();
+        let mut unassigned = NodeId::all(nodes).into_iter();
         let count = |role: &Role| usize::from(role.count.map_or(rest, NonZeroU16::get));
-        self.roles.iter().map(|role| (role, all.by_ref().take(count(role)).collect())).collect()
+        self.roles.iter().map(|role| (role, unassigned.by_ref().take(count(role)).collect())).collect()
     }
 
     /// Whether the nodes are given an address for peers, and another one for clients.
@@ -315,7 +319,7 @@ impl Description {
                 .chain([Programs::REQUEST.to_owned()])
                 .collect();
         }
-        let usual: &[&str] = match self.client.protocol {
+        let default_operations: &[&str] = match self.client.protocol {
             Protocol::Http | Protocol::Redis => return self.requests.keys().cloned().collect(),
             Protocol::Postgres | Protocol::Mysql => &["txn", "read", "write"],
             Protocol::Etcd => &[
@@ -340,6 +344,6 @@ impl Description {
         self.client
             .operations
             .clone()
-            .unwrap_or_else(|| usual.iter().map(|name| (*name).to_owned()).collect())
+            .unwrap_or_else(|| default_operations.iter().map(|name| (*name).to_owned()).collect())
     }
 }

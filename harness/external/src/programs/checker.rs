@@ -44,11 +44,11 @@ impl OwnChecker {
                 Answer::CheckOk { observed, findings } => Some((observed, findings)),
                 _ => None,
             })?;
-        let findings = reported.iter().map(|one| finding(one, history)).collect::<Result<Vec<_>, _>>();
+        let findings = reported.iter().map(|report| finding(report, history)).collect::<Result<Vec<_>, _>>();
         let mut judgement = Judgement::new(Verdict::Valid);
         for finding in first_of_each_kind(findings.map_err(|why| channel.fail(&why))?) {
-            judgement
-                .add(Finding { rule: rule.clone().filter(|_| finding.valid == Verdict::Invalid), ..finding });
+            let rule = if finding.valid == Verdict::Invalid { rule.clone() } else { None };
+            judgement.add(Finding { rule, ..finding });
         }
         if observed == 0 && judgement.valid == Verdict::Valid {
             judgement.unknown(
@@ -70,8 +70,9 @@ fn finding(reported: &Reported, history: &[Operation]) -> Result<Finding, String
     let text = Message::from(reported.text.trim_end_matches('.'));
     let message = match cited.split_last() {
         Some((last, others)) => {
-            let all = others.iter().map(|one| wording::describe(one)).chain([wording::wrong(last)]);
-            message!("{}{}: see {}", wording::of_key(last.key.as_ref()), text, wording::listed(all))
+            let descriptions =
+                others.iter().map(|operation| wording::describe(operation)).chain([wording::wrong(last)]);
+            message!("{}{}: see {}", wording::of_key(last.key.as_ref()), text, wording::listed(descriptions))
         }
         None => text,
     };
@@ -83,11 +84,11 @@ fn finding(reported: &Reported, history: &[Operation]) -> Result<Finding, String
 }
 
 /// The first findings of each kind, violations before the others. The last one of a kind counts those that are left out.
-fn first_of_each_kind(mut all: Vec<Finding>) -> Vec<Finding> {
-    all.sort_by_key(|finding| Reverse(finding.valid));
+fn first_of_each_kind(mut findings: Vec<Finding>) -> Vec<Finding> {
+    findings.sort_by_key(|finding| Reverse(finding.valid));
     let mut kept = Vec::<Finding>::new();
     let mut kinds = BTreeMap::<(Verdict, String), Vec<usize>>::new();
-    for finding in all {
+    for finding in findings {
         let positions = kinds.entry((finding.valid, finding.kind.clone())).or_default();
         if let Some(last) = positions.get(DESCRIBED - 1) {
             kept[*last].omitted += 1;

@@ -309,7 +309,7 @@ fn result_of(operation: &Operation) -> &Value {
 }
 
 fn completed_ns(operation: &Operation) -> Option<u64> {
-    operation.completed_ns.filter(|_| operation.outcome != Outcome::Info)
+    if operation.outcome == Outcome::Info { None } else { operation.completed_ns }
 }
 
 impl ModelOperation {
@@ -318,7 +318,7 @@ impl ModelOperation {
             key: needs.contains(&Field::Key).then(|| operation.key.clone().unwrap_or_default()),
             process: needs.contains(&Field::Process).then_some(operation.process),
             invoked_ns: needs.contains(&Field::Time).then_some(operation.invoked_ns),
-            completed_ns: completed_ns(operation).filter(|_| needs.contains(&Field::Time)),
+            completed_ns: if needs.contains(&Field::Time) { completed_ns(operation) } else { None },
         };
         Self {
             f: operation.f.to_string(),

@@ -62,7 +62,10 @@ impl OwnWorkload {
     /// has destroyed is noticed. That needs a model, because a checker may rely on the operations that the workload has chosen.
     fn final_operations(&self, source: &Source) -> Result<Vec<Op>, String> {
         let own = source.ask_for_final_operations()?;
-        let Some(model) = self.programs.model.as_ref().filter(|_| own.is_empty()) else { return Ok(own) };
+        if !own.is_empty() {
+            return Ok(own);
+        }
+        let Some(model) = &self.programs.model else { return Ok(own) };
         let (_, ready) = Channel::start("model", model)?;
         Ok(lock(&source.used).revisits(&ready.reads))
     }

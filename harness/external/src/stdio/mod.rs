@@ -97,12 +97,12 @@ impl Hub {
 
     /// The violation of `--availability`.
     pub fn unavailability(&self) -> Option<Finding> {
-        let (served, all) = lock(&self.switch).calls.served();
+        let (served, total) = lock(&self.switch).calls.served();
         let required = self.settings.availability;
         let reason =
-            format!("{served} of {all} requests were served; expected at least {} %", required * 100.0);
+            format!("{served} of {total} requests were served; expected at least {} %", required * 100.0);
         let finding = Finding::violation(ordalia_judge::REQUIRED_AVAILABILITY, "unavailable", reason);
-        ((served as f64) < required * all as f64).then_some(finding)
+        ((served as f64) < required * total as f64).then_some(finding)
     }
 
     pub fn traffic(&self) -> Traffic {

@@ -22,14 +22,14 @@ impl Settings {
     /// From the options of a file. Those that it does not have are as in Maelstrom.
     pub fn new(options: &Values) -> Result<Self, String> {
         let text = |name: &str| options.get(name).map_or("none", String::as_str);
-        let number = |name: &str, most: f64| match text(name) {
+        let number = |name: &str, max: f64| match text(name) {
             "none" => Ok(0.0),
-            "total" => Ok(most),
+            "total" => Ok(max),
             text => text
                 .parse()
                 .ok()
-                .filter(|number| (0.0..=most).contains(number))
-                .ok_or_else(|| format!("--{name}: expected 0 to {most}, found {text:?}")),
+                .filter(|number| (0.0..=max).contains(number))
+                .ok_or_else(|| format!("--{name}: expected 0 to {max}, found {text:?}")),
         };
         Ok(Self {
             mean_latency: Duration::from_secs_f64(number("latency", 60_000.0)? / 1e3),
@@ -56,13 +56,13 @@ impl Settings {
 
     /// The neighbours of each node, by the names that programs know.
     pub(super) fn topology(&self, nodes: usize) -> Value {
-        let near = |one: usize| {
+        let near = |node: usize| {
             (0..nodes).filter(move |other| {
-                one != *other && (self.are_near)(one.min(*other), one.max(*other), nodes)
+                node != *other && (self.are_near)(node.min(*other), node.max(*other), nodes)
             })
         };
         (0..nodes)
-            .map(|one| (format!("n{one}"), near(one).map(|other| format!("n{other}")).collect::<Value>()))
+            .map(|node| (format!("n{node}"), near(node).map(|other| format!("n{other}")).collect::<Value>()))
             .collect()
     }
 }

@@ -186,8 +186,9 @@ impl Switch {
     fn spread_topology(&mut self) {
         for node in NodeId::all(self.slots.len() as u16) {
             let slot = &self.slots[node.index()];
-            if let Some(topology) =
-                self.topology.as_ref().filter(|_| slot.is_ready && !slot.has_topology).cloned()
+            if slot.is_ready
+                && !slot.has_topology
+                && let Some(topology) = self.topology.clone()
             {
                 self.request(OWN_CLIENT, node, &topology);
             }

@@ -115,8 +115,8 @@ impl CustomFaults for External {
 /// Whether a text has a part that is not within a longer word or number. So `n1` is not in `n10`.
 fn has_word(text: &str, word: &str) -> bool {
     text.match_indices(word).any(|(at, _)| {
-        let is_joined = |one: Option<char>, other: Option<char>| {
-            one.zip(other).is_some_and(|(a, b)| a.is_alphanumeric() && b.is_alphanumeric())
+        let is_joined = |left: Option<char>, right: Option<char>| {
+            left.zip(right).is_some_and(|(a, b)| a.is_alphanumeric() && b.is_alphanumeric())
         };
         !is_joined(text[..at].chars().next_back(), word.chars().next())
             && !is_joined(word.chars().next_back(), text[at + word.len()..].chars().next())

@@ -20,7 +20,9 @@ pub(super) fn kinds(file: &Description, transport: Option<Transport>) -> Vec<Fau
         Some(Transport::Packets) => &[Injector::PacketFilter, Injector::PacketQueue],
     });
     injectors.extend(file.membership.as_ref().map(|_| Injector::Administrator));
-    injectors.extend((!file.faults.custom.is_empty()).then_some(Injector::Commands));
+    if !file.faults.custom.is_empty() {
+        injectors.push(Injector::Commands);
+    }
     let is_allowed = |kind: &FaultKind| {
         let has_table = matches!(kind, FaultKind::Custom | FaultKind::Membership)
             || *kind == FaultKind::Upgrade && file.upgrade.is_some();

@@ -93,7 +93,7 @@ impl External {
             .map(|level| level.parse::<Level>())
             .transpose()?
             .map(|level| (LEVEL.name.to_owned(), level.to_string()));
-        let site = site::of(&file, &common, plan)?;
+        let site = site::from_description(&file, &common, plan)?;
         let has_restart_policy = matches!(&site, Site::Containers(project) if project.restarts_nodes());
         let has_watchdog = file.watchdog.unwrap_or(has_restart_policy);
         let (transport, note) = match network::choose(&file, &site, NETWORK.text(given))? {
@@ -150,22 +150,25 @@ impl External {
         self.deployment.get().expect("the runner starts the companion before the nodes")
     }
 
-    /// The command of a node with the version in its place. One that has joined gets the arguments for that.
+    /// The command that starts a node in the version that `place` names. A node that has joined the cluster also gets the
+    /// `arguments` of `[membership]`.
     fn command(&self, member: &Member, place: &NodePlace) -> Option<Words> {
         let mut command = member.role.command.clone()?;
-        let upgrade = self.file.upgrade.as_ref().filter(|_| place.version == Version::New);
-        if let Some(upgrade) =
-            upgrade.filter(|it| it.role.as_ref().is_none_or(|role| *role == member.role.name))
+        if place.version == Version::New
+            && let Some(upgrade) = &self.file.upgrade
+            && upgrade.role.as_ref().is_none_or(|role| *role == member.role.name)
         {
             command = upgrade.command.clone().unwrap_or(command);
             for (old, new) in command.0.iter_mut().zip(&upgrade.program) {
                 old.clone_from(new);
             }
         }
-        let membership = self.file.membership.as_ref().filter(|_| place.joined.is_some());
-        command
-            .0
-            .extend(membership.and_then(|it| it.arguments.clone()).into_iter().flat_map(|words| words.0));
+        if place.joined.is_some()
+            && let Some(membership) = &self.file.membership
+            && let Some(arguments) = &membership.arguments
+        {
+            command.0.extend_from_slice(&arguments.0);
+        }
         Some(command)
     }
 }
@@ -226,21 +229,24 @@ impl Setup for External {
         let file = &self.file;
         let via = deployment.members.keys().copied().find(|other| *other != node).unwrap_or(node);
         let member = deployment.with_peer(node, via);
-        let mut all = vec![("reset".to_owned(), member.role.reset.as_ref())];
-        all.push(("setup".to_owned(), file.setup.as_ref().filter(|_| node.index() == 0)));
+        let mut commands = vec![("reset".to_owned(), member.role.reset.as_ref())];
+        if node.index() == 0 {
+            commands.push(("setup".to_owned(), file.setup.as_ref()));
+        }
         if let Some(membership) = &file.membership {
-            all.extend([
+            commands.extend([
                 ("to leave".to_owned(), Some(&membership.remove)),
                 ("to join".to_owned(), membership.add.as_ref()),
             ]);
         }
         for (name, fault) in &file.faults.custom {
-            all.extend([
+            commands.extend([
                 (format!("to start {name}"), Some(&fault.start)),
                 (format!("to stop {name}"), fault.stop.as_ref()),
             ]);
         }
-        all.into_iter()
+        commands
+            .into_iter()
             .filter_map(|(what, command)| Some((what, deployment.launch(&member, command?))))
             .collect()
     }
@@ -329,10 +335,11 @@ impl Probes for External {
     fn state(&self, node: NodeId) -> Async<'_, Option<Result<StateHash, String>>> {
         Box::pin(async move {
             let member = &self.deployment().members[&node];
-            Some(
-                self.state_of(member, self.file.state.as_ref().filter(|_| member.role.takes_clients())?)
-                    .await,
-            )
+            if !member.role.takes_clients() {
+                return None;
+            }
+            let state = self.file.state.as_ref()?;
+            Some(self.state_of(member, state).await)
         })
     }
 
@@ -420,8 +427,11 @@ impl Target for External {
         let member = joining.as_ref().unwrap_or(member);
         let launch = self.command(member, place).map(|command| self.deployment().launch(member, &command));
         let mut launch = launch.unwrap_or_default();
-        let membership = self.file.membership.as_ref().filter(|_| joining.is_some());
-        launch.env.extend(membership.into_iter().flat_map(|membership| member.render_all(&membership.env)));
+        if joining.is_some()
+            && let Some(membership) = &self.file.membership
+        {
+            launch.env.extend(member.render_all(&membership.env));
+        }
         LaunchSpec {
             data_directory: member.path("{data}"),
             log_file: member.path("{log}"),

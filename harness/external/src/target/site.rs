@@ -22,8 +22,8 @@ pub(crate) const ENGINE: OptionInfo = OptionInfo::one_of(
     "what runs the containers; auto is Docker if it answers",
 );
 
-/// The site of a description in a plan. `common` has its options and `{directory}`.
-pub(super) fn of(file: &Description, common: &Values, plan: &TestPlan) -> Result<Site, String> {
+/// Decides where the nodes of a description run under this plan. `common` has the values of the options and `{directory}`.
+pub(super) fn from_description(file: &Description, common: &Values, plan: &TestPlan) -> Result<Site, String> {
     match (&file.compose, &file.running, plan.hosts.is_empty()) {
         (None, None, true) => Ok(Site::Here),
         (Some(compose), _, true) => {
@@ -74,9 +74,10 @@ pub(super) fn uploads(file: &Description, common: &Values) -> Vec<Upload> {
     let words = Vec::from_iter(file.words_on_nodes.iter().map(|word| render(word, common)));
     let pieces = words.iter().flat_map(|word| word.split([' ', '\n', '=', '\'', '"']).chain([word.as_str()]));
     let named = pieces.filter_map(within).filter(|name| directory.join(name).is_file());
-    let all = BTreeSet::from_iter(listed.chain(named));
-    let is_top = |name: &&PathBuf| !name.ancestors().skip(1).any(|above| all.contains(above));
-    all.iter()
+    let paths = BTreeSet::from_iter(listed.chain(named));
+    let is_top = |name: &&PathBuf| !name.ancestors().skip(1).any(|above| paths.contains(above));
+    paths
+        .iter()
         .filter(is_top)
         .map(|name| Upload { name: name.clone(), source: directory.join(name) })
         .collect()
@@ -92,7 +93,7 @@ fn containers(
     let nodes = compose
         .nodes
         .iter()
-        .map(|it| NodeService { service: it.name.clone(), port: it.port.or(file.port).map(u16::from) });
+        .map(|node| NodeService { service: node.name.clone(), port: node.port.or(file.port).map(u16::from) });
     let engine = match engine {
         "docker" => EngineChoice::Docker,
         "podman" => EngineChoice::Podman,
@@ -108,10 +109,12 @@ fn containers(
     let document = crate::compose::resolve(&settings)?;
     let wrong = |why| format!("{}: {why}", path.display());
     let project = Project::new(settings, &document).map_err(wrong)?;
-    match file.shares_data.as_ref().filter(|_| project.keeps_data) {
-        Some(why) => Err(wrong(format!("a writable mount may have data from before the run, so {why}"))),
-        None => Ok(project),
+    if project.keeps_data
+        && let Some(why) = &file.shares_data
+    {
+        return Err(wrong(format!("a writable mount may have data from before the run, so {why}")));
     }
+    Ok(project)
 }
 
 fn already_running(

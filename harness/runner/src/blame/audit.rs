@@ -72,17 +72,18 @@ impl<'a> Audit<'a> {
     /// Ends the run if any error of the load is still suspect.
     pub(crate) fn end_load(&mut self) {
         self.is_load_over = true;
-        let suspect = self.suspects.iter().find(|one| self.doubt(one).is_some());
-        if let Some(one) = suspect {
-            self.abort(one);
+        let suspect = self.suspects.iter().find(|suspect| self.doubt(suspect).is_some());
+        if let Some(suspect) = suspect {
+            self.abort(suspect);
         }
     }
 
     /// Ends the run if a kind of request has never worked. Lesser doubts are left to the verdict.
     pub(crate) fn end_final_phase(&self) {
-        let never_worked = self.suspects.iter().find(|one| self.doubt(one) == Some(Doubt::NeverFitted));
-        if let Some(one) = never_worked {
-            self.abort(one);
+        let never_worked =
+            self.suspects.iter().find(|suspect| self.doubt(suspect) == Some(Doubt::NeverFitted));
+        if let Some(suspect) = never_worked {
+            self.abort(suspect);
         }
     }
 
@@ -95,7 +96,7 @@ impl<'a> Audit<'a> {
         }
         let mut suspects = std::mem::take(&mut self.suspects);
         suspects.push(suspect);
-        suspects.retain(|one| self.doubt(one).is_some());
+        suspects.retain(|suspect| self.doubt(suspect).is_some());
         // Some systems deny requests until they have elected a leader.
         let is_hopeless = suspects.len() >= MAX_SUSPECTS && error.kind != ACCESS_DENIED;
         if is_hopeless

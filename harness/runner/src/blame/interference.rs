@@ -8,16 +8,16 @@ use crate::world::World;
 impl World<'_> {
     /// What has happened to each such node, by its name.
     pub(crate) async fn interference(&self) -> BTreeMap<String, String> {
-        let mut all = BTreeMap::new();
+        let mut reasons = BTreeMap::new();
         if !self.is_supervised {
-            return all;
+            return reasons;
         }
         for &node in &self.nodes {
             // A machine that cannot be reached ends the run without a verdict anyway.
             if let Ok(Report::Interference(why)) = self.placement.order(node, Order::AskInterference).await {
-                all.insert(node.to_string(), why);
+                reasons.insert(node.to_string(), why);
             }
         }
-        all
+        reasons
     }
 }

@@ -61,8 +61,8 @@ impl HostFaults {
         change: impl Fn(&mut BTreeMap<u64, HostFault>),
     ) -> Result<(), Outcome> {
         let write = |node| {
-            let mut all = lock(&self.0);
-            let faults = all.entry(node).or_default();
+            let mut faults_by_node = lock(&self.0);
+            let faults = faults_by_node.entry(node).or_default();
             change(faults);
             Order::Write(file(world, node), json!(faults).to_string())
         };

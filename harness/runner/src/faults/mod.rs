@@ -105,8 +105,10 @@ async fn check_data(world: &World<'_>) -> Result<(), RunError> {
     }
     for &node in &world.nodes {
         let others = here.iter().filter(|(other, _)| *other != node).map(|(_, data)| data.clone());
-        let of_target =
-            world.place(node).uploads().map_or_else(|| world.info.data.foreign.clone(), |it| vec![it]);
+        let of_target = world
+            .place(node)
+            .uploads()
+            .map_or_else(|| world.info.data.foreign.clone(), |directory| vec![directory]);
         let of_run = world.directories[&node].ancestors().map(Path::to_owned);
         check(node, of_target.into_iter().chain(of_run).chain(others).collect()).await?;
     }

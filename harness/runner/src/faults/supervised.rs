@@ -100,7 +100,8 @@ pub(super) async fn begin(
 /// The nodes of which a disturbance has changed a call so far.
 pub(super) async fn hit(world: &World<'_>, fault: u64, nodes: &[NodeId]) -> Vec<NodeId> {
     let reports = join_all(nodes.iter().map(|node| order(world, *node, Order::Observe(fault)))).await;
-    let is_hit = |report: &Result<Report, Outcome>| matches!(report, Ok(Report::Effect(it)) if it.calls > 0);
+    let is_hit =
+        |report: &Result<Report, Outcome>| matches!(report, Ok(Report::Effect(effect)) if effect.calls > 0);
     nodes.iter().zip(reports).filter(|(_, report)| is_hit(report)).map(|(node, _)| *node).collect()
 }
 

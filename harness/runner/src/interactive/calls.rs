@@ -43,10 +43,16 @@ impl Calls<'_> {
             let supported = info.supports.join(", ");
             return Err(Impossible(format!("{name} has no request {kind}; it has: {supported}")));
         }
-        let address = addresses.get(&node).filter(|_| for_clients.contains(&node)).ok_or_else(|| {
-            let serving: Vec<String> = for_clients.iter().map(NodeId::to_string).collect();
-            Impossible(format!("{node} serves no clients; ask one of {}", serving.join(", ")))
-        })?;
+        let address = match addresses.get(&node) {
+            Some(address) if for_clients.contains(&node) => address,
+            _ => {
+                let serving: Vec<String> = for_clients.iter().map(NodeId::to_string).collect();
+                return Err(Impossible(format!(
+                    "{node} serves no clients; ask one of {}",
+                    serving.join(", ")
+                )));
+            }
+        };
         let process =
             (0..u64::MAX).find(|process| self.busy.borrow_mut().insert(*process)).unwrap_or_default();
         let record = |Completion { kind, value, error }, node: NodeId| {

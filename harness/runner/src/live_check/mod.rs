@@ -51,7 +51,8 @@ pub(crate) fn start(
     budget: Budget,
     is_thorough: bool,
 ) -> io::Result<Option<watch::Receiver<LiveCheck>>> {
-    checkers.retain(|one| is_live(one.as_ref()) && (is_thorough || one.online(&budget).is_some()));
+    checkers
+        .retain(|checker| is_live(checker.as_ref()) && (is_thorough || checker.online(&budget).is_some()));
     if checkers.is_empty() {
         return Ok(None);
     }
@@ -99,14 +100,14 @@ fn feed(followers: &mut [Follower<'_>], tail: &mut Tail, pairing: &mut Pairing) 
     while begun.elapsed() < PERIOD {
         let Some((event, _)) = tail.next_event()? else { return Ok(true) };
         match pairing.push(&event).map_err(io::Error::other)? {
-            Paired::Invoked(_, one) if one.is_client() => {
-                for each in followers.iter_mut() {
-                    each.invoked(one);
+            Paired::Invoked(_, operation) if operation.is_client() => {
+                for follower in followers.iter_mut() {
+                    follower.invoked(operation);
                 }
             }
-            Paired::Completed(_, one) if one.is_client() => {
-                for each in followers.iter_mut() {
-                    each.completed(&one);
+            Paired::Completed(_, operation) if operation.is_client() => {
+                for follower in followers.iter_mut() {
+                    follower.completed(&operation);
                 }
             }
             _ => {}

@@ -91,26 +91,32 @@ async fn serve(
     while let Some(mut job) = jobs.recv().await {
         let Some(client) = clients.get_mut(&job.node) else { return };
         let sent = Instant::now();
+
+        // A cut between the client and the node can drop the request, or later the reply. The client cannot tell which, and
+        // waits for its whole timeout in both cases.
         let reply = if network.client_drops(job.node) {
             None
         } else {
             Some(client.call(&job.request, timeout).await)
         };
-        let reply = match reply.filter(|_| !network.client_drops(job.node)) {
-            Some(reply) => reply,
-            None => {
+        let reply = match reply {
+            Some(reply) if !network.client_drops(job.node) => reply,
+            _ => {
                 sleep_until(sent + timeout).await;
                 Reply::Lost(OpError::with_text("timeout", "the client is cut off"))
             }
         };
+
         if reply.is_answered() {
             // A redirect is an answer of the first node too.
-            let last = client.redirected_to();
-            for node in [job.node].into_iter().chain(last) {
+            let redirected_to = client.redirected_to();
+            stopped.note_answer(job.node, &job.request, sent.into_std());
+            if let Some(node) = redirected_to {
                 stopped.note_answer(node, &job.request, sent.into_std());
+                job.node = node;
             }
-            job.node = last.unwrap_or(job.node);
         }
+
         if report.send(Done { thread, job, reply }).is_err() {
             return;
         }

@@ -15,7 +15,10 @@ pub(crate) struct Counts {
 impl Counts {
     pub(crate) fn count(&mut self, kind: EventType, took_ns: u64) {
         match kind {
-            EventType::Ok => (self.ok, self.slowest_ns) = (self.ok + 1, self.slowest_ns.max(took_ns)),
+            EventType::Ok => {
+                self.ok += 1;
+                self.slowest_ns = self.slowest_ns.max(took_ns);
+            }
             EventType::Fail => self.fail += 1,
             EventType::Info => self.info += 1,
             EventType::Invoke => {}

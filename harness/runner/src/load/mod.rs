@@ -40,6 +40,14 @@ pub(crate) struct Load<'a> {
     pub(crate) aimed: u64,
 }
 
+/// What a phase does after all due operations are invoked.
+enum Next {
+    /// Waits for a completion, but not beyond this time if there is one.
+    Wait { until: Option<Instant> },
+    /// The phase is over, and no operation is open.
+    Finished,
+}
+
 impl Load<'_> {
     /// Runs the operations that the interpreter has begun, until they are finished, the time limit is over or `stop` becomes true.
     /// Then waits for the operations in progress, which end at their timeout at the latest.
@@ -54,10 +62,13 @@ impl Load<'_> {
                 ending = true;
                 self.interpreter.finish();
             }
-            let Some(until) = self.invoke_all()? else { return Ok(()) };
+            let Next::Wait { until } = self.invoke_all()? else { return Ok(()) };
+
+            // Once the phase is ending, nothing more is invoked, so only completions are awaited.
+            let wake_at = until.map_or(end, |until| until.min(end));
             tokio::select! {
                 done = self.clients.done() => self.complete_all(done)?,
-                () = sleep_until(until.map_or(end, |until| until.min(end))), if !ending => {}
+                () = sleep_until(wake_at), if !ending => {}
                 // If the sender is dropped, this branch is disabled.
                 Ok(_) = stop.wait_for(|stop| *stop), if !ending => ending = true,
             }
@@ -65,32 +76,40 @@ impl Load<'_> {
     }
 
     /// Invokes all operations that are due, and flushes the history before any wait. So a killed controller loses no
-    /// recorded operation. Returns when to poll again, or `None` if the phase is over.
-    fn invoke_all(&mut self) -> io::Result<Option<Option<Instant>>> {
+    /// recorded operation.
+    fn invoke_all(&mut self) -> io::Result<Next> {
         loop {
             match self.interpreter.poll(self.recorder.now_ns()) {
                 Poll::Invoke(invocation) => self.invoke(*invocation)?,
                 Poll::Wait { until } => {
                     self.recorder.flush()?;
-                    return Ok(Some(until.map(|ns| self.instant(ns))));
+                    return Ok(Next::Wait { until: until.map(|ns| self.instant(ns)) });
                 }
                 Poll::Finished => {
                     self.recorder.flush()?;
-                    return Ok(None);
+                    return Ok(Next::Finished);
                 }
             }
         }
     }
 
+    /// Records an invocation, and hands its request to the client of its thread.
     fn invoke(&mut self, invocation: Invocation) -> io::Result<()> {
         let Invocation { thread, process, op, event, node } = invocation;
-        match node {
-            Some(_) => self.aimed += 1,
-            None => self.invoked += 1,
-        }
-        let node = node.unwrap_or_else(|| {
-            self.routing.node_for(thread, self.recorder.now_ns(), self.workload.keeps_node(&op))
-        });
+
+        // An aimed read comes with its node. For any other operation, the routing chooses the node.
+        let node = match node {
+            Some(node) => {
+                self.aimed += 1;
+                node
+            }
+            None => {
+                self.invoked += 1;
+                self.routing.node_for(thread, self.recorder.now_ns(), self.workload.keeps_node(&op))
+            }
+        };
+
+        // The invocation is recorded before the request is sent, so the operation cannot take effect before its recorded start.
         let invoked_ns = self.recorder.record(Event { node: Some(node.to_string().into()), ..event })?;
         if let Some(aim) = self.interpreter.aimed_reads() {
             aim.note_request(thread, node);
@@ -109,33 +128,36 @@ impl Load<'_> {
         Ok(())
     }
 
+    /// Turns a reply into a completion, counts it, and records it in the history.
     fn complete(&mut self, done: Done) -> io::Result<()> {
         let Done { thread, job, reply } = done;
-        let served = reply.is_answered();
+        let is_answered = reply.is_answered();
         let now = self.recorder.now_ns();
-        if !served {
+        if !is_answered {
             self.routing.failed(thread, now);
         }
+
         let mut completion = self.workload.complete(&job.op, &job.request, reply);
         let latency_ns = now.saturating_sub(job.invoked_ns);
         self.audit.inspect(&job, &mut completion, now);
-        self.timeouts.note(self.world, &job, served, latency_ns);
+        self.timeouts.note(self.world, &job, is_answered, latency_ns);
         self.counts.borrow_mut().count(completion.kind, latency_ns);
         if completion.kind == EventType::Ok {
             self.note_acknowledged(thread, &job.op);
         }
-        match self.interpreter.complete(now, thread, completion) {
-            Some(event) => {
-                self.recorder.record(Event { node: Some(job.node.to_string().into()), ..event }).map(|_| ())
-            }
-            None => Ok(()),
+
+        if let Some(event) = self.interpreter.complete(now, thread, completion) {
+            self.recorder.record(Event { node: Some(job.node.to_string().into()), ..event })?;
         }
+        Ok(())
     }
 
-    /// Tells the aimed reads of an acknowledged operation.
+    /// If the test has aimed reads, tells them how to read back what an acknowledged operation has written.
     fn note_acknowledged(&mut self, thread: Thread, op: &Op) {
-        let is_aimed = self.interpreter.aimed_reads().is_some();
-        let Some(read) = is_aimed.then(|| self.workload.read_back(op)).flatten() else { return };
+        if self.interpreter.aimed_reads().is_none() {
+            return;
+        }
+        let Some(read) = self.workload.read_back(op) else { return };
         let leader = self.leader();
         if let Some(aim) = self.interpreter.aimed_reads() {
             aim.note_write(thread, &read, leader);
@@ -147,6 +169,7 @@ impl Load<'_> {
         lock(&self.view.electing).roles().leader
     }
 
+    /// Converts a time of the history into an instant.
     fn instant(&self, ns: u64) -> Instant {
         Instant::from_std(self.recorder.start()) + Duration::from_nanos(ns)
     }

@@ -83,12 +83,14 @@ impl Local {
 
     /// The way to the supervisor of a node, which is started with its first process.
     fn entrance(&self, node: NodeId, spec: &LaunchSpec) -> Result<Option<Entrance>, SupervisorError> {
-        let mut all = lock(&self.supervisors);
-        if let Some(watched) = spec.watched.filter(|_| !all.contains_key(&node)) {
+        let mut supervisors = lock(&self.supervisors);
+        if let Some(watched) = spec.watched
+            && !supervisors.contains_key(&node)
+        {
             let supervisor = Supervisor::start(&spec.data_directory, watched)?;
-            all.insert(node, Arc::new(Supervised { supervisor, damages: Mutex::default() }));
+            supervisors.insert(node, Arc::new(Supervised { supervisor, damages: Mutex::default() }));
         }
-        Ok(all.get(&node).map(|supervised| supervised.supervisor.entrance()))
+        Ok(supervisors.get(&node).map(|supervised| supervised.supervisor.entrance()))
     }
 
     fn process(&self, node: NodeId) -> Result<Arc<NodeProcess>, PlacementError> {
@@ -212,8 +214,8 @@ impl Placement for Local {
     fn stop_all(&self, grace: Duration) -> Async<'_, Result<Vec<StopEvidence>, PlacementError>> {
         Box::pin(async move {
             let _no_start = self.starting.read().await;
-            let all = self.processes();
-            let ends = join_all(all.iter().map(|process| process.terminate(grace))).await;
+            let processes = self.processes();
+            let ends = join_all(processes.iter().map(|process| process.terminate(grace))).await;
             ends.into_iter().filter(|end| !matches!(end, Err(PlacementError::NotRunning { .. }))).collect()
         })
     }
@@ -260,8 +262,10 @@ impl LaunchSpec {
         let directory = &self.data_directory;
         let no_data = |source| PlacementError::DataDirectory { node, path: directory.clone(), source };
         ensure_writable(directory).map_err(no_data)?;
-        for (name, text) in self.files.iter().filter(|_| incarnation == 1) {
-            fs::write(directory.join(name), text).map_err(no_data)?;
+        if incarnation == 1 {
+            for (name, text) in &self.files {
+                fs::write(directory.join(name), text).map_err(no_data)?;
+            }
         }
         let no_log = |source| PlacementError::Log { node, path: self.log_file.clone(), source };
         let output = log::open(&self.log_file, incarnation).map_err(no_log)?;

@@ -50,8 +50,8 @@ pub(crate) fn tail(path: &Path, lines: usize) -> io::Result<Vec<String>> {
     let text = String::from_utf8_lossy(&bytes);
     // The first line is probably incomplete.
     let whole = text.lines().skip(usize::from(start > 0)).filter(|line| !is_frame(line));
-    let all: Vec<&str> = whole.collect();
-    Ok(all[all.len().saturating_sub(lines)..].iter().map(|line| (*line).to_owned()).collect())
+    let whole_lines: Vec<&str> = whole.collect();
+    Ok(whole_lines[whole_lines.len().saturating_sub(lines)..].iter().map(|line| (*line).to_owned()).collect())
 }
 
 /// Whether a line belongs to a frame of a backtrace, as Rust (`  12: main`, `      at src/main.rs:3:5`) and Java

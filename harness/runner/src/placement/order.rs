@@ -129,7 +129,7 @@ impl Order {
                 for (name, text) in &files {
                     fs::write(data.join(name), text)?;
                 }
-                supervised.inspect(|it| lock(&it.damages).clear());
+                supervised.inspect(|supervised| lock(&supervised.damages).clear());
                 Self::DeclareDurable.obey(supervised)
             }
             (Self::Write(path, text), _) => {
@@ -176,7 +176,9 @@ impl Supervised {
             }
             Order::Repair => {
                 let untried = std::mem::take(&mut *lock(damages));
-                let repair = |all, damaged| supervisor.repair(damaged).map(|is_undone| is_undone && all);
+                let repair = |are_all_undone, damaged| {
+                    supervisor.repair(damaged).map(|is_undone| is_undone && are_all_undone)
+                };
                 return untried.iter().rev().try_fold(true, repair).map(Report::Holds);
             }
             of_files => return of_files.obey(None),

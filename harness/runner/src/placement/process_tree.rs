@@ -45,13 +45,13 @@ impl ProcessTree {
 
     /// Sends SIGCONT to all processes. Children come first, so that no parent sees them stopped.
     pub fn resume(self) {
-        let mut all = Vec::new();
+        let mut parents_first = Vec::new();
         let mut waiting = self.roots();
         while let Some(process) = waiting.pop() {
-            all.push(process);
+            parents_first.push(process);
             waiting.extend(children(process));
         }
-        for process in all.into_iter().rev() {
+        for process in parents_first.into_iter().rev() {
             // A process that has just ended needs no signal.
             let _ = kill(Pid::from_raw(process), Signal::SIGCONT);
         }

@@ -13,6 +13,7 @@ use crate::{RunError, TestSettings};
 pub fn check_test(target: &dyn Target, settings: &TestSettings) -> Result<(), RunError> {
     check_results(settings).map_err(RunError::Settings)?;
     check_sizes(settings).map_err(RunError::Settings)?;
+
     if settings.plan.leaders_in_turn {
         let checked = check_leaders_in_turn(target, settings.schedule.nodes);
         checked.map_err(|why| RunError::Settings(format!("--leaders-in-turn: {why}")))?;
@@ -21,6 +22,7 @@ pub fn check_test(target: &dyn Target, settings: &TestSettings) -> Result<(), Ru
             return Err(RunError::Settings(why.to_owned()));
         }
     }
+
     let info = target.info();
     for fault in &settings.schedule.faults {
         check_fault(&info, fault, settings.plan.direct).map_err(RunError::Settings)?;
@@ -28,7 +30,7 @@ pub fn check_test(target: &dyn Target, settings: &TestSettings) -> Result<(), Ru
     Ok(())
 }
 
-/// Nodes get the paths of their files as text, so these must be UTF-8.
+/// Checks that the path of the results is UTF-8, because nodes get the paths of their files as text.
 fn check_results(settings: &TestSettings) -> Result<(), String> {
     match std::path::absolute(&settings.results) {
         Ok(path) if path.to_str().is_none() => {
@@ -46,6 +48,7 @@ fn check_sizes(settings: &TestSettings) -> Result<(), String> {
         let expected = format!("expected at least one node, and 1 to {} clients", Concurrency::MAX);
         return Err(format!("{expected}, found {nodes} and {clients}"));
     }
+
     let hosts = settings.plan.hosts.len();
     if hosts > 0 && hosts < usize::from(nodes) {
         return Err(format!("--hosts: expected a host for each of the {nodes} nodes, found {hosts}"));

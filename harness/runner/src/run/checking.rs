@@ -14,7 +14,7 @@ pub(super) fn check_fail_fast(
     checkers: &[Box<dyn Checker>],
     settings: &TestSettings,
 ) -> Result<(), RunError> {
-    if !settings.plan.fail_fast || checkers.iter().any(|one| is_live(one.as_ref())) {
+    if !settings.plan.fail_fast || checkers.iter().any(|checker| is_live(checker.as_ref())) {
         return Ok(());
     }
     let workload = settings.plan.workload.as_deref().unwrap_or_default();
@@ -33,8 +33,8 @@ impl Test<'_> {
         }
         let checkers = self.workload.checkers_for(&self.info.target.options);
         if plan.fail_fast {
-            let names =
-                listed(checkers.iter().filter(|one| is_live(one.as_ref())).map(|one| one.name())).text();
+            let live_checkers = checkers.iter().filter(|checker| is_live(checker.as_ref()));
+            let names = listed(live_checkers.map(|checker| checker.name())).text();
             self.observer.note(&format!("the test ends at the first violation of: {names}"));
         }
         let started = live_check::start(checkers, history, plan.budget(), plan.fail_fast);
@@ -43,6 +43,7 @@ impl Test<'_> {
         Ok(())
     }
 
+    /// The latest state of the live check, if one was started.
     pub(super) fn live_check(&self) -> Option<LiveCheck> {
         self.live_check.as_ref().map(|check| check.borrow().clone())
     }
@@ -58,15 +59,16 @@ impl Test<'_> {
         std::future::pending().await
     }
 
+    /// Shows each new note of the live check, until it finds a violation. Returns `None` if no check runs, or if it stops.
     async fn follow_live_check(&self) -> Option<Finding> {
         let mut receiver = self.live_check.clone()?;
-        let mut told = 0;
+        let mut shown_notes = 0;
         while receiver.changed().await.is_ok() {
             let LiveCheck { violation, notes, .. } = receiver.borrow_and_update().clone();
-            for note in &notes[told..] {
+            for note in &notes[shown_notes..] {
                 self.observer.note(note);
             }
-            told = notes.len();
+            shown_notes = notes.len();
             if let Some(violation) = violation {
                 return Some(Finding { concurrency: Some(self.info.concurrency() as u64), ..violation });
             }

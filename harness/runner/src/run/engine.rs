@@ -94,7 +94,7 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
 
         self.has_failed_fast = flow.is_break();
         if self.has_failed_fast {
-            // The history is not closed after a violation.
+            // After a violation the driver does not call `close_history`, which would take the findings.
             self.take_findings();
         }
         Ok(())
@@ -152,7 +152,7 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
         }
         self.test.info.states = states;
         self.test.info.state_error = error;
-        // An interrupt during that wait skips the probe.
+        // If the user has interrupted the wait for the states, the probe is skipped.
         self.note_interrupt();
         Ok(())
     }

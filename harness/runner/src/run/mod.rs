@@ -44,7 +44,7 @@ use crate::{LiveCheck, Recorder, RunError, TestSettings};
 /// How long nodes may take to stop by themselves.
 const STOP_GRACE: Duration = Duration::from_secs(2);
 
-/// One test.
+/// The inputs of one test, and its record as it grows.
 struct Test<'a> {
     target: &'a dyn Target,
     workload: &'a dyn Workload,
@@ -77,12 +77,15 @@ pub async fn run_test(
     observer: &dyn Observer,
     interrupt: watch::Receiver<bool>,
 ) -> Result<RunDirectory, RunError> {
+    // Reject an impossible test before its directory is created.
     check::check_test(target, settings)?;
     let info = describe(target, settings);
     checking::check_fail_fast(&workload.checkers_for(&info.target.options), settings)?;
     workload.prepare().map_err(RunError::Target)?;
-    let test = format!("{}.{}", info.target.name, info.workload);
-    let directory = RunDirectory::create(&settings.results, &test, &time_stamp(), settings.seed())?;
+
+    // Create the directory, and tell the user where the test runs and what it leaves out.
+    let name = format!("{}.{}", info.target.name, info.workload);
+    let directory = RunDirectory::create(&settings.results, &name, &time_stamp(), settings.seed())?;
     observer.directory(directory.root());
     if let Some(placed) = &info.placed {
         observer.note(&placed.to_string());
@@ -90,15 +93,19 @@ pub async fn run_test(
     for note in target.info().site.notes() {
         observer.note(&note);
     }
-    not_drawn(&info, settings).inspect(|note| observer.note(note));
+    if let Some(note) = missing_faults_note(&info, settings) {
+        observer.note(&note);
+    }
     if crate::faults::keeps_names(&settings.schedule, &target.info().data) {
         observer.note(
             "not tested, because the target file turns it off: the loss of unsynced names in directories",
         );
     }
+
+    // Write the record now, so that it exists even if this process is killed during the test.
     directory.write_info(&info)?;
     write_json(&directory.schedule(), &settings.schedule)?;
-    let node_events = NodeEventsInfo::default();
+
     let mut test = Test {
         target,
         workload,
@@ -107,7 +114,7 @@ pub async fn run_test(
         directory,
         info,
         schedule: settings.schedule.clone(),
-        node_events,
+        node_events: NodeEventsInfo::default(),
         interrupt,
         live_check: None,
     };
@@ -115,6 +122,7 @@ pub async fn run_test(
     if let Err(error) = &outcome {
         test.info.ended_early = Some(error.to_string());
     }
+
     // Report the first error: it may have caused the second.
     let written = test.directory.write_info(&test.info);
     let compacted = compact_logs(&test.directory, test.info.nodes);
@@ -136,14 +144,15 @@ impl Test<'_> {
         let url = service.as_ref().map(|server| format!("http://{}", server.address()));
         let mut world = World::new(self.target, self.settings, &self.directory, url.as_deref()).await?;
         let outcome = Box::pin(self.run_in(&mut world, service, &events)).await;
-        // What is left elsewhere changes nothing that was recorded.
+
+        // A failure to clean up does not affect what was recorded, so it is only a note.
         if let Err(error) = world.placement.release().await {
             self.observer.note(&error.to_string());
         }
         outcome
     }
 
-    /// Whether the system was already running, and belongs to somebody else.
+    /// True if the system was already running before the test, so that the test neither starts nor stops it.
     fn is_adopted(&self) -> bool {
         self.info.placed.as_ref().is_some_and(|placed| placed.kind == PlacementKind::Running)
     }
@@ -155,6 +164,7 @@ impl Test<'_> {
         service: Option<Server>,
         events: &ServiceEvents,
     ) -> Result<(), RunError> {
+        // Start the cluster. If its nodes never answer, that is a result of the test and not an error.
         crate::faults::prepare(world, &self.settings.schedule).await?;
         match world.start().await {
             Err(RunError::Unresponsive(logs)) => return self.end_without_load(logs),
@@ -162,6 +172,8 @@ impl Test<'_> {
         }
         crate::faults::check_cluster(world, &self.settings.schedule).await?;
         self.fit_schedule(world).await?;
+
+        // Begin the history. Its start on the monotonic clock is saved, to put the events of the nodes on the same time axis.
         let path = self.directory.history().path().to_owned();
         let recorder = Arc::new(Recorder::create(&path).map_err(recording(&path))?);
         let stalls = StallMeter::start(&recorder);
@@ -169,6 +181,8 @@ impl Test<'_> {
         write_json(&self.directory.node_events_json(), &self.node_events)?;
         events.begin(&recorder);
         self.start_live_check(&path)?;
+
+        // An error of the phases is returned only at the end, so that the nodes are still stopped and the record is completed.
         let outcome = self.run_phases(world, &recorder).await;
         self.info.live_violation = self.live_check.take().and_then(|check| check.borrow().violation.clone());
         self.info.stalls = stalls.finish();
@@ -176,6 +190,8 @@ impl Test<'_> {
         self.info.damaged = world.damaged_nodes();
         self.info.interference = world.interference().await;
         recorder.sync().map_err(recording(&path))?;
+
+        // An exit after which the node is expected to be restarted is recorded apart from the other deaths.
         for death in world.deaths(recorder.start()).await {
             if world.is_restart_expected(&death) {
                 self.info.restarts.push(death);
@@ -189,11 +205,13 @@ impl Test<'_> {
                 many(self.info.restarts.len(), "exit")
             ));
         }
+
         self.observer.phase(if self.is_adopted() {
             "leaving the cluster as it is"
         } else {
             "stopping the cluster"
         });
+        // The history is still open if a violation or an error has ended the phases early.
         if self.node_events.end_ns.is_none() {
             self.end_records(world, &recorder).await?;
         }
@@ -201,6 +219,8 @@ impl Test<'_> {
         world.check_clocks()?;
         drop(service);
         recorder.sync().map_err(recording(&path))?;
+
+        // Collect the events and assertions that the nodes have written.
         merge_node_events(&self.directory, &self.info.deaths)?;
         let (assertions, violated) = read_assertions(&self.directory, self.info.nodes, recorder.now_ns())?;
         self.info.assertions = assertions;
@@ -208,14 +228,15 @@ impl Test<'_> {
         outcome
     }
 
-    /// MatchedAnswers a schedule that assumes a leader to the node that leads.
+    /// If the schedule assumes a leader, adapts it to the node that really leads.
     async fn fit_schedule(&mut self, world: &World<'_>) -> Result<(), RunError> {
         let Some(assumed) = self.schedule.leader else { return Ok(()) };
-        match world.cluster_view().await.roles().leader.filter(|_| world.electing.contains_key(&assumed)) {
-            Some(leader) => self.schedule = self.schedule.led_by(Some(leader)),
-            None => self
-                .observer
-                .note(&format!("the faults take {assumed} for the leader, but no node can take its place")),
+        let leader = world.cluster_view().await.roles().leader;
+        if leader.is_some() && world.electing.contains_key(&assumed) {
+            self.schedule = self.schedule.led_by(leader);
+        } else {
+            self.observer
+                .note(&format!("the faults take {assumed} for the leader, but no node can take its place"));
         }
         Ok(write_json(&self.directory.schedule(), &self.schedule)?)
     }
@@ -227,7 +248,8 @@ impl Test<'_> {
         let history = self.directory.history().path().to_owned();
         let faults = self.directory.faults().path().to_owned();
         let recorder = Arc::new(Recorder::create(&history).map_err(recording(&history))?);
-        Journal::create(&faults, recorder).map(drop).map_err(recording(&faults))
+        Journal::create(&faults, recorder).map_err(recording(&faults))?;
+        Ok(())
     }
 
     /// Ends the history, and records the totals of the messages, links and disks for the same time.
@@ -250,7 +272,8 @@ impl Test<'_> {
         let store = self.directory.root().join("store");
         let service = self.target.setup().external_service(seed, &store).await.map_err(failed)?;
         let Some(service) = service else { return Ok(None) };
-        Server::start(service, seed, events.clone()).await.map(Some).map_err(failed)
+        let server = Server::start(service, seed, events.clone()).await.map_err(failed)?;
+        Ok(Some(server))
     }
 
     /// Runs the load with faults, the heal, the final phase and the probe, while the nodes are monitored.
@@ -273,8 +296,11 @@ impl Test<'_> {
             invoked: 0,
             aimed: 0,
         };
+
         let path = self.directory.status().path().to_owned();
         let mut monitor = Monitor::new(world, &view, recorder, &path).map_err(recording(&path))?;
+
+        // The engine borrows `self` mutably, so everything else that is needed from `self` is copied first.
         let directory = self.directory.clone();
         let workload = self.workload;
         let schedule = self.schedule.clone();
@@ -282,6 +308,7 @@ impl Test<'_> {
         let election_timeout = world.info.fault_model.election_timeout;
         let mut engine = ProcessEngine::new(self, load);
         let phases = Box::pin(Driver::new(&mut engine, workload, &schedule, groups, election_timeout).run());
+
         // The other futures watch the cluster while the phases run, and end only with an error.
         tokio::select! {
             Err(error) = mark_logs(world, recorder, &directory) => Err(recording(directory.root())(error)),
@@ -291,21 +318,25 @@ impl Test<'_> {
             outcome = wait_for_mistake(world, workload) => outcome,
             outcome = phases => outcome.and_then(|()| check_programs(world, workload)),
         }?;
+
         // A run can end between two polls, just after the last fault has brought a new leader.
         monitor.poll().await.map_err(recording(&path))
     }
 }
 
-/// Converts an error of writing a file of the run.
+/// Returns a function that converts an I/O error on `path` into a [`RunError::Recording`].
 fn recording(path: &Path) -> impl Fn(std::io::Error) -> RunError + use<> {
     let path = path.to_owned();
     move |source| RunError::Recording { path: path.clone(), source }
 }
 
-/// Fails if the programs of the user do not work as they must. That says nothing about the system.
+/// Fails if a program or a command that the user has supplied does not work. This is no failure of the system under test.
 fn check_programs(world: &World<'_>, workload: &dyn Workload) -> Result<(), RunError> {
     world.check_target()?;
-    workload.failure().map_or(Ok(()), |why| Err(RunError::Target(why)))
+    match workload.failure() {
+        Some(why) => Err(RunError::Target(why)),
+        None => Ok(()),
+    }
 }
 
 /// Fails as soon as [`check_programs`] does, and never returns otherwise.
@@ -334,7 +365,7 @@ fn describe(target: &dyn Target, settings: &TestSettings) -> RunInfo {
         seed,
         nodes,
         plan: TestPlan { mode: Mode::Real, ..plan.clone() }.with_real_defaults(),
-        faults: faults(plan),
+        faults: fault_names(plan),
         has_drawn_kinds: settings.has_drawn_kinds,
         proxied: !plan.direct && target.info().wiring.transport != Transport::Packets,
         placed: target.info().site.record(nodes),
@@ -351,19 +382,26 @@ fn describe(target: &dyn Target, settings: &TestSettings) -> RunInfo {
 }
 
 /// Says which of the requested kinds of fault the schedule lacks, because the test is too short for them.
-fn not_drawn(info: &RunInfo, settings: &TestSettings) -> Option<String> {
-    let is_absent = |name: &&str| {
-        let is_kind = FaultKind::ALL.iter().any(|kind| kind.name() == *name);
-        is_kind && settings.schedule.faults.iter().all(|timed| timed.fault.kind().name() != *name)
-    };
-    let absent =
-        BTreeSet::from_iter(info.faults.iter().filter_map(|name| name.split(':').next()).filter(is_absent));
+fn missing_faults_note(info: &RunInfo, settings: &TestSettings) -> Option<String> {
+    let mut absent = BTreeSet::new();
+    for requested in &info.faults {
+        // Only the part before a colon can be the name of a kind.
+        let name = requested.split(':').next().unwrap_or_default();
+        let is_kind = FaultKind::ALL.iter().any(|kind| kind.name() == name);
+        let is_scheduled = settings.schedule.faults.iter().any(|timed| timed.fault.kind().name() == name);
+        if is_kind && !is_scheduled {
+            absent.insert(name);
+        }
+    }
+    if absent.is_empty() {
+        return None;
+    }
     let names = Vec::from_iter(absent).join(", ");
-    (!names.is_empty()).then(|| format!("not tested, because the time or the nodes do not suffice: {names}"))
+    Some(format!("not tested, because the time or the nodes do not suffice: {names}"))
 }
 
 /// The names of the faults, for `run.json`.
-fn faults(plan: &TestPlan) -> Vec<String> {
+fn fault_names(plan: &TestPlan) -> Vec<String> {
     match (&plan.schedule, plan.faults.as_deref()) {
         (Some(_), _) => vec!["schedule".to_owned()],
         (None, None | Some("none")) => Vec::new(),

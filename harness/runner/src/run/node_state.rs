@@ -1,4 +1,4 @@
-//! A node as a person wants to see it.
+//! The state of a node, as it is shown to the user.
 
 use ordalia_nemesis::Injection;
 use ordalia_node::{NodeId, Status};
@@ -23,35 +23,37 @@ pub enum Health {
 pub struct NodeState {
     /// The node that is described.
     pub node: NodeId,
-    /// Whether the node works, and which fault keeps it from that.
+    /// Whether the node works, and if not, which fault is the cause.
     pub health: Health,
     /// What the node says of itself; `None` if it does not answer.
     pub status: Option<Status>,
 }
 
 impl NodeState {
-    /// The heads of [`cells`](Self::cells).
+    /// The column headings for [`cells`](Self::cells).
     pub const HEADS: [&str; 5] = ["node", "health", "role", "term", "state"];
 
+    /// The state of each node, from its latest status and the faults that are in force.
     pub(crate) fn all(
         statuses: impl IntoIterator<Item = (NodeId, Option<Status>)>,
         injections: &[Injection],
     ) -> Vec<Self> {
-        let state = |(node, status): (NodeId, Option<Status>)| {
-            let hit = injections.iter().filter(|one| one.nodes().is_some_and(|nodes| nodes.contains(&node)));
-            let by_fault = hit.filter_map(|injection| match injection {
+        let mut states = Vec::new();
+        for (node, status) in statuses {
+            let injections_on_node = injections
+                .iter()
+                .filter(|injection| injection.nodes().is_some_and(|nodes| nodes.contains(&node)));
+            let by_fault = injections_on_node.filter_map(|injection| match injection {
                 Injection::Kill(_) | Injection::PowerLoss { .. } => Some(Health::Killed),
                 Injection::Pause(_) => Some(Health::Paused),
                 Injection::Byzantine { .. } => Some(Health::Byzantine),
                 _ => None,
             });
-            Self {
-                node,
-                health: by_fault.min().unwrap_or(if status.is_some() { Health::Up } else { Health::Silent }),
-                status,
-            }
-        };
-        statuses.into_iter().map(state).collect()
+            let without_fault = if status.is_some() { Health::Up } else { Health::Silent };
+            let health = by_fault.min().unwrap_or(without_fault);
+            states.push(Self { node, health, status });
+        }
+        states
     }
 
     /// The node's row in a table with the [`HEADS`](Self::HEADS).

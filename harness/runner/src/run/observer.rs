@@ -59,13 +59,13 @@ pub trait Observer: Send + Sync {
     /// A message for the user.
     fn note(&self, _text: &str) {}
 
-    /// The faults: when the load begins, and after each interactive change.
+    /// Receives the schedule of faults when the load begins, and again after each interactive change.
     fn schedule(&self, _schedule: &Schedule) {}
 
     /// One of several tests is done.
     fn tested(&self, _name: &str, _verdict: Verdict, _done: u64, _total: u64) {}
 
-    /// What a person asks of the test. It is called once, when the load begins.
+    /// Returns the source of the user's interactive orders, if there is one. Called once, when the load begins.
     fn orders(&self) -> Option<Orders> {
         None
     }

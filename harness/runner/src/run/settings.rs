@@ -10,7 +10,7 @@ use ordalia_store::plan::TestPlan;
 /// All settings of one test.
 #[derive(Clone, Debug, PartialEq)]
 pub struct TestSettings {
-    /// The plan of the test. Open settings have the defaults of real tests. Only its first seed is used.
+    /// The plan of the test. Unset values take the defaults of real tests. Only the first seed is used.
     pub plan: TestPlan,
     /// The faults, and with them the number of nodes.
     pub schedule: Schedule,
@@ -20,7 +20,7 @@ pub struct TestSettings {
     pub command: String,
     /// True if the user has consented to the [hazards](crate::placement::Site::hazards) of this test.
     pub allows_hazards: bool,
-    /// Whether the seed has chosen the kinds of fault. Then not each of them must have an effect.
+    /// True if the kinds of fault were chosen by the seed. In that case, a kind is allowed to have no effect.
     pub has_drawn_kinds: bool,
 }
 

@@ -40,21 +40,29 @@ impl Test<'_> {
         let history = self.directory.history().path().to_owned();
         let faults = self.directory.faults().path().to_owned();
         let journal = Journal::create(&faults, Arc::clone(&recorder)).map_err(recording(&faults))?;
-        let (stop, stopped) = watch::channel(false);
-        let (end, mut ended) = watch::channel(false);
+
+        // `stop_faults` ends the faults and the orders. `end_load` ends the load before its time limit.
+        let (stop_faults, faults_stopped) = watch::channel(false);
+        let (end_load, mut load_ended) = watch::channel(false);
+        // The time at which an order has ended the load, if one has.
         let ended_ms = Cell::new(None);
         let driver = Driver::new(world, &journal, &self.schedule, recorder.start());
         self.observer.schedule(&self.schedule);
+
+        // The load runs until its time limit or a violation. Either way, the faults end with it.
         let loading = async {
             let outcome = tokio::select! {
-                outcome = load.run(plan.time_limit(), &mut ended) => outcome.map(ControlFlow::Continue),
+                outcome = load.run(plan.time_limit(), &mut load_ended) => outcome.map(ControlFlow::Continue),
                 // The open operations stay without a completion, because each could take until its timeout.
                 () = self.wait_for_violation() => Ok(ControlFlow::Break(())),
             };
-            stop.send_replace(true);
+            stop_faults.send_replace(true);
             outcome.map_err(recording(&history))
         };
-        let faulting = async { driver.run(stop.subscribe()).await.map_err(recording(&faults)) };
+
+        let faulting = async { driver.run(stop_faults.subscribe()).await.map_err(recording(&faults)) };
+
+        // In an interactive test, the user can add faults, send requests and end the load.
         let obeying = async {
             let Some(orders) = self.observer.orders() else { return Ok(()) };
             let changed = |schedule: &Schedule| {
@@ -70,37 +78,39 @@ impl Test<'_> {
             };
             let end_now = || {
                 ended_ms.set(ended_ms.get().or(Some(driver.now_ms())));
-                end.send_replace(true);
-                stop.send_replace(true);
+                end_load.send_replace(true);
+                stop_faults.send_replace(true);
             };
-            let obeyed = orders.obey(
-                Faults {
-                    driver: &driver,
-                    limit_ms: span::in_ms(plan.time_limit()),
-                    changed: &changed,
-                    active: Vec::new(),
-                },
-                calls,
-                stopped,
-                end_now,
-            );
+            let ordered_faults = Faults {
+                driver: &driver,
+                limit_ms: span::in_ms(plan.time_limit()),
+                changed: &changed,
+                active: Vec::new(),
+            };
+            let obeyed = orders.obey(ordered_faults, calls, faults_stopped, end_now);
             Box::pin(obeyed).await.map_err(std::io::Error::other).map_err(recording(&faults))
         };
+
+        // An interrupt only ends the load, which then ends the faults.
         let interrupting = async {
-            if self.interrupt.clone().wait_for(|is| *is).await.is_ok() {
-                end.send_replace(true);
+            if self.interrupt.clone().wait_for(|is_interrupted| *is_interrupted).await.is_ok() {
+                end_load.send_replace(true);
             }
         };
+
+        // The progress is reported for ever, so only the first branch can complete.
         let flow = tokio::select! {
             outcome = async { tokio::try_join!(loading, faulting, obeying) } => outcome?.0,
             _ = async { tokio::join!(interrupting, self.report_progress(&recorder, counts, &driver, view)) } => ControlFlow::Continue(()),
         };
+
         journal.sync().map_err(recording(&faults))?;
         let schedule = driver.nemesis.borrow().schedule();
-        self.record_changes(schedule, ended_ms.get()).map(|()| flow)
+        self.record_changes(schedule, ended_ms.get())?;
+        Ok(flow)
     }
 
-    /// Records the test as it really was, so that it can be judged and repeated.
+    /// Updates the record if the user has added faults or ended the load, so that the test can be judged and repeated.
     fn record_changes(&mut self, mut schedule: Schedule, ended_ms: Option<u64>) -> Result<(), RunError> {
         if let Some(ended_ms) = ended_ms {
             self.info.plan.time_limit = Some(Duration::from_millis(ended_ms + 1));
@@ -108,7 +118,10 @@ impl Test<'_> {
         } else if schedule.faults.len() == self.settings.schedule.faults.len() {
             return Ok(());
         }
-        let mut command = Command::new([self.settings.command.split(' ').next().unwrap_or_default(), "run"]);
+
+        // The original command would not repeat these changes, so the new one refers to the recorded run.
+        let program = self.settings.command.split(' ').next().unwrap_or_default();
+        let mut command = Command::new([program, "run"]);
         command.flag("--repeat", self.directory.root().display());
         self.info.command = command.to_string();
         self.info.faults = vec!["schedule".to_owned()];
@@ -129,16 +142,21 @@ impl Test<'_> {
         let mut window = VecDeque::new();
         loop {
             ticks.tick().await;
+
+            // The counts are totals, but the slowest latency starts anew with each report.
             let Counts { ok, fail, info, slowest_ns } =
-                counts.replace_with(|all| Counts { slowest_ns: 0, ..*all });
+                counts.replace_with(|current| Counts { slowest_ns: 0, ..*current });
             let (faults, injections) = driver.in_force();
             let elapsed = Duration::from_nanos(recorder.now_ns());
+
+            // Five readings span one second, over which the rate is measured.
             window.push_back((elapsed, ok + fail + info));
             if window.len() > 5 {
                 window.pop_front();
             }
+
             let leader = lock(&view.electing).leader();
-            let statuses = lock(&view.all).clone();
+            let statuses = lock(&view.statuses).clone();
             let nodes = NodeState::all(statuses, &injections);
             let statuses = Vec::from_iter(nodes.iter().filter_map(|node| node.status.as_ref()));
             self.observer.progress(&Progress {
@@ -160,11 +178,11 @@ impl Test<'_> {
     }
 }
 
-/// The rate in operations per second over some readings.
+/// The operations per second between the first and the last reading. A reading is a time and the completions until then.
 fn rate(window: &VecDeque<(Duration, u64)>) -> f64 {
     match (window.front(), window.back()) {
-        (Some((first, fewer)), Some((last, more))) if last > first => {
-            (more - fewer) as f64 / (*last - *first).as_secs_f64()
+        (Some((first_time, first_count)), Some((last_time, last_count))) if last_time > first_time => {
+            (last_count - first_count) as f64 / (*last_time - *first_time).as_secs_f64()
         }
         _ => 0.0,
     }

@@ -29,8 +29,8 @@ pub(crate) const STATUS_TIMEOUT: Duration = Duration::from_millis(500);
 pub(crate) struct SharedView {
     /// The nodes that elect a leader.
     pub electing: Mutex<ClusterView>,
-    /// All nodes; `None` for one that did not answer.
-    pub all: Mutex<BTreeMap<NodeId, Option<Status>>>,
+    /// The latest status of each node, or `None` if the node did not answer.
+    pub statuses: Mutex<BTreeMap<NodeId, Option<Status>>>,
 }
 
 /// Polls the nodes, keeps their status and writes it to `status.jsonl`.
@@ -78,7 +78,7 @@ impl<'a> Monitor<'a> {
             let sample = StatusSample { time: self.recorder.now_ns(), node, status: status.clone(), pid };
             serde_json::to_writer(&mut self.file, &sample)?;
             self.file.write_all(b"\n")?;
-            lock(&self.view.all).insert(node, sample.status);
+            lock(&self.view.statuses).insert(node, sample.status);
             if world.electing.contains_key(&node) {
                 lock(&self.view.electing).update(node, status);
             }

@@ -28,7 +28,9 @@ impl World<'_> {
             let answers = join_all(self.nodes.iter().map(|node| probes.state(*node))).await;
             let now = Vec::from_iter(answers.into_iter().flatten());
             for state in now.iter().filter(|answer| before.contains(*answer)).flatten() {
-                states.extend((!states.contains(state)).then(|| state.clone()));
+                if !states.contains(state) {
+                    states.push(state.clone());
+                }
             }
             let index =
                 |answer: &Result<StateHash, String>| answer.as_ref().ok().map(|state| state.index.clone());

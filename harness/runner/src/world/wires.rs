@@ -33,6 +33,8 @@ impl Wires {
         let wiring = target.info().wiring;
         let nodes = NodeId::all(settings.schedule.nodes);
         let has_router = has_router(target, settings);
+
+        // Behind the router, each node has its own IP address, so no port needs to be reserved.
         let address = |&node: &NodeId| match wiring.ports {
             ports if !has_router => Ok((node, placement.reserve_address(node, ports, nodes.len())?)),
             Ports::Fixed(port) => Ok((node, (namespaces::address(node), port).into())),
@@ -43,11 +45,15 @@ impl Wires {
         let for_peers = |first| for_peers(target, first);
         let mut peers = Self::direct_peers(target, &addresses);
         let listening = addresses.iter().map(|(node, first)| (*node, for_peers(*first))).collect();
+
+        // For faults of packets, a placement that has a network of its own comes first.
         if wiring.transport == Transport::Packets
             && let Some(network) = placement.network(&listening, settings.seed())
         {
             return Ok(Self { addresses, peers, network });
         }
+
+        // Otherwise, packets pass a router between network namespaces.
         if has_router {
             let failed = RunError::system("the network namespaces cannot be made; see `ordalia doctor`");
             let mut network = NamespaceNetwork::enter(&nodes).map_err(failed)?;
@@ -57,6 +63,8 @@ impl Wires {
             }
             return Ok(Self { addresses, peers, network: Arc::new(network) });
         }
+
+        // In all other cases, each link gets a proxy, and a node is told the address of that proxy instead of its peer's.
         allow_many_files();
         let has_proxy = |from: NodeId, to: NodeId| !settings.plan.direct && peers[&from].contains_key(&to);
         let proxies = Proxies::start_where(&nodes, settings.seed(), has_proxy)?;
@@ -81,9 +89,9 @@ impl Wires {
 
 /// The address at which peers reach the node whose first port is at this one.
 fn for_peers(target: &dyn Target, first: SocketAddr) -> SocketAddr {
-    let usual =
+    let default_address =
         SocketAddr::new(first.ip(), first.port().saturating_add(target.info().wiring.has_peer_port.into()));
-    target.layout().address_for_peers(first).unwrap_or(usual)
+    target.layout().address_for_peers(first).unwrap_or(default_address)
 }
 
 /// Whether the nodes of a test run in network namespaces.

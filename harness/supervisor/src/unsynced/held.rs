@@ -27,7 +27,7 @@ impl Held {
     }
 
     /// Holds an entry of a directory, even if it is a symbolic link.
-    pub(super) fn of_entry(path: &Path) -> io::Result<Self> {
+    pub(super) fn from_entry(path: &Path) -> io::Result<Self> {
         Self::open(path, libc::O_NOFOLLOW)
     }
 

@@ -89,7 +89,7 @@ fn hold_all(
     for (name, number) in names {
         let held = match former.and_then(|former| former.entries.get(name)) {
             Some(held) if held.inode.number == *number => held.clone(),
-            _ => Held::of_entry(&directory.join(name))?,
+            _ => Held::from_entry(&directory.join(name))?,
         };
         entries.push((name.clone(), held));
     }
@@ -158,14 +158,17 @@ impl Names {
         }
     }
 
-    /// What is at each place of the durable tree. It also grows from the directories that are kept wherever they are.
+    /// Maps each place in the durable tree to its inode. The walk starts at `top` and at each directory in `kept`.
     fn tree(&self, top: Inode, kept: &HashSet<Inode>) -> BTreeMap<Place<'_>, &Held> {
         let mut tree = BTreeMap::new();
         let mut seen = HashSet::new();
         let mut directories = Vec::from_iter(kept.iter().copied().chain([top]));
         while let Some(directory) = directories.pop() {
-            let listing = self.listings.get(&directory).filter(|_| seen.insert(directory));
-            for (name, held) in listing.into_iter().flat_map(|listing| &listing.entries) {
+            let Some(listing) = self.listings.get(&directory) else { continue };
+            if !seen.insert(directory) {
+                continue;
+            }
+            for (name, held) in &listing.entries {
                 tree.insert((directory, name.as_os_str()), held);
                 directories.push(held.inode);
             }

@@ -181,7 +181,7 @@ fn undo(victims: &[Victim<'_>], loss: Loss, resizes: Resizes, seed: u64, lost: &
             losses.push((bytes, path));
         }
     }
-    losses.sort_by(|one, other| other.cmp(one));
+    losses.sort_by(|left, right| right.cmp(left));
     lost.bytes = losses.iter().map(|(bytes, _)| bytes).sum();
     lost.files = losses.len();
     lost.largest = losses.into_iter().take(MAX_NAMED).map(|(bytes, path)| (path.clone(), bytes)).collect();

@@ -58,23 +58,25 @@ impl Blame {
         let never_fitted = |(open, _): &&(Open, String)| {
             self.fits.doubt(open.op.f, open.op.key.as_ref(), open.invoked_ns) == Some(Doubt::NeverFitted)
         };
-        let mut suspects = self.malformed.iter().chain(self.failed.values().filter(|_| !is_broken));
-        suspects.find(never_fitted).map_or(Ok(()), |(Open { request, node, .. }, why)| {
-            Err(format!("Service::invoke has never worked for a request such as {request} to {node}: {why}"))
-        })
+        let mut suspect = self.malformed.iter().find(never_fitted);
+        if suspect.is_none() && !is_broken {
+            suspect = self.failed.values().find(never_fitted);
+        }
+        let Some((Open { request, node, .. }, why)) = suspect else { return Ok(()) };
+        Err(format!("Service::invoke has never worked for a request such as {request} to {node}: {why}"))
     }
 }
 
 impl Cluster<'_> {
     /// Sends the requests that have timed out last once more, with ten times the timeout. That tells a slow node from one that hangs.
     pub(super) fn retry_requests(&mut self) -> Result<Vec<Retry>> {
-        let usual = self.settings.client_timeout;
-        let timeout = usual.saturating_mul(10).min(self.settings.liveness).max(usual);
+        let client_timeout = self.settings.client_timeout;
+        let timeout = client_timeout.saturating_mul(10).min(self.settings.liveness).max(client_timeout);
         let timed_out = std::mem::take(&mut self.blame.timed_out);
         let retry = |((node, f), request): ((NodeId, &str), Body)| {
             let begun_ns = self.log.now_ns();
             self.clients.caller.begin(Call { thread: RETRIES, node, request, timeout });
-            self.wait_until(timeout.saturating_add(usual), |cluster| {
+            self.wait_until(timeout.saturating_add(client_timeout), |cluster| {
                 cluster.blame.is_retry_answered.is_some()
             })?;
             let waited_ms = (self.log.now_ns() - begun_ns) / 1_000_000;

@@ -72,7 +72,11 @@ impl Calls {
                 let reply = perform::<S>(&call, &mut client).await;
                 // After any other result, a late answer could be taken for that of the next call.
                 let is_usable = matches!(reply, Reply::Answer(_) | Reply::Refused(_));
-                idle.borrow_mut().extend(client.filter(|_| is_usable).map(|client| (key, client)));
+                if let Some(client) = client
+                    && is_usable
+                {
+                    idle.borrow_mut().insert(key, client);
+                }
                 replies.borrow_mut().push((call.thread, reply));
             });
         }

@@ -45,11 +45,11 @@ impl Clients<'_> {
 
 impl Cluster<'_> {
     /// Invokes the operations of the phase that the interpreter has begun, until it is finished, `limit` is over, or the run has
-    /// `most` operations. Then waits for those in progress, which end at their timeout at the latest.
-    pub(super) fn run_clients(&mut self, limit: Duration, most: u64) -> Result {
+    /// `max_operations` operations. Then waits for those in progress, which end at their timeout at the latest.
+    pub(super) fn run_clients(&mut self, limit: Duration, max_operations: u64) -> Result {
         let end_ns = self.log.load_ns().saturating_add(nanos(limit));
         loop {
-            if self.log.load_ns() >= end_ns || self.log.run.effort.operations >= most {
+            if self.log.load_ns() >= end_ns || self.log.run.effort.operations >= max_operations {
                 self.clients.interpreter.finish();
             }
             match self.clients.interpreter.poll(self.log.load_ns()) {
@@ -109,7 +109,7 @@ impl Cluster<'_> {
         let number = *number;
         let node = *node;
         let is_aimed = self.settings.aimed_reads && completion.kind == EventType::Ok;
-        if let Some(read) = is_aimed.then(|| self.workload.read_back(&open.op)).flatten() {
+        if is_aimed && let Some(read) = self.workload.read_back(&open.op) {
             let leader = self.view().roles().leader;
             if let Some(aim) = self.clients.interpreter.aimed_reads() {
                 aim.note_write(thread, &read, leader);

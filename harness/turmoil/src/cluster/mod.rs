@@ -127,9 +127,9 @@ fn simulation(settings: &SimSettings) -> turmoil::Sim<'static> {
         // A connection that was never established keeps its port for the whole run.
         .ephemeral_ports(20_000..=u16::MAX);
     let sync = settings.environment.sync;
-    let least = Duration::from_nanos(sync.least_ns);
+    let min_latency = Duration::from_nanos(sync.least_ns);
     let spread = Duration::from_nanos(sync.spread_ns);
-    builder.fs().io_latency().min_latency(least).max_latency(least + spread);
+    builder.fs().io_latency().min_latency(min_latency).max_latency(min_latency + spread);
     builder.build()
 }
 

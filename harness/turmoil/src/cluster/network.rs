@@ -61,9 +61,9 @@ impl Network {
         );
         let hosts = Vec::from_iter(nodes.keys().copied().chain([sim.lookup(CLIENTS)]));
         let mut held = Vec::new();
-        for (index, one) in hosts.iter().enumerate() {
+        for (index, host) in hosts.iter().enumerate() {
             for other in &hosts[..index] {
-                sim.hold(*one, *other);
+                sim.hold(*host, *other);
                 held.push(VecDeque::new());
             }
         }

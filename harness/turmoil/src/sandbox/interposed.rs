@@ -53,7 +53,10 @@ interpose! {
     }
 
     fn gettimeofday(time: *mut timeval, zone: *mut c_void) -> c_int {
-        if let Some(now) = now().filter(|_| !time.is_null()).map(|now| now + EPOCH) {
+        if let Some(now) = now()
+            && !time.is_null()
+        {
+            let now = now + EPOCH;
             // SAFETY: The caller passes a pointer to a `timeval`.
             unsafe { time.write(timeval { tv_sec: now.as_secs().cast_signed(), tv_usec: now.subsec_micros().into() }) };
             return 0;

@@ -93,7 +93,7 @@ fn now() -> Option<Duration> {
 fn check_linked() -> Result<(), String> {
     let is_linked = SystemTime::now() == SystemTime::UNIX_EPOCH + EPOCH && interposed::is_exported();
     let why = "the clock and `getrandom` of this program cannot be replaced; link it dynamically with the GNU C library";
-    is_linked.then_some(()).ok_or_else(|| why.to_owned())
+    if is_linked { Ok(()) } else { Err(why.to_owned()) }
 }
 
 /// Ends the run if this thread simulates. `what` completes "the service", and `advice` says what to do instead.

@@ -125,11 +125,13 @@ impl<Q: Quirk> Store<Q> {
         let asked = request.to_string();
         request["remark"] = Q::remark().await;
         let asking = async { Self::connect(PRIMARY).await?.ask(&request).await };
-        let reply = match cache.get(&asked).filter(|_| Q::CACHES && request["type"] == "read") {
-            Some(cached) => tokio::time::timeout(Duration::from_millis(150), asking)
-                .await
-                .unwrap_or(Ok(cached.clone()))?,
-            None => asking.await?,
+        let reply = match cache.get(&asked) {
+            Some(cached) if Q::CACHES && request["type"] == "read" => {
+                tokio::time::timeout(Duration::from_millis(150), asking)
+                    .await
+                    .unwrap_or(Ok(cached.clone()))?
+            }
+            _ => asking.await?,
         };
         cache.insert(asked, reply.clone());
         Ok(reply)

@@ -60,7 +60,17 @@ impl Shared {
     /// Uses the table, unless it has stopped.
     fn with<T>(&self, work: impl FnOnce(&mut Table) -> Result<T, Stop>) -> Option<T> {
         let mut table = lock(&self.table);
-        work(table.as_mut().filter(|_| self.stop.get().is_none())?).map_err(|stop| self.stop.set(stop)).ok()
+        if self.stop.get().is_some() {
+            return None;
+        }
+        match work(table.as_mut()?) {
+            Ok(result) => Some(result),
+            Err(stop) => {
+                // If a reason is already set, the first one is kept.
+                let _ = self.stop.set(stop);
+                None
+            }
+        }
     }
 }
 
@@ -90,8 +100,10 @@ impl OwnModel {
             judgement.unknown("nothing-observed", why);
         }
         let never = self.shared.with(|table| Ok(table.never_crashing()))?.join(" or ");
-        if let Some(finding) =
-            judgement.findings.first_mut().filter(|it| it.valid == Verdict::Invalid && !never.is_empty())
+        if let Some(finding) = judgement
+            .findings
+            .first_mut()
+            .filter(|finding| finding.valid == Verdict::Invalid && !never.is_empty())
         {
             let hint = message!(
                 "; the model has allowed no {} with the outcome info, so one of these may explain that; a step without an effect must return the same state",
@@ -155,7 +167,9 @@ impl LinearizabilityChecker for OwnModel {
     }
 
     fn shrink(&self, history: &History, found: &KeyExamination, budget: &Budget) -> Option<Shrunk> {
-        self.search.shrink(history, found, budget).filter(|_| self.shared.stop.get().is_none())
+        let shrunk = self.search.shrink(history, found, budget);
+        // The table may have stopped during the search, and then the result cannot be trusted.
+        if self.shared.stop.get().is_some() { None } else { shrunk }
     }
 
     fn visualize(&self, history: &History, examination: &Examination) -> Visualization {

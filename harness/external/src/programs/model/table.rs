@@ -116,18 +116,20 @@ impl Table {
         let mut numbers = HashMap::<Option<Value>, usize>::default();
         let mut keyless = None;
         let mut crashed_reads = Vec::new();
-        history.find(&mut |_, one| {
-            if one.outcome == Outcome::Info && self.ready.reads.contains(one.f.as_str()) {
-                crashed_reads.push((StateId::INIT, self.intern(one, true)));
+        history.find(&mut |_, operation| {
+            if operation.outcome == Outcome::Info && self.ready.reads.contains(operation.f.as_str()) {
+                crashed_reads.push((StateId::INIT, self.intern(operation, true)));
             }
-            let Some(op) = self.number(one) else { return false };
+            let Some(op) = self.number(operation) else { return false };
             let next = numbers.len();
-            let key = *numbers.entry(one.key.clone()).or_insert(next);
+            let key = *numbers.entry(operation.key.clone()).or_insert(next);
             keys.resize_with(numbers.len(), Vec::new);
             self.places.resize(self.operations.len(), (key, keys[key].len()));
-            let complete = one.complete_index.filter(|_| op.is_completed);
-            keys[key].push(Call { op, invoke: one.invoke_index, complete });
-            keyless = keyless.or(one.key.is_none().then_some(op));
+            let complete = if op.is_completed { operation.complete_index } else { None };
+            keys[key].push(Call { op, invoke: operation.invoke_index, complete });
+            if keyless.is_none() && operation.key.is_none() {
+                keyless = Some(op);
+            }
             false
         });
         self.keys = keys.into();
@@ -138,13 +140,16 @@ impl Table {
                 self.step(state, op)?;
             }
         }
-        match keyless.filter(|_| numbers.len() > 1).map(|op| self.operation(op).f.clone()) {
-            Some(f) => Err(self.fail(&format!(
+        if numbers.len() > 1
+            && let Some(op) = keyless
+        {
+            let f = self.operation(op).f.clone();
+            return Err(self.fail(&format!(
                 "each key is an object of its own, but {f} has no key and other operations have one; \
                  if it concerns several keys, give no operation a key, and put the keys into the values"
-            ))),
-            None => Ok(()),
+            )));
         }
+        Ok(())
     }
 
     /// The number of an operation; `None` if it has no effect and shows nothing.
@@ -309,8 +314,8 @@ impl Table {
         let ops = HashMap::from_iter(self.op_numbers.values().map(|op| (op.number, *op)));
         let mut bytes = 0;
         // The order of a hash table is random enough.
-        let all = self.transitions.keys().map(|(state, op)| (*state, ops[op]));
-        let sample = Vec::from_iter(all.cycle().take(REPEATED.0).take_while(|(state, _)| {
+        let steps = self.transitions.keys().map(|(state, op)| (*state, ops[op]));
+        let sample = Vec::from_iter(steps.cycle().take(REPEATED.0).take_while(|(state, _)| {
             bytes += self.states[state.0 as usize].1;
             bytes <= REPEATED.1
         }));

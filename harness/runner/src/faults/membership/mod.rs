@@ -150,9 +150,9 @@ impl<'a> Membership<'a> {
 
     /// The number of the latest change and the nodes that it wants absent, as soon as there is one that is not complete.
     async fn wait_for_change(&self) -> (u64, BTreeSet<NodeId>) {
-        let most = max_absent(self.nodes.len(), self.world.target.administrator().is_some());
+        let absence_limit = max_absent(self.nodes.len(), self.world.target.administrator().is_some());
         let open = |state: &State| {
-            (state.complete < state.wanted).then(|| (state.wanted, state.absences.absent(most)))
+            (state.complete < state.wanted).then(|| (state.wanted, state.absences.absent(absence_limit)))
         };
         loop {
             if let Some(change) = open(&lock(&self.state)) {

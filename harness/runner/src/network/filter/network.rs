@@ -72,7 +72,7 @@ impl FilterNetwork {
 
     /// Starts a filter that has the current states.
     async fn open(&self, node: NodeId, states: &BTreeMap<NodeId, LinkState>) -> io::Result<Box<dyn Filter>> {
-        let addresses = self.nodes.iter().map(|(node, it)| (*node, *it.address.ip())).collect();
+        let addresses = self.nodes.iter().map(|(node, endpoint)| (*node, *endpoint.address.ip())).collect();
         let filter = (self.start)(node)?;
         let spared_ports = self.spared_ports.clone();
         let seed = self.seed ^ u64::from(node.number());
@@ -96,8 +96,8 @@ impl FilterNetwork {
         };
         let mut reply = filter.ask(request).await.map_err(named)?;
         if let Reply::Counts(counts) = &mut reply {
-            for (from, it) in counts.iter_mut() {
-                *it = it.plus(earlier.get(from).copied().unwrap_or_default());
+            for (from, count) in counts.iter_mut() {
+                *count = count.plus(earlier.get(from).copied().unwrap_or_default());
             }
         }
         Ok(reply)
@@ -206,8 +206,9 @@ impl Network for FilterNetwork {
 
     fn heal(&self) -> Async<'_, ()> {
         Box::pin(async {
-            let clear =
-                Vec::from_iter(self.filtered_links().await.iter().map(|it| (path(it), LinkState::default())));
+            let clear = Vec::from_iter(
+                self.filtered_links().await.iter().map(|link| (path(link), LinkState::default())),
+            );
             // If this fails, the links that stay cut are found by the test connections.
             drop(self.set(&clear).await);
         })

@@ -44,11 +44,11 @@ impl FilterProcess {
     }
 }
 
-fn not_allowed(said: &str) -> io::Error {
+fn not_allowed(last_line: &str) -> io::Error {
     io::Error::other(format!(
         "no permission for its network namespace ({}); link faults need root, or sudo without a password. Faults such as \
          --faults kill,pause need neither",
-        said.trim()
+        last_line.trim()
     ))
 }
 
@@ -57,18 +57,18 @@ impl Pipes {
         let input = self.child.stdin.as_mut().ok_or(io::ErrorKind::BrokenPipe)?;
         // If it does not read, its own words say more.
         let _ = writeln!(input, "{}", serde_json::to_string(request)?);
-        let mut said = String::new();
+        let mut last_line = String::new();
         // Other lines are from sudo or nsenter.
         for line in (&mut self.output).lines() {
             let line = line?;
             match serde_json::from_str::<Result<Reply, String>>(&line) {
                 Ok(answer) => return answer.map_err(io::Error::other),
-                Err(_) => said = line,
+                Err(_) => last_line = line,
             }
         }
         Err(match request {
-            Request::Open(_) => not_allowed(&said),
-            _ => io::Error::other(format!("its packet filter has ended {said}")),
+            Request::Open(_) => not_allowed(&last_line),
+            _ => io::Error::other(format!("its packet filter has ended {last_line}")),
         })
     }
 }

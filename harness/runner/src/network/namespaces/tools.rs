@@ -24,8 +24,11 @@ pub(crate) fn run(name: &str, args: &[&str], input: &str) -> io::Result<String> 
     let _ = child.stdin.take().map(|mut stdin| stdin.write_all(input.as_bytes()));
     let output = child.wait_with_output()?;
     if !output.status.success() {
-        let said = String::from_utf8_lossy(&output.stderr);
-        return Err(io::Error::other(format!("{name} failed: {}", said.lines().next().unwrap_or_default())));
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        return Err(io::Error::other(format!(
+            "{name} failed: {}",
+            stderr.lines().next().unwrap_or_default()
+        )));
     }
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }

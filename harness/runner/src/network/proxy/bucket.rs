@@ -18,8 +18,10 @@ impl Bucket {
     /// A bucket with a rate in bytes per second, which must be at least 1. It is full if `jam` is zero, and otherwise gets
     /// its first tokens after that time.
     pub fn new(rate: u64, jam: Duration, now: Instant) -> Self {
-        let bucket = Self { rate, tokens: -(rate as f64) * jam.as_secs_f64(), filled: now };
-        if jam.is_zero() { Self { tokens: bucket.burst(), ..bucket } } else { bucket }
+        let mut bucket = Self { rate, tokens: 0.0, filled: now };
+        // A jam is a debt of tokens, which takes exactly that long to pay off at this rate.
+        bucket.tokens = if jam.is_zero() { bucket.burst() } else { -(rate as f64) * jam.as_secs_f64() };
+        bucket
     }
 
     pub fn rate(&self) -> u64 {
@@ -31,6 +33,7 @@ impl Bucket {
         let elapsed = now.saturating_duration_since(self.filled).as_secs_f64();
         self.tokens = (self.tokens + elapsed * self.rate as f64).min(self.burst());
         self.filled = now;
+        // The cast turns the negative tokens of a jam into 0.
         self.tokens as usize
     }
 

@@ -22,6 +22,13 @@ const CONNECT_TIMEOUT: Duration = Duration::from_millis(300);
 /// For each current fault of links: its change, and the counters of its links when it began.
 type Changes = BTreeMap<u64, (LinkChange, BTreeMap<Link, LinkCounters>)>;
 
+/// The counters of one link at the beginning and at the end of a fault.
+struct Measurement {
+    link: Link,
+    before: LinkCounters,
+    after: LinkCounters,
+}
+
 /// The [`Network`] of nodes that reach each other through [`Proxies`]. A link without a proxy can have no fault.
 #[derive(Debug)]
 pub struct ProxyNetwork {
@@ -39,8 +46,13 @@ impl ProxyNetwork {
         if wiring.transport == Transport::Streams {
             proxies.carry_streams();
         }
-        let (changes, client_cuts, silent) = Default::default();
-        Self { proxies, wiring, changes, client_cuts, silent }
+        Self {
+            proxies,
+            wiring,
+            changes: Mutex::default(),
+            client_cuts: ClientCuts::default(),
+            silent: Mutex::default(),
+        }
     }
 
     fn counters(&self, link: Link) -> LinkCounters {
@@ -51,14 +63,17 @@ impl ProxyNetwork {
         // Nodes that never exchange messages have no link.
         let exists = |link: &Link| self.proxies.address(link.from, link.to).is_ok();
         let links: Vec<Link> = links.iter().copied().filter(exists).collect();
-        let counted = || (change, links.iter().map(|link| (*link, self.counters(*link))).collect());
+        let read_counters = || links.iter().map(|link| (*link, self.counters(*link))).collect();
+
+        // The rule of a link is composed from all current changes, so this change is added first.
         let mut changes = lock(&self.changes);
-        changes.insert(fault, counted());
+        changes.insert(fault, (change, read_counters()));
         for link in &links {
             self.apply(*link, &changes)?;
         }
-        // Messages that were delivered before the rule do not count.
-        changes.insert(fault, counted());
+
+        // The counters are read again, because messages that were delivered before the rule was in force do not count.
+        changes.insert(fault, (change, read_counters()));
         Ok(Outcome { evidence: json!({"links": links.len(), "rule": change}), ..Outcome::default() })
     }
 
@@ -70,19 +85,25 @@ impl ProxyNetwork {
         let Some((change, links)) = changes.remove(&fault).filter(|(_, links)| !links.is_empty()) else {
             return Ok(Outcome::default());
         };
-        let seen: Vec<_> =
-            links.into_iter().map(|(link, before)| (link, before, self.counters(link))).collect();
-        for (link, ..) in &seen {
-            self.apply(*link, &changes)?;
+
+        // The counters are read while the rule is still in force, because a link delivers again as soon as it is restored.
+        let mut measurements = Vec::new();
+        for (link, before) in links {
+            measurements.push(Measurement { link, before, after: self.counters(link) });
         }
-        Ok(evaluate(change, self.wiring.transport, &seen))
+        for measurement in &measurements {
+            self.apply(measurement.link, &changes)?;
+        }
+        Ok(evaluate(change, self.wiring.transport, &measurements))
     }
 
     /// Sets the rule of a link from the changes of all current faults.
     fn apply(&self, link: Link, changes: &Changes) -> Result<(), ProxyError> {
         let current = changes.values().filter(|(_, links)| links.contains_key(&link));
         let mut state = compose(&current.map(|(change, _)| *change).collect::<Vec<_>>());
-        if self.wiring.transport == Transport::Datagrams && state.cut.take().is_some() {
+        if self.wiring.transport == Transport::Datagrams && state.cut.is_some() {
+            // A cut loses datagrams, whereas a cut proxy would keep them until the heal.
+            state.cut = None;
             state.loss = 1.0;
         }
         self.proxies.set_rule(link.from, link.to, rule(&state))
@@ -171,24 +192,27 @@ fn rule(state: &LinkState) -> Rule {
 
 /// Whether a change was effective, according to the counters. A cut was effective if none of its links delivered
 /// anything, a loss if a message was lost, and so on. Without traffic, the result is unknown.
-fn evaluate(
-    change: LinkChange,
-    transport: Transport,
-    seen: &[(Link, LinkCounters, LinkCounters)],
-) -> Outcome {
+fn evaluate(change: LinkChange, transport: Transport, measurements: &[Measurement]) -> Outcome {
+    // How much a counter has grown during the fault, summed over all links.
     let grown = |counter: fn(&LinkCounters) -> u64| -> u64 {
-        seen.iter().map(|(_, before, after)| counter(after).saturating_sub(counter(before))).sum()
+        measurements
+            .iter()
+            .map(|Measurement { before, after, .. }| counter(after).saturating_sub(counter(before)))
+            .sum()
     };
     let delivered = grown(|counters| counters.delivered_messages);
     let offered = grown(|counters| counters.offered_messages);
-    let is_unused = |(.., after): &(Link, LinkCounters, LinkCounters)| after.connections_accepted == 0;
+    let is_unused = |measurement: &Measurement| measurement.after.connections_accepted == 0;
+
     let (name, effective) = match change {
         // Messages that were delayed before the cut still arrive.
         LinkChange::Cut(_) if transport == Transport::Datagrams => {
             ("cut", (delivered == 0 || grown(|counters| counters.dropped_messages) > 0).then_some(true))
         }
         // The nodes may have found a way around the proxies.
-        LinkChange::Cut(_) if transport == Transport::Streams && seen.iter().all(is_unused) => ("cut", None),
+        LinkChange::Cut(_) if transport == Transport::Streams && measurements.iter().all(is_unused) => {
+            ("cut", None)
+        }
         LinkChange::Cut(_) => ("cut", Some(grown(|counters| counters.delivered_bytes) == 0)),
         LinkChange::Loss(_) => ("lost", affected(grown(|counters| counters.dropped_messages), offered)),
         LinkChange::Duplicate(_) => {
@@ -201,14 +225,16 @@ fn evaluate(
             ("replayed", affected(grown(|counters| counters.duplicated_messages), offered))
         }
         // Rare types may not appear at all.
-        LinkChange::Hold(_) => {
-            ("held", seen.iter().any(|(.., after)| after.held_messages > 0).then_some(true))
-        }
+        LinkChange::Hold(_) => (
+            "held",
+            measurements.iter().any(|measurement| measurement.after.held_messages > 0).then_some(true),
+        ),
         LinkChange::Delay { .. } | LinkChange::Bandwidth(_) | LinkChange::Jam { .. } => {
             ("shaped", affected(grown(|counters| counters.offered_bytes), offered))
         }
     };
-    let per_link = seen.iter().map(|(link, before, after)| {
+
+    let per_link = measurements.iter().map(|Measurement { link, before, after }| {
         json!({
             "link": link.to_string(),
             "delivered_before": before.delivered_messages,
@@ -228,13 +254,14 @@ fn evaluate(
 mod tests {
     use super::*;
 
-    fn seen(before: u64, after: u64) -> Vec<(Link, LinkCounters, LinkCounters)> {
+    fn seen(before: u64, after: u64) -> Vec<Measurement> {
         let counters = |delivered_messages| LinkCounters {
             delivered_messages,
             delivered_bytes: delivered_messages,
             ..LinkCounters::default()
         };
-        vec![(Link { from: NodeId::new(1), to: NodeId::new(2) }, counters(before), counters(after))]
+        let link = Link { from: NodeId::new(1), to: NodeId::new(2) };
+        vec![Measurement { link, before: counters(before), after: counters(after) }]
     }
 
     #[test]
@@ -249,7 +276,7 @@ mod tests {
         let cut = LinkChange::Cut(CutMode::Drop);
         let mut seen = seen(0, 0);
         assert_eq!(evaluate(cut, Transport::Streams, &seen).effective, None);
-        seen[0].2.connections_accepted = 1;
+        seen[0].after.connections_accepted = 1;
         assert_eq!(evaluate(cut, Transport::Streams, &seen).effective, Some(true));
     }
 
@@ -257,7 +284,7 @@ mod tests {
     fn a_type_that_did_not_appear_is_no_evidence() {
         let mut seen = seen(7, 800);
         assert_eq!(evaluate(LinkChange::Hold(3), Transport::Lines, &seen).effective, None);
-        seen[0].2.held_messages = 1;
+        seen[0].after.held_messages = 1;
         assert_eq!(evaluate(LinkChange::Hold(3), Transport::Lines, &seen).effective, Some(true));
     }
 

@@ -21,11 +21,11 @@ const MAX_MESSAGE: usize = 16 * 1024 * 1024;
 /// How long a message that is to be reordered waits for the next one.
 const REORDER_TIMEOUT: Duration = Duration::from_millis(50);
 
-/// The most messages that are held. Further ones are forwarded.
-const HELD: usize = 4096;
+/// The maximum number of held messages. Further messages are forwarded.
+const MAX_HELD: usize = 4096;
 
-/// Copies are kept for later only up to this number of held messages. So they are old ones.
-const REPLAYED: usize = 16;
+/// Copies for a replay are kept only while fewer messages than this are held. So the earliest messages are replayed.
+const MAX_REPLAYED: usize = 16;
 
 /// The body of a ping, with which a host keeps an idle link alive.
 const PING: &[u8] = br#"{"type":"ping"}"#;
@@ -51,14 +51,16 @@ pub(crate) struct Shaper<'a> {
 }
 
 impl Shaper<'_> {
+    /// Returns true with this probability. A probability of 0 uses no random number.
     fn happens(&mut self, probability: f64) -> bool {
         probability > 0.0 && self.rng.random_bool(probability)
     }
 
+    /// Samples the time at which a message is delivered: after the delay and a random part of the jitter.
     fn due(&mut self) -> Instant {
         let jitter = match self.rule.jitter {
             Duration::ZERO => Duration::ZERO,
-            most => most.mul_f64(self.rng.random_range(0.0..=1.0)),
+            max_jitter => max_jitter.mul_f64(self.rng.random_range(0.0..=1.0)),
         };
         self.now + self.rule.delay + jitter
     }
@@ -70,7 +72,7 @@ pub(crate) struct Frames {
     /// The beginning of an incomplete message.
     partial: Vec<u8>,
     /// Whether the last forwarded bytes end inside a message.
-    inside: bool,
+    is_inside_message: bool,
     postponed: Option<Postponed>,
     /// Messages that are kept until the rule ends.
     held: Vec<Vec<u8>>,
@@ -87,7 +89,7 @@ impl Frames {
     /// Records bytes that are forwarded without splitting them.
     pub fn passed(&mut self, bytes: &[u8]) {
         if let Some(last) = bytes.last() {
-            self.inside = *last != b'\n';
+            self.is_inside_message = *last != b'\n';
         }
     }
 
@@ -98,32 +100,41 @@ impl Frames {
             bytes = tail;
             let mut message = std::mem::take(&mut self.partial);
             message.extend_from_slice(head);
-            if std::mem::take(&mut self.inside) {
+            if self.is_inside_message {
+                // The beginning of this message is already forwarded, so its end must follow unchanged.
+                self.is_inside_message = false;
                 queue.push(shaper.due(), message);
             } else {
                 self.decide(message, shaper, queue);
             }
         }
+
+        // The rest has no newline. It waits for its end, unless its message is partly forwarded or too long.
         self.partial.extend_from_slice(bytes);
-        if self.inside || self.partial.len() > MAX_MESSAGE {
+        if self.is_inside_message || self.partial.len() > MAX_MESSAGE {
             self.flush_partial(shaper.due(), queue);
         }
     }
 
+    /// Holds, drops, postpones or queues one complete message, as the rule says.
     fn decide(&mut self, message: Vec<u8>, shaper: &mut Shaper<'_>, queue: &mut Queue) {
         if shaper.rule.held_types != 0 && self.is_held(body(&message), shaper.rule.held_types) {
-            return self.held.push(message);
+            self.held.push(message);
+            return;
         }
         if shaper.happens(shaper.rule.loss) {
             shaper.counters.held.subtract(1, message.len());
             shaper.counters.dropped.add(1, message.len());
             return;
         }
+
+        // To reorder messages, one is postponed and then queued behind the next.
         if self.postponed.is_none() && shaper.happens(shaper.rule.reorder) {
             let release_at = shaper.now + REORDER_TIMEOUT;
             self.postponed = Some(Postponed { bytes: message, release_at });
             return;
         }
+
         self.queue_copies(message, shaper, queue);
         if let Some(late) = self.postponed.take() {
             shaper.counters.reordered.fetch_add(1, Relaxed);
@@ -132,9 +143,10 @@ impl Frames {
     }
 
     fn is_held(&mut self, body: &[u8], types: u16) -> bool {
-        self.held.len() < HELD && !body.starts_with(PING) && self.types.is_selected(body, types)
+        self.held.len() < MAX_HELD && !body.starts_with(PING) && self.types.is_selected(body, types)
     }
 
+    /// Queues a message. The rule may add a duplicate, and keep another copy for a replay.
     fn queue_copies(&mut self, message: Vec<u8>, shaper: &mut Shaper<'_>, queue: &mut Queue) {
         let due = shaper.due();
         if shaper.happens(shaper.rule.duplicate) {
@@ -142,7 +154,7 @@ impl Frames {
             shaper.counters.duplicated.add(1, message.len());
             queue.push(due, message.clone());
         }
-        if self.held.len() < REPLAYED && shaper.happens(shaper.rule.replay) {
+        if self.held.len() < MAX_REPLAYED && shaper.happens(shaper.rule.replay) {
             shaper.counters.held.add(1, message.len());
             shaper.counters.duplicated.add(1, message.len());
             self.held.push(message.clone());
@@ -153,7 +165,7 @@ impl Frames {
     /// Queues the held messages, because the rule does not hold messages any more. If a message that is too long is
     /// only partly forwarded, they wait for the next change.
     pub fn release_held(&mut self, due: Instant, queue: &mut Queue) {
-        if !self.inside {
+        if !self.is_inside_message {
             self.types.clear();
             for message in self.held.drain(..) {
                 queue.push(due, message);
@@ -182,9 +194,10 @@ impl Frames {
         self.flush_partial(due, queue);
     }
 
+    /// Queues the beginning of an incomplete message. Its rest will be forwarded unchanged.
     fn flush_partial(&mut self, due: Instant, queue: &mut Queue) {
         if !self.partial.is_empty() {
-            self.inside = true;
+            self.is_inside_message = true;
             queue.push(due, std::mem::take(&mut self.partial));
         }
     }
@@ -283,6 +296,6 @@ mod tests {
         let mut frames = Frames::default();
         let text = "0\n1\n2\n3\n4\n5\n6\n7\n8\n9\n".repeat(2);
         assert_eq!(split(&mut frames, &[(text.as_bytes(), rule)]), text.as_bytes());
-        assert_eq!(released(&mut frames), &text.as_bytes()[..2 * REPLAYED]);
+        assert_eq!(released(&mut frames), &text.as_bytes()[..2 * MAX_REPLAYED]);
     }
 }

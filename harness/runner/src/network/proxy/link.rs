@@ -31,7 +31,7 @@ pub(crate) struct Link {
     pub to: NodeId,
     pub upstream: Upstream,
     pub counters: Counters,
-    /// Whether its bytes are not lines, so that none may wait for the end of one.
+    /// True if the link carries a protocol that is not made of lines. The proxy must then never wait for a newline.
     pub is_stream: AtomicBool,
     rng: Mutex<ChaCha8Rng>,
     bucket: Mutex<Option<Bucket>>,
@@ -42,8 +42,15 @@ impl Link {
     pub fn new(from: NodeId, to: NodeId, upstream: Upstream, seed: u64) -> Self {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         rng.set_stream(u64::from(from.number()) << 16 | u64::from(to.number()));
-        let (counters, is_stream, bucket) = Default::default();
-        Self { from, to, upstream, counters, is_stream, rng: Mutex::new(rng), bucket }
+        Self {
+            from,
+            to,
+            upstream,
+            counters: Counters::default(),
+            is_stream: AtomicBool::new(false),
+            rng: Mutex::new(rng),
+            bucket: Mutex::new(None),
+        }
     }
 
     pub fn rng(&self) -> MutexGuard<'_, ChaCha8Rng> {
@@ -118,6 +125,8 @@ async fn handle(link: Arc<Link>, from: TcpStream, mut rules: watch::Receiver<Rul
         Err(ending) => return end(&link, ending, &[&from]),
     };
     let _ = to.set_nodelay(true);
+
+    // The connection ends as soon as either direction does.
     let ending = tokio::select! {
         ending = pump::forward(&link, rules.clone(), &from, &to) => ending,
         ending = pump::backward(&link, rules.clone(), &from, &to) => ending,
@@ -151,11 +160,17 @@ async fn connect(link: &Link) -> Result<TcpStream, Ending> {
 /// Prepares the streams for a reset if necessary. Dropping them closes the connection.
 fn end(link: &Link, ending: Ending, streams: &[&TcpStream]) {
     match ending {
-        Ending::Rejected => link.counters.rejected.fetch_add(1, Relaxed),
-        Ending::Unreachable => link.counters.unreachable.fetch_add(1, Relaxed),
-        Ending::Broken => 0,
+        Ending::Rejected => {
+            link.counters.rejected.fetch_add(1, Relaxed);
+        }
+        Ending::Unreachable => {
+            link.counters.unreachable.fetch_add(1, Relaxed);
+        }
+        Ending::Broken => {}
         Ending::Closed | Ending::Shutdown => return,
-    };
+    }
+
+    // With a linger time of zero, closing a socket sends a reset instead of an orderly end.
     for stream in streams {
         // This fails only if the socket is already closed.
         let _ = stream.set_zero_linger();

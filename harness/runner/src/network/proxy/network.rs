@@ -57,13 +57,15 @@ impl Proxies {
                 return Err(ProxyError::Duplicate(*node));
             }
         }
+
+        // All links to a node share its upstream, so one call of `set_upstream` applies to all of them.
         for (&to, upstream) in &network.upstreams {
             for &from in network.upstreams.keys().filter(|from| **from != to && exists(**from, to)) {
                 let (listener, address) =
                     listen().map_err(|source| ProxyError::Listen { from, to, source })?;
                 let link = Arc::new(Link::new(from, to, Arc::clone(upstream), seed));
-                let (rules, seen) = watch::channel(Rule::pass());
-                runtime.spawn(link::serve(Arc::clone(&link), listener, seen));
+                let (rules, rule_receiver) = watch::channel(Rule::pass());
+                runtime.spawn(link::serve(Arc::clone(&link), listener, rule_receiver));
                 network.links.insert((from, to), Entry { link, address, rules });
             }
         }

@@ -49,11 +49,12 @@ struct Wait {
 }
 
 impl Wait {
-    fn at(&mut self, time: Instant) {
+    /// Ends the wait at `time` at the latest.
+    fn wake_by(&mut self, time: Instant) {
         self.until = Some(self.until.map_or(time, |earlier| earlier.min(time)));
     }
 
-    /// Waits. The error means that the network was dropped.
+    /// Waits until the rule changes, a wanted socket is ready, or the time is up. Fails if the network was dropped.
     async fn pause(
         self,
         rules: &mut watch::Receiver<Rule>,
@@ -130,15 +131,20 @@ impl Forward<'_> {
         if self.last_rule != *rule {
             self.change_rule(rule, now);
         }
+
+        // A link that drops neither reads nor writes until its rule changes. So the bytes are kept, as TCP would keep them.
         match rule.mode {
             Mode::Pass => {}
             Mode::Drop => return Ok(Wait::default()),
             Mode::Reject => return Err(Ending::Rejected),
         }
+
         let mut wait = Wait::default();
         self.read(rule, now, &mut wait)?;
         self.release(rule, now, &mut wait);
         self.write(rule, now, &mut wait)?;
+
+        // The end of the connection is passed on only after all queued bytes are delivered.
         match self.source_ended {
             Some(ending) if self.queue.is_empty() => Err(ending),
             _ => Ok(wait),
@@ -156,6 +162,7 @@ impl Forward<'_> {
         self.queue.limit_due(now + rule.delay + rule.jitter);
     }
 
+    /// Reads once from the sender, unless it has ended the connection or the queue is full.
     fn read(&mut self, rule: &Rule, now: Instant, wait: &mut Wait) -> Result<(), Ending> {
         if self.source_ended.is_some() || !self.has_room(rule) {
             return Ok(());
@@ -173,6 +180,7 @@ impl Forward<'_> {
         Ok(())
     }
 
+    /// True if more bytes may be read. A plain rule writes past the queue, so the queue must be empty to keep the order.
     fn has_room(&self, rule: &Rule) -> bool {
         if rule.is_plain() {
             self.queue.is_empty()
@@ -201,6 +209,8 @@ impl Forward<'_> {
             }
             return Ok(());
         }
+
+        // The rule does not apply to single messages. Bytes that cannot be written at once wait in the queue.
         self.frames.passed(bytes);
         let written = if rule.is_plain() { write_some(self.to, bytes)? } else { 0 };
         let (done, left) = bytes.split_at(written);
@@ -212,10 +222,12 @@ impl Forward<'_> {
         Ok(())
     }
 
+    /// Queues the message that was postponed for reordering, if no other message has arrived in time.
     fn release(&mut self, rule: &Rule, now: Instant, wait: &mut Wait) {
         let Some(time) = self.frames.next_release() else { return };
         if time > now {
-            return wait.at(time);
+            wait.wake_by(time);
+            return;
         }
         let rng = &mut *self.link.rng();
         let counters = &self.link.counters;
@@ -231,28 +243,35 @@ impl Forward<'_> {
                 None => usize::MAX,
             };
             let wanted = bytes.len();
-            if let (0, Some(rate)) = (allowed, rule.bandwidth) {
-                wait.at(self.link.with_bucket(rate, rule.jam, now, |bucket| bucket.ready_at(wanted)));
+            if allowed == 0
+                && let Some(rate) = rule.bandwidth
+            {
+                // The bandwidth is used up, so wait for new tokens.
+                wait.wake_by(self.link.with_bucket(rate, rule.jam, now, |bucket| bucket.ready_at(wanted)));
                 return Ok(());
             }
+
             let written = write_some(self.to, &bytes[..wanted.min(allowed).min(budget)])?;
             if written > 0 {
                 self.delivered(written, rule, now);
             }
             budget -= written;
             if written == 0 || budget == 0 {
+                // The socket is full, or this step has written enough. The next step continues once the socket is writable.
                 wait.writable = true;
                 return Ok(());
             }
         }
+
         // The queue may have been full before these writes.
         wait.readable = self.source_ended.is_none() && self.has_room(rule);
         if let Some(due) = self.queue.next_due() {
-            wait.at(due);
+            wait.wake_by(due);
         }
         Ok(())
     }
 
+    /// Accounts for `count` bytes that were written from the front of the queue.
     fn delivered(&mut self, count: usize, rule: &Rule, now: Instant) {
         let counters = &self.link.counters;
         let messages = self.queue.due_bytes(now).map_or(0, |bytes| count_messages(&bytes[..count]));
@@ -306,6 +325,8 @@ impl Backward<'_> {
             Mode::Drop => return Ok(Wait::default()),
             Mode::Reject => return Err(Ending::Rejected),
         }
+
+        // Read again only when the whole buffer is written.
         if self.start == self.end {
             self.start = 0;
             self.end = match self.to.try_read(&mut self.buffer) {
@@ -315,11 +336,12 @@ impl Backward<'_> {
                 Err(_) => return Err(Ending::Broken),
             };
         }
+
         let written = write_some(self.from, &self.buffer[self.start..self.end])?;
         self.start += written;
         self.link.counters.returned_bytes.fetch_add(written as u64, Relaxed);
-        let empty = self.start == self.end;
-        Ok(Wait { readable: empty, writable: !empty, until: None })
+        let is_empty = self.start == self.end;
+        Ok(Wait { readable: is_empty, writable: !is_empty, until: None })
     }
 }
 

@@ -37,8 +37,11 @@ impl Queue {
         if bytes.is_empty() {
             return;
         }
+
+        // Bytes of a stream must not overtake each other, even if jitter gives later ones an earlier time.
         let due = self.pieces.back().map_or(due, |last| last.due.max(due));
         self.bytes += bytes.len();
+
         if let Some(last) = self.pieces.back_mut()
             && last.due == due
             && last.bytes.len() + bytes.len() <= MERGED_BYTES
@@ -49,18 +52,18 @@ impl Queue {
         self.pieces.push_back(Piece { due, bytes, written: 0 });
     }
 
-    /// The due time of the front.
+    /// The due time of the first piece.
     pub fn next_due(&self) -> Option<Instant> {
         self.pieces.front().map(|piece| piece.due)
     }
 
-    /// The rest of the front, if it is due.
+    /// The unwritten bytes of the first piece, if that piece is due.
     pub fn due_bytes(&self, now: Instant) -> Option<&[u8]> {
         let front = self.pieces.front().filter(|piece| piece.due <= now)?;
         Some(&front.bytes[front.written..])
     }
 
-    /// Marks bytes of the front as written.
+    /// Marks bytes of the first piece as written.
     pub fn advance(&mut self, count: usize) {
         let Some(front) = self.pieces.front_mut() else { return };
         front.written += count;

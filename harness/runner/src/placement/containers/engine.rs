@@ -99,7 +99,7 @@ impl Engine {
         engine.copy_mounts(project).await?;
         engine.run(&["network", "create", "--subnet", &project.subnet.to_string(), &project.name]).await?;
         let created = engine.run_compose(&["up", "--no-start", "--build"]).await?;
-        engine.pin_addresses(project, &created.said).await?;
+        engine.pin_addresses(project, &created.stderr).await?;
         let started = Startup::new(&engine, project).run().await;
         engine.save_logs(project).await;
         started?;
@@ -171,11 +171,13 @@ impl Engine {
 
     /// Not every Compose can give a container a fixed address, but every engine can. Some end with status 0 whatever happens,
     /// so this also finds the containers that are missing.
-    async fn pin_addresses(&self, project: &Project, said: &str) -> Result<(), String> {
+    async fn pin_addresses(&self, project: &Project, stderr: &str) -> Result<(), String> {
         for (service, planned) in &project.services {
             let container = project.container(service);
             if self.state(&container).await.is_err() {
-                return Err(format!("the service {service} cannot be created; does its image exist?{said}"));
+                return Err(format!(
+                    "the service {service} cannot be created; does its image exist?{stderr}"
+                ));
             }
             let Some(attachment) = &planned.attachment else { continue };
             let address = attachment.address.to_string();
@@ -183,7 +185,9 @@ impl Engine {
             let mac_address = format!("02:42:{a:02x}:{b:02x}:{c:02x}:{d:02x}");
             let mut connect = vec!["network", "connect", "--ip", &address];
             // Docker derives the MAC address in this way itself, or announces a new one.
-            connect.extend(["--mac-address", &mac_address].into_iter().filter(|_| self.program == "podman"));
+            if self.program == "podman" {
+                connect.extend(["--mac-address", mac_address.as_str()]);
+            }
             connect.extend(attachment.aliases.iter().flat_map(|alias| ["--alias", alias]));
             self.run(&["network", "disconnect", &project.name, &container]).await?;
             self.run(&[&connect[..], &[&project.name, &container]].concat()).await?;
@@ -193,11 +197,11 @@ impl Engine {
 
     /// Lets Compose start these services, and checks that it has done so.
     pub(super) async fn start(&self, project: &Project, services: &[&str]) -> Result<(), String> {
-        let said = self.run_compose(&[&["start"], services].concat()).await?.said;
+        let stderr = self.run_compose(&[&["start"], services].concat()).await?.stderr;
         for &service in services {
             let state = self.state(&project.container(service)).await?;
             if state.status == "created" {
-                return Err(format!("the service {service} cannot be started{said}"));
+                return Err(format!("the service {service} cannot be started{stderr}"));
             }
             // The network has its gateway only while a container runs.
             if project.address(service).is_some()
@@ -252,10 +256,10 @@ exit 1"#
             "containers or the network of {project}, or the private copies in {}, cannot be removed",
             copies.display()
         );
-        self.janitor
-            .finish()
-            .then_some(())
-            .ok_or(PlacementError::Failed { place: self.program.to_owned(), why })
+        if !self.janitor.finish() {
+            return Err(PlacementError::Failed { place: self.program.to_owned(), why });
+        }
+        Ok(())
     }
 
     pub(super) async fn state(&self, container: &str) -> Result<State, String> {
@@ -273,7 +277,7 @@ exit 1"#
         let owned = Vec::from_iter(words.iter().map(|word| (*word).to_owned()));
         match self.output(&owned, LIMIT).await {
             Ok(Output { is_success: true, text, .. }) => Ok(text),
-            Ok(Output { said, .. }) => Err(format!("`{}` has failed{said}", words.join(" "))),
+            Ok(Output { stderr, .. }) => Err(format!("`{}` has failed{stderr}", words.join(" "))),
             Err(error) => Err(format!("{}: {error}", words[0])),
         }
     }
@@ -282,8 +286,8 @@ exit 1"#
         let mut command = self.janitor.command(words, limit)?;
         let output = spawn_blocking(move || command.output()).await??;
         let text = String::from_utf8_lossy(&output.stdout);
-        let said = complaints(&String::from_utf8_lossy(&output.stderr));
-        Ok(Output { is_success: output.status.success(), text: text.into_owned(), said })
+        let stderr = complaints(&String::from_utf8_lossy(&output.stderr));
+        Ok(Output { is_success: output.status.success(), text: text.into_owned(), stderr })
     }
 }
 
@@ -291,7 +295,7 @@ struct Output {
     is_success: bool,
     text: String,
     /// The end of its standard error, each line after a line break.
-    said: String,
+    stderr: String,
 }
 
 /// The last errors, or else the last lines. `podman-compose` also prints its commands, whose variables may be secrets, and

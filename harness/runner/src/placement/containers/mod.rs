@@ -126,7 +126,7 @@ impl Placement for Containers {
         });
         let containers = Arc::downgrade(&self.containers);
         let start = move |node| {
-            let pid = containers.upgrade().and_then(|all| all.get(&node)?.pid());
+            let pid = containers.upgrade().and_then(|containers| containers.get(&node)?.pid());
             let pid = pid.ok_or_else(|| io::Error::other("its container does not run"))?;
             Ok(Box::new(FilterProcess::start(Some(pid))?) as Box<dyn Filter>)
         };
@@ -150,23 +150,27 @@ impl Placement for Containers {
     }
 
     fn kill(&self, node: NodeId) -> Async<'_, Result<StopEvidence, PlacementError>> {
-        self.containers.get(&node).map_or_else(|| self.others.kill(node), |it| Box::pin(it.stop(None)))
+        self.containers
+            .get(&node)
+            .map_or_else(|| self.others.kill(node), |container| Box::pin(container.stop(None)))
     }
 
     fn stop(&self, node: NodeId, grace: Duration) -> Async<'_, Result<StopEvidence, PlacementError>> {
         self.containers
             .get(&node)
-            .map_or_else(|| self.others.stop(node, grace), |it| Box::pin(it.stop(Some(grace))))
+            .map_or_else(|| self.others.stop(node, grace), |container| Box::pin(container.stop(Some(grace))))
     }
 
     fn pause(&self, node: NodeId) -> Async<'_, Result<PauseEvidence, PlacementError>> {
-        self.containers.get(&node).map_or_else(|| self.others.pause(node), |it| Box::pin(it.set_paused(true)))
+        self.containers
+            .get(&node)
+            .map_or_else(|| self.others.pause(node), |container| Box::pin(container.set_paused(true)))
     }
 
     fn resume(&self, node: NodeId) -> Async<'_, Result<PauseEvidence, PlacementError>> {
         self.containers
             .get(&node)
-            .map_or_else(|| self.others.resume(node), |it| Box::pin(it.set_paused(false)))
+            .map_or_else(|| self.others.resume(node), |container| Box::pin(container.set_paused(false)))
     }
 
     fn stop_all(&self, grace: Duration) -> Async<'_, Result<Vec<StopEvidence>, PlacementError>> {
@@ -186,7 +190,9 @@ impl Placement for Containers {
         let engine = Arc::clone(&self.engine);
         Box::pin(async {
             self.engine.save_logs(&self.project).await;
-            spawn_blocking(move || engine.down()).await.map_err(|it| PlacementError::Controller(it.into()))?
+            spawn_blocking(move || engine.down())
+                .await
+                .map_err(|error| PlacementError::Controller(error.into()))?
         })
     }
 

@@ -105,7 +105,9 @@ pub(super) fn has_way_out(directory: &Path) -> bool {
     // Servers keep their sockets near the top, so the search is breadth-first.
     let mut waiting = VecDeque::from([directory.to_owned()]);
     let mut visited = 0;
-    while let Some(next) = waiting.pop_front().filter(|_| visited < MAX_SEARCHED_ENTRIES) {
+    while visited < MAX_SEARCHED_ENTRIES
+        && let Some(next) = waiting.pop_front()
+    {
         for entry in next.read_dir().into_iter().flatten().flatten() {
             visited += 1;
             match entry.file_type() {
@@ -163,7 +165,10 @@ impl PrivateCopies {
     fn redirect_entry(&self, entry: &mut Value, base: &Path) {
         let Some(mount) = Mount::parse(entry).filter(|mount| mount.is_bind) else { return };
         let path = mount.path(base);
-        let Some(copy) = self.copy_of(&path).filter(|_| !is_special(&path)) else { return };
+        let Some(copy) = self.copy_of(&path) else { return };
+        if is_special(&path) {
+            return;
+        }
         let copy = copy.display().to_string().replace('$', "$$");
         let source_length = mount.source.len();
         match entry {

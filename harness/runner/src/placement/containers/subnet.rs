@@ -24,7 +24,7 @@ impl Subnet {
         };
         let mut candidates = [(0x0ac8_0000, 1 << 13), (0xac1c_0000, 1 << 10), (0xc0a8_8000, 1 << 7)]
             .into_iter()
-            .flat_map(|it| [it; 20])
+            .flat_map(|range| [range; 20])
             .map(random);
         candidates
             .find(|subnet| !routes.iter().any(|route| route.overlaps(*subnet)))
@@ -77,8 +77,9 @@ fn machine_routes() -> Vec<Subnet> {
 fn routes(table: &str) -> Vec<Subnet> {
     let field =
         |line: &str, at| u32::from_str_radix(line.split_whitespace().nth(at)?, 16).ok().map(u32::from_be);
-    let all = table.lines().filter_map(|line| Some(Subnet { first: field(line, 1)?, mask: field(line, 7)? }));
-    all.filter(|route| route.mask.leading_ones() >= 8).collect()
+    let routes =
+        table.lines().filter_map(|line| Some(Subnet { first: field(line, 1)?, mask: field(line, 7)? }));
+    routes.filter(|route| route.mask.leading_ones() >= 8).collect()
 }
 
 impl FromStr for Subnet {

@@ -241,14 +241,14 @@ impl Shared {
 
     fn lost(&self) -> PlacementError {
         let place = self.place();
-        let said = self.last_words();
+        let last_words = self.last_words();
         let why = match self.end.borrow().clone() {
             Some(End::NotStarted) => {
                 let remedy =
                     "it needs a C library as new as the one here, and $TMPDIR or /var/tmp without `noexec`";
                 return PlacementError::Unusable {
                     place,
-                    why: format!("this program does not run there; {remedy}{said}"),
+                    why: format!("this program does not run there; {remedy}{last_words}"),
                 };
             }
             Some(End::Silent) => format!("no answer for {LEASE:?}"),
@@ -257,7 +257,7 @@ impl Shared {
         };
         PlacementError::Failed {
             place,
-            why: format!("{why}; its agent ends the node and heals all faults by itself{said}"),
+            why: format!("{why}; its agent ends the node and heals all faults by itself{last_words}"),
         }
     }
 

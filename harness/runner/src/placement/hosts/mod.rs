@@ -107,9 +107,15 @@ impl Hosts {
         };
         let connected = join_all(records.iter().zip(&plan.hosts).map(connect)).await;
         let mut hosts = Self { hosts: BTreeMap::new(), port: plan.port() };
-        let failures = Vec::from_iter(
-            connected.into_iter().filter_map(|host| host.map(|it| hosts.hosts.extend([it])).err()),
-        );
+        let mut failures = Vec::new();
+        for connection in connected {
+            match connection {
+                Ok((node, host)) => {
+                    hosts.hosts.insert(node, host);
+                }
+                Err(failure) => failures.push(failure),
+            }
+        }
         match failures.into_iter().next() {
             None => Ok(hosts),
             // The user will try again at once, so the other hosts must be free by then.

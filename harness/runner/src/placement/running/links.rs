@@ -44,14 +44,16 @@ impl CommandedLinks {
         self.shell.succeeds(link.to, &self.commands(link)?.reaches).await
     }
 
-    /// Those of the links whose test passes.
+    /// Returns the links for which the command `reaches` succeeds.
     async fn passing(&self, links: &[Link]) -> io::Result<Vec<Link>> {
         let tested = join_all(links.iter().map(|link| self.reaches(*link))).await;
-        links
-            .iter()
-            .zip(tested)
-            .filter_map(|(link, passes)| passes.map(|it| it.then_some(*link)).transpose())
-            .collect()
+        let mut passing = Vec::new();
+        for (link, passes) in links.iter().zip(tested) {
+            if passes? {
+                passing.push(*link);
+            }
+        }
+        Ok(passing)
     }
 
     async fn cut(&self, fault: u64, links: &[Link]) -> io::Result<Outcome> {
@@ -93,9 +95,12 @@ impl CommandedLinks {
 impl Network for CommandedLinks {
     fn prepare<'a>(&'a self, kinds: &'a [FaultKind]) -> Async<'a, io::Result<()>> {
         Box::pin(async move {
-            let needed = self.shell.plan.links.iter().filter(|_| kinds.iter().any(|kind| kind.is_of_links()));
+            if !kinds.iter().any(|kind| kind.is_of_links()) {
+                return Ok(());
+            }
+            let links = self.shell.plan.links.iter();
             let tests =
-                join_all(needed.map(|(link, commands)| self.shell.demand(link.to, &commands.reaches))).await;
+                join_all(links.map(|(link, commands)| self.shell.demand(link.to, &commands.reaches))).await;
             let before =
                 |error| io::Error::other(format!("`reaches` must succeed before any cut, but {error}"));
             tests.into_iter().collect::<io::Result<()>>().map_err(before)

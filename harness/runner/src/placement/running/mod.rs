@@ -275,7 +275,9 @@ impl RunningSystem {
         let failed =
             |error: io::Error| PlacementError::Failed { place: name.clone(), why: error.to_string() };
         let mut starts = self.turns[&node].lock().await;
-        if let Some((stop, start)) = stop_and_start.as_ref().filter(|_| self.shell.is_stopped(node)) {
+        if let Some((stop, start)) = stop_and_start
+            && self.shell.is_stopped(node)
+        {
             if self.bring_back(node, *address, start).await.map_err(failed)? {
                 lock(&self.have_returned).insert(node);
             } else if !lock(&self.have_returned).contains(&node) {
@@ -369,7 +371,11 @@ impl Placement for RunningSystem {
             let why =
                 "the faults could not be undone in order, so look whether a node is still stopped or a link cut".to_owned();
             let is_undone = spawn_blocking(move || shell.janitor.finish()).await.unwrap_or(false);
-            is_undone.then_some(()).ok_or(PlacementError::Failed { place: "[running]".to_owned(), why })
+            if is_undone {
+                Ok(())
+            } else {
+                Err(PlacementError::Failed { place: "[running]".to_owned(), why })
+            }
         })
     }
 

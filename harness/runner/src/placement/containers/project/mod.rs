@@ -87,32 +87,35 @@ impl Project {
     /// # Errors
     /// Fails if a node or a job is no service, or if a node cannot have faults. The error says what is expected.
     pub fn new(settings: ProjectSettings, document: &Value) -> Result<Self, String> {
-        let mut all = read_services(document)?;
-        let replicas = replicas::expand(&mut all)?;
+        let mut definitions = read_services(document)?;
+        let replicas = replicas::expand(&mut definitions)?;
         for node in &settings.nodes {
-            check_node(node, &all, &replicas)?;
+            check_node(node, &definitions, &replicas)?;
         }
         // Compose starts a service with profiles only if it is asked to.
-        all.retain(|name, service| service.get("profiles").is_none() || settings.is_node(name));
-        let subnet = choose_subnet(&all, document)?;
-        let services = plan_services(&settings, &all, &replicas, subnet)?;
+        definitions.retain(|name, service| service.get("profiles").is_none() || settings.is_node(name));
+        let subnet = choose_subnet(&definitions, document)?;
+        let services = plan_services(&settings, &definitions, &replicas, subnet)?;
 
         let name = format!("ordalia-{:08x}", rand::random::<u32>());
         let temporary = std::env::temp_dir();
         let temporary = temporary.canonicalize().unwrap_or(temporary);
-        let copies =
-            PrivateCopies::redirect(&mut all, settings.directory(), temporary.join(format!(".{name}")));
+        let copies = PrivateCopies::redirect(
+            &mut definitions,
+            settings.directory(),
+            temporary.join(format!(".{name}")),
+        );
         let surroundings = Surroundings { document, directory: settings.directory(), copies: &copies };
         let mut hazards = Vec::new();
         let mut keeps_data = false;
-        for (name, service) in &all {
+        for (name, service) in &definitions {
             hazards.extend(surroundings.hazards(name, service));
             keeps_data |= Mount::all(service).iter().any(|mount| outlasts_run(mount, document));
         }
 
         let mut project =
             Self { settings, keeps_data, hazards, name, subnet, services, copies, document: Value::Null };
-        project.document = project.isolate(document, all);
+        project.document = project.isolate(document, definitions);
         Ok(project)
     }
 
@@ -281,18 +284,18 @@ fn outlasts_run(mount: &Mount<'_>, document: &Value) -> bool {
 
 fn check_node(
     node: &NodeService,
-    all: &Map<String, Value>,
+    definitions: &Map<String, Value>,
     replicas: &BTreeMap<String, Vec<String>>,
 ) -> Result<(), String> {
     let name = &node.service;
-    let Some(service) = all.get(name) else {
+    let Some(service) = definitions.get(name) else {
         return Err(match replicas.get(name) {
             Some(names) => format!(
                 "the service {name} has {} replicas; list them as nodes: {}",
                 names.len(),
                 names.join(", ")
             ),
-            None => unknown("service", name, all.keys().map(String::as_str)),
+            None => unknown("service", name, definitions.keys().map(String::as_str)),
         });
     };
     if let Some(inner) = node.port.and_then(|port| behind_published(service, port)) {
@@ -315,7 +318,8 @@ fn behind_published(service: &Value, port: u16) -> Option<u16> {
         let mut ports = text.rsplit(':').map(|part| part.split('/').next()?.parse::<u16>().ok());
         Some((ports.next()??, ports.next().flatten()))
     };
-    let pairs = Vec::from_iter(service.get("ports")?.as_array()?.iter().filter_map(|it| pair(it.as_str()?)));
+    let pairs =
+        Vec::from_iter(service.get("ports")?.as_array()?.iter().filter_map(|entry| pair(entry.as_str()?)));
     let behind = pairs.iter().find(|(_, published)| *published == Some(port))?.0;
     pairs.iter().all(|(inner, _)| *inner != port).then_some(behind)
 }
@@ -334,16 +338,16 @@ fn fixed_address(service: &Value) -> Result<Option<Ipv4Addr>, String> {
     address.map(Some).ok_or(format!("expected an IPv4 address, found {written}"))
 }
 
-fn fixed_addresses(all: &Map<String, Value>) -> Result<BTreeSet<Ipv4Addr>, String> {
+fn fixed_addresses(definitions: &Map<String, Value>) -> Result<BTreeSet<Ipv4Addr>, String> {
     let mut addresses = BTreeSet::new();
-    for service in all.values() {
+    for service in definitions.values() {
         addresses.extend(fixed_address(service)?);
     }
     Ok(addresses)
 }
 
-fn choose_subnet(all: &Map<String, Value>, document: &Value) -> Result<Subnet, String> {
-    let fixed = fixed_addresses(all)?;
+fn choose_subnet(definitions: &Map<String, Value>, document: &Value) -> Result<Subnet, String> {
+    let fixed = fixed_addresses(definitions)?;
     if fixed.is_empty() { Subnet::unused() } else { Subnet::declared(document.get("networks"), &fixed) }
 }
 
@@ -361,17 +365,17 @@ fn aliases(name: &str, written_name: &str, service: &Value) -> BTreeSet<String> 
 /// Gives each container its address, its dependencies and its role.
 fn plan_services(
     settings: &ProjectSettings,
-    all: &Map<String, Value>,
+    definitions: &Map<String, Value>,
     replicas: &BTreeMap<String, Vec<String>>,
     subnet: Subnet,
 ) -> Result<BTreeMap<String, Service>, String> {
-    let taken = fixed_addresses(all)?;
+    let taken = fixed_addresses(definitions)?;
     // The engine gives out addresses from below, to services that we do not know.
     let mut free = subnet.hosts().rev().filter(|address| !taken.contains(address));
     let mut services = BTreeMap::new();
     for (written_name, names) in replicas {
         for name in names {
-            let Some(service) = all.get(name) else { continue };
+            let Some(service) = definitions.get(name) else { continue };
             let mut attachment = None;
             if service.get("network_mode").is_none() {
                 let address = fixed_address(service)?.or_else(|| free.next());
@@ -379,20 +383,20 @@ fn plan_services(
                 attachment = Some(Attachment { address, aliases: aliases(name, written_name, service) });
             }
             let mut dependencies = roles::dependencies(service, replicas);
-            dependencies.retain(|other, _| all.contains_key(other));
+            dependencies.retain(|other, _| definitions.contains_key(other));
             let role = if settings.is_node(name) { Role::Node } else { Role::Sidecar };
             let restart = Restart::from_service(service);
             services.insert(name.clone(), Service { role, restart, dependencies, attachment });
         }
     }
-    find_jobs(settings, all, &mut services)?;
+    find_jobs(settings, definitions, &mut services)?;
     Ok(services)
 }
 
 /// Marks the jobs: those that the user lists, those whose end another service waits for, and those that look like jobs.
 fn find_jobs(
     settings: &ProjectSettings,
-    all: &Map<String, Value>,
+    definitions: &Map<String, Value>,
     services: &mut BTreeMap<String, Service>,
 ) -> Result<(), String> {
     let mut jobs = BTreeSet::from_iter(settings.jobs.iter().flatten().cloned());
@@ -422,7 +426,7 @@ fn find_jobs(
         let is_guessed = settings.jobs.is_none() && service.role == Role::Sidecar && !needed.contains(name);
         if jobs.contains(name) {
             service.role = Role::Job;
-        } else if is_guessed && roles::looks_like_a_job(&all[name], &node_names) {
+        } else if is_guessed && roles::looks_like_a_job(&definitions[name], &node_names) {
             service.role = Role::PossibleJob;
         }
     }
