@@ -25,13 +25,13 @@ struct DividedCell {
 
 impl Division {
     /// The shards take turns with the seeds of each cell, so that they get the same share of slow cells.
-    pub fn of_campaign(plan: &Plan) -> Self {
+    pub fn for_campaign(plan: &Plan) -> Self {
         Self::new(plan, |_| false)
     }
 
-    /// Like [`Division::of_campaign`], but all real runs of a cell belong to one shard. That shard can then see whether their
+    /// Like [`Division::for_campaign`], but all real runs of a cell belong to one shard. That shard can then see whether their
     /// metrics are worse, and repeat them on the same machine.
-    pub fn of_gate(plan: &Plan) -> Self {
+    pub fn for_gate(plan: &Plan) -> Self {
         Self::new(plan, |cell| cell.plan.mode == Mode::Real)
     }
 
@@ -131,10 +131,10 @@ mod tests {
 
     #[test]
     fn shards_share_each_cell_but_a_gate_keeps_real_cells_whole() {
-        let division = Division::of_campaign(&plan());
+        let division = Division::for_campaign(&plan());
         assert_eq!(cells(&division), [vec![0, 0, 2, 3, 3], vec![0, 1, 2, 3, 3], vec![0, 1, 3, 3, 3]]);
-        let of_gate = cells(&Division::of_gate(&plan()));
-        assert_eq!(of_gate, [vec![0, 0, 0, 0, 1, 3, 3], vec![1, 2, 2, 3, 3], vec![3, 3, 3]]);
+        let for_gate = cells(&Division::for_gate(&plan()));
+        assert_eq!(for_gate, [vec![0, 0, 0, 0, 1, 3, 3], vec![1, 2, 2, 3, 3], vec![3, 3, 3]]);
         for foreign in [Job { cell: 0, seed: 4 }, Job { cell: 4, seed: 0 }] {
             assert!(!division.has(Shard::WHOLE, foreign));
         }

@@ -101,8 +101,8 @@ impl Plan {
         let mut jobs = Vec::new();
         for mode in [Mode::Sim, Mode::Real] {
             let cells = || self.cells.iter().enumerate().filter(move |(_, cell)| cell.plan.mode == mode);
-            let most = cells().map(|(_, cell)| cell.plan.seeds.len()).max().unwrap_or(0);
-            for turn in 0..most {
+            let max_seeds = cells().map(|(_, cell)| cell.plan.seeds.len()).max().unwrap_or(0);
+            for turn in 0..max_seeds {
                 let seeds = cells().filter_map(|(at, cell)| Some((at, cell.plan.seeds.get(turn)?)));
                 jobs.extend(seeds.map(|(cell, seed)| Job { cell, seed }));
             }

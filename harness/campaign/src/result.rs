@@ -87,9 +87,9 @@ impl JobResult {
 
 /// The verdicts of the checkers that did not find a run valid, the worst first, then by name.
 pub fn not_valid(verdict: &TestVerdict) -> Vec<CheckerVerdict> {
-    let all = verdict.checkers.iter().filter(|(_, judgement)| judgement.valid != Verdict::Valid);
+    let judgements = verdict.checkers.iter().filter(|(_, judgement)| judgement.valid != Verdict::Valid);
     let mut not_valid: Vec<CheckerVerdict> =
-        all.map(|(checker, judgement)| CheckerVerdict::from_judgement(checker, judgement)).collect();
+        judgements.map(|(checker, judgement)| CheckerVerdict::from_judgement(checker, judgement)).collect();
     not_valid.sort_by(|a, b| (b.verdict, &a.checker).cmp(&(a.verdict, &b.checker)));
     not_valid
 }

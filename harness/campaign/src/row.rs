@@ -155,13 +155,13 @@ pub struct NotReached(BTreeMap<String, Vec<String>>);
 impl NotReached {
     /// The points that none of the jobs that are done has reached.
     pub fn new(plan: &Plan, worked: &Worked) -> Self {
-        let mut all = Self::default();
+        let mut merged = Self::default();
         for (job, result) in &worked.done {
             if let Some((cell, points)) = plan.cell(*job).zip(result.not_reached.as_ref()) {
-                all.add(&cell.plan.target, points);
+                merged.add(&cell.plan.target, points);
             }
         }
-        all
+        merged
     }
 
     /// Keeps the points that the runs of another shard have not reached either.
@@ -228,7 +228,7 @@ mod tests {
         let rows = serde_json::from_str(&text).unwrap();
         let results =
             Results { rows, not_reached: NotReached::default(), ended: Ended::All, gaps: Vec::new() };
-        let summary = Summary::of_results(&plan, &PlanRecord::new(&plan), results);
+        let summary = Summary::from_results(&plan, &PlanRecord::new(&plan), results);
         let cell = &summary.cells[0];
         let runs = summary.runs.len();
         let findings =

@@ -173,7 +173,7 @@ impl Summary {
     pub fn new(plan: &Plan, record: &PlanRecord, worked: &Worked) -> Self {
         let rows = Row::all(plan, worked, 0);
         let not_reached = NotReached::new(plan, worked);
-        Self::of_results(
+        Self::from_results(
             plan,
             record,
             Results { rows, not_reached, ended: worked.ended.clone(), gaps: Vec::new() },
@@ -181,17 +181,20 @@ impl Summary {
     }
 
     /// Summarizes results that may have been merged from shards.
-    pub fn of_results(plan: &Plan, record: &PlanRecord, results: Results) -> Self {
+    pub fn from_results(plan: &Plan, record: &PlanRecord, results: Results) -> Self {
         let Results { mut rows, not_reached, ended, gaps } = results;
+
+        // The rows are sorted by cell, so the rows of each cell are one slice.
         let start = |cell: usize| rows.partition_point(|row| row.job.cell < cell);
-        let of_cell = |(at, cell)| CellSummary::new(cell, &rows[start(at)..start(at + 1)]);
-        let cells: Vec<CellSummary> = plan.cells.iter().enumerate().map(of_cell).collect();
+        let summarize_cell = |(at, cell)| CellSummary::new(cell, &rows[start(at)..start(at + 1)]);
+        let cells: Vec<CellSummary> = plan.cells.iter().enumerate().map(summarize_cell).collect();
         let jobs = plan.job_count();
         let sum = |count: fn(&CellSummary) -> u64| cells.iter().map(count).sum();
         let valid = sum(|c| c.valid);
         let unknown = sum(|c| c.unknown);
         let invalid = sum(|c| c.invalid);
         let totals = Totals { jobs, done: valid + unknown + invalid, valid, unknown, invalid };
+
         if !plan.lists_runs() {
             rows.clear();
         }
@@ -199,6 +202,8 @@ impl Summary {
             let cell = plan.cell(row.job)?.name.clone();
             Some(Run { cell, seed: row.job.seed, result: row.into_result() })
         });
+
+        // The verdict is the worst of the cells, but at best unknown if coverage points or results are missing.
         let not_reached = not_reached.lines();
         let mut verdict = cells.iter().map(|cell| cell.verdict).max().unwrap_or(Verdict::Unknown);
         if !not_reached.is_empty() || !gaps.is_empty() {
@@ -265,7 +270,10 @@ impl CellSummary {
 
     /// Says in a sentence how the cell has missed the violation that it expects. `None` for all other cells.
     pub fn missed_expectation(&self) -> Option<String> {
-        let expectation = self.cell.expected_violation().filter(|_| self.verdict != Verdict::Valid)?;
+        if self.verdict == Verdict::Valid {
+            return None;
+        }
+        let expectation = self.cell.expected_violation()?;
         let runs = many(self.runs(), "run");
         Some(format!("expected {expectation}, found it in {} of {runs}", self.found))
     }

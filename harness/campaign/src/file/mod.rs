@@ -139,11 +139,11 @@ impl<'i> File<'_, 'i> {
         let schedulers = self.schedulers()?;
         let cells = self.cells()?;
         product::check_all(&self.reader, &cells)?;
-        for one in &cells {
-            let checked = self.reader.catalog.check(&one.cell.plan);
-            checked.map_err(|error| one.wrong(self.reader.source, &error))?;
+        for defined in &cells {
+            let checked = self.reader.catalog.check(&defined.cell.plan);
+            checked.map_err(|error| defined.wrong(self.reader.source, &error))?;
         }
-        let cells = cells.into_iter().map(|one| one.cell).collect();
+        let cells = cells.into_iter().map(|defined| defined.cell).collect();
         let require_points = self.require_points()?;
         Ok(Plan { name, jobs, real_jobs, budget, fail_fast, require_points, schedulers, cells })
     }

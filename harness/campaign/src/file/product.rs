@@ -28,16 +28,19 @@ pub(super) struct ParsedCell {
 pub(super) fn combinations(table: &Choices) -> Option<Vec<Combination>> {
     let count = table.values().try_fold(1_usize, |count, choices| count.checked_mul(choices.len()));
     count.filter(|count| *count <= MAX_CELLS)?;
-    let mut all = vec![Combination::new()];
+    let mut combinations = vec![Combination::new()];
     for (key, choices) in table {
         let with = |combination: &Combination, choice: &Choice| {
             let mut more = combination.clone();
             more.insert(*key, choice.clone());
             more
         };
-        all = all.iter().flat_map(|one| choices.iter().map(|choice| with(one, choice))).collect();
+        combinations = combinations
+            .iter()
+            .flat_map(|partial| choices.iter().map(|choice| with(partial, choice)))
+            .collect();
     }
-    Some(all)
+    Some(combinations)
 }
 
 /// Creates the cells of a table. `line` is the line of the table.
@@ -59,11 +62,11 @@ fn make(
     given: &Combination,
     defaults: &Combination,
 ) -> Result<ParsedCell, FileError> {
-    let mut all = defaults.clone();
-    all.extend(given.clone());
+    let mut merged = defaults.clone();
+    merged.extend(given.clone());
     let mut plan = TestPlan::default();
     let mut expect = None;
-    for choice in all.values() {
+    for choice in merged.values() {
         choice.value.clone().apply(&mut plan, &mut expect);
     }
     if let Some(rate) = given.get(&Key::ExpectRate)
@@ -74,7 +77,7 @@ fn make(
     let missing = |what: &str, example: &str| {
         reader.source.wrong(line, format!("expected {what}, here or in [defaults], such as {example}"))
     };
-    let Some(Choice { line: at, .. }) = all.get(&Key::Target) else {
+    let Some(Choice { line: at, .. }) = merged.get(&Key::Target) else {
         return Err(missing("a target", "target = [\"NAME\"]"));
     };
     if plan.seeds.is_empty() {
@@ -85,7 +88,7 @@ fn make(
     plan.workload = plan.workload.or(of_target.workload);
     plan.time_limit = plan.time_limit.or(of_target.time_limit);
     plan.time_limit = Some(plan.time_limit());
-    Ok(ParsedCell { line: *at, cell: Cell { name: name(&plan, given), plan, expect }, from: all })
+    Ok(ParsedCell { line: *at, cell: Cell { name: name(&plan, given), plan, expect }, from: merged })
 }
 
 /// The name of the cell: its main settings, and all others that are not defaults.
@@ -121,14 +124,14 @@ pub(super) fn exclude(cells: &mut Vec<ParsedCell>, exclusion: &Choices) -> bool 
         seeds.flatten().collect()
     });
     let mut met = false;
-    for one in cells.iter_mut().filter(|one| one.is_matched_by(exclusion)) {
-        let own = &mut one.cell.plan.seeds;
+    for defined in cells.iter_mut().filter(|defined| defined.is_matched_by(exclusion)) {
+        let own = &mut defined.cell.plan.seeds;
         let left = own.iter().filter(|seed| seeds.as_ref().is_some_and(|seeds| !seeds.contains(seed)));
         let left: Seeds = left.collect();
         met |= left.len() < own.len();
         *own = left;
     }
-    cells.retain(|one| !one.cell.plan.seeds.is_empty());
+    cells.retain(|defined| !defined.cell.plan.seeds.is_empty());
     met
 }
 
@@ -172,14 +175,14 @@ impl ParsedCell {
 pub(super) fn check_all(reader: &Reader<'_>, cells: &[ParsedCell]) -> Result<(), FileError> {
     let mut lines: BTreeMap<&str, usize> = BTreeMap::new();
     let mut jobs = 0;
-    for one in cells {
-        if let Some(first) = lines.insert(&one.cell.name, one.line) {
-            let text = format!("the cell {:?} is defined twice, first at line {first}", one.cell.name);
-            return Err(reader.source.wrong(one.line, text));
+    for defined in cells {
+        if let Some(first) = lines.insert(&defined.cell.name, defined.line) {
+            let text = format!("the cell {:?} is defined twice, first at line {first}", defined.cell.name);
+            return Err(reader.source.wrong(defined.line, text));
         }
-        jobs += one.cell.plan.seeds.len();
+        jobs += defined.cell.plan.seeds.len();
         if jobs > MAX_JOBS {
-            return Err(reader.source.wrong(one.line, format!("expected at most {MAX_JOBS} jobs")));
+            return Err(reader.source.wrong(defined.line, format!("expected at most {MAX_JOBS} jobs")));
         }
     }
     Ok(())

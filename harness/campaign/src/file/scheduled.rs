@@ -69,10 +69,10 @@ impl<'a, 'i> Table<'a, 'i> {
     }
 
     fn workers(&self) -> Result<Workers, FileError> {
-        let most = u64::from(Shard::MAX);
+        let max_shards = u64::from(Shard::MAX);
         Ok(Workers {
-            shards: self.required("shards", self.number("shards", most)?)?,
-            parallel: self.number("parallel", most)?,
+            shards: self.required("shards", self.number("shards", max_shards)?)?,
+            parallel: self.number("parallel", max_shards)?,
             cpus: self.number("cpus", MAX_PARALLEL_JOBS)?.unwrap_or(1),
             memory_bytes: self.parsed("memory", bytes::parse)?,
             time: self.parsed("time", span::parse)?,
@@ -85,13 +85,13 @@ impl<'a, 'i> Table<'a, 'i> {
         })
     }
 
-    fn number<T: TryFrom<u64>>(&self, key: &str, most: u64) -> Result<Option<T>, FileError> {
+    fn number<T: TryFrom<u64>>(&self, key: &str, max_value: u64) -> Result<Option<T>, FileError> {
         let Some(value) = self.entries.get(key) else { return Ok(None) };
-        let number = integer(value).filter(|number| (1..=most).contains(number));
+        let number = integer(value).filter(|number| (1..=max_value).contains(number));
         let number = number.and_then(|number| T::try_from(number).ok());
         number
             .map(Some)
-            .ok_or_else(|| self.reader.unexpected(value, key, &format!("a number from 1 to {most}")))
+            .ok_or_else(|| self.reader.unexpected(value, key, &format!("a number from 1 to {max_value}")))
     }
 
     fn parsed<T>(

@@ -241,13 +241,13 @@ impl Reader<'_> {
     }
 
     fn listed_seeds(&self, list: &Value<'_>, values: &DeArray<'_>) -> Result<BTreeSet<u64>, FileError> {
-        let mut all = BTreeSet::new();
+        let mut seeds = BTreeSet::new();
         for value in values {
-            all.extend(self.some_seeds(value)?);
+            seeds.extend(self.some_seeds(value)?);
         }
-        match all.len() as u64 {
+        match seeds.len() as u64 {
             0 => Err(self.source.wrong(self.line(list), "seeds is an empty list, so the matrix is empty")),
-            1..=MAX_SEEDS => Ok(all),
+            1..=MAX_SEEDS => Ok(seeds),
             more => Err(self.too_many(list, more)),
         }
     }

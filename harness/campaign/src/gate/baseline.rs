@@ -222,7 +222,7 @@ impl CellBaseline {
 /// The seeds that had a finding in every repetition.
 fn seeds_of_every_repetition(ran: &CellRuns<'_>, finding: &Finding) -> Vec<u64> {
     let mut seeds = Vec::new();
-    for same_seed in finding.seeds.chunk_by(|one, next| one == next) {
+    for same_seed in finding.seeds.chunk_by(|previous, next| previous == next) {
         let seed = same_seed[0];
         if ran.runs.get(&seed).is_some_and(|repetitions| repetitions.len() == same_seed.len()) {
             seeds.push(seed);

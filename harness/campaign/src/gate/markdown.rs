@@ -18,6 +18,8 @@ const MAX_REASON: usize = 400;
 pub fn markdown(report: &GateReport) -> String {
     let mut text = String::new();
     let _ = writeln!(text, "## Ordalia: {}\n", headline(report));
+
+    // Describe the first concern of each group in full, and only name the cells of the others.
     let groups = groups(report);
     for group in groups.iter().take(MAX_DETAILED) {
         let link = |concern| {
@@ -36,6 +38,8 @@ pub fn markdown(report: &GateReport) -> String {
     if let more @ 1.. = groups.len().saturating_sub(MAX_DETAILED) {
         let _ = writeln!(text, "… and {more} more.\n");
     }
+
+    // Summarize the runs, and list the accepted findings and what was not compared.
     let metrics = match report.compared {
         0 => "no metric was compared".to_owned(),
         compared => {

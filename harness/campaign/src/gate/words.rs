@@ -106,7 +106,7 @@ fn difference(metric: Metric, value: f64) -> String {
     }
 }
 
-/// The text on one line, with at most `most` characters.
-pub(crate) fn short(text: &str, most: usize) -> String {
-    shorten(&text.split_whitespace().collect::<Vec<_>>().join(" "), most)
+/// The text on one line, with at most `max_length` characters.
+pub(crate) fn short(text: &str, max_length: usize) -> String {
+    shorten(&text.split_whitespace().collect::<Vec<_>>().join(" "), max_length)
 }

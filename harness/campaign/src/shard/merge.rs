@@ -235,10 +235,10 @@ fn parse<T: DeserializeOwned>(set: &ShardSet, content: &[u8]) -> Result<T, Shard
 }
 
 /// The JSON pointer of the first member in which two documents differ.
-fn first_difference(one: &[u8], other: &[u8]) -> Option<String> {
-    fn below(one: &Value, other: &Value) -> Option<String> {
-        let inner = match (one, other) {
-            _ if one == other => return None,
+fn first_difference(first: &[u8], other: &[u8]) -> Option<String> {
+    fn below(first: &Value, other: &Value) -> Option<String> {
+        let inner = match (first, other) {
+            _ if first == other => return None,
             (Value::Object(members), _) => members
                 .iter()
                 .find_map(|(name, value)| Some(format!("/{name}{}", below(value, &other[name])?))),
@@ -250,7 +250,7 @@ fn first_difference(one: &[u8], other: &[u8]) -> Option<String> {
         };
         Some(inner.unwrap_or_default())
     }
-    below(&serde_json::from_slice(one).ok()?, &serde_json::from_slice(other).ok()?)
+    below(&serde_json::from_slice(first).ok()?, &serde_json::from_slice(other).ok()?)
 }
 
 /// Parses and checks the settings, apart from their tests.
@@ -277,7 +277,7 @@ impl<X, T: TestResult> Merged<X, T> {
 
     /// Keeps the worst result of each test. Real runs differ each time, and a second one does not undo a violation.
     fn count_each_test_once(&mut self) {
-        let all = self.tests.len();
+        let count_before = self.tests.len();
         self.tests.sort_unstable_by_key(|(attempt, test)| (test.id(), Reverse(test.verdict()), *attempt));
         self.tests.dedup_by(|(_, later), (_, kept)| {
             let is_repeated = later.id() == kept.id();
@@ -286,7 +286,7 @@ impl<X, T: TestResult> Merged<X, T> {
             }
             is_repeated
         });
-        self.repeated = all - self.tests.len();
+        self.repeated = count_before - self.tests.len();
     }
 
     fn find_missing(&mut self, of: u32) {

@@ -37,9 +37,10 @@ impl Shard {
     }
 
     /// The consecutive part of a range that belongs to the shard. The lengths of the parts differ by at most 1.
-    pub fn part(self, all: &Range<u64>) -> Range<u64> {
-        let length = u128::from(all.end.saturating_sub(all.start));
-        let end_of = |number: u32| all.start + (length * u128::from(number) / u128::from(self.count)) as u64;
+    pub fn part(self, range: &Range<u64>) -> Range<u64> {
+        let length = u128::from(range.end.saturating_sub(range.start));
+        let end_of =
+            |number: u32| range.start + (length * u128::from(number) / u128::from(self.count)) as u64;
         end_of(self.number - 1)..end_of(self.number)
     }
 

@@ -132,12 +132,12 @@ const OTHERS: &[Example] = &[
 
 /// Adds examples to the help of a command and its subcommands. `path` has its words, each followed by a space.
 pub fn with_examples(catalog: &Catalog, command: clap::Command, path: &str) -> clap::Command {
-    let all = if path.is_empty() {
+    let examples = if path.is_empty() {
         PROGRAM.to_vec()
     } else {
         [RUN, SIM, COMPARE, BENCH, CHECK, CAMPAIGN, GATE, RESULTS, OTHERS].concat()
     };
-    let own = all.iter().filter(|(_, words)| format!("{words} ").starts_with(path)).take(5);
+    let own = examples.iter().filter(|(_, words)| format!("{words} ").starts_with(path)).take(5);
     let text: String = own.map(|(about, words)| format!("\n  {about}:\n    PROGRAM {words}")).collect();
     let text = text.replace("TARGET", catalog.default_target()).replace("PROGRAM", catalog.program());
     let command = if text.is_empty() { command } else { command.after_help(format!("Examples:{text}")) };

@@ -121,7 +121,7 @@ fn plan(matches: &ArgMatches, settings: impl Iterator<Item = &'static Setting>) 
     Ok(plan)
 }
 
-/// MatchedAnswers the help of a command to the mode of its tests. A flag that the mode cannot honour is hidden but still parsed, so that
+/// Adapts the help of a command to the mode of its tests. A flag that the mode cannot honour is hidden but still parsed, so that
 /// the plan refuses it with the reason.
 pub(super) fn fit_to_mode(command: Command, mode: Mode) -> Command {
     command.mut_args(|flag| {

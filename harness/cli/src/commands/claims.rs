@@ -60,8 +60,8 @@ pub fn bench(catalog: &Catalog, args: &BenchClaimsArgs) -> Outcome {
     } else {
         write!(stdout(), "{}", text(&rows))?;
     }
-    let least = if is_complete { Verdict::Valid } else { Verdict::Unknown };
-    Ok(Some(rows.iter().map(Row::verdict).fold(least, Verdict::max)))
+    let min_verdict = if is_complete { Verdict::Valid } else { Verdict::Unknown };
+    Ok(Some(rows.iter().map(Row::verdict).fold(min_verdict, Verdict::max)))
 }
 
 /// A paragraph for each target with its options.

@@ -155,21 +155,22 @@ fn print(
 }
 
 /// The verdict, the stored runs that are not valid, and a table for each metric.
-fn curves_text(all: &Curves) -> String {
-    let valid = all.runs.iter().filter(|run| run.verdict == Verdict::Valid).count();
-    let mut text = format!("verdict     {}: {valid} of {} valid\n", all.verdict, many(all.runs.len(), "run"));
-    for run in all.runs.iter().filter(|run| run.verdict != Verdict::Valid && !run.directory.is_empty()) {
-        let side = &all.sides[run.side];
+fn curves_text(curves: &Curves) -> String {
+    let valid = curves.runs.iter().filter(|run| run.verdict == Verdict::Valid).count();
+    let mut text =
+        format!("verdict     {}: {valid} of {} valid\n", curves.verdict, many(curves.runs.len(), "run"));
+    for run in curves.runs.iter().filter(|run| run.verdict != Verdict::Valid && !run.directory.is_empty()) {
+        let side = &curves.sides[run.side];
         let why = one_line(&run.why);
         text += &format!(
             "  {side}, {} {}, seed {} is {}: {why}\n",
-            all.setting, run.value, run.seed, run.verdict
+            curves.setting, run.value, run.seed, run.verdict
         );
     }
-    text.extend(all.notes.iter().map(|note| format!("note        {}\n", one_line(note))));
-    let numbers: Vec<usize> = (1..=all.values.len()).collect();
-    for curve in &all.curves {
-        text += &format!("\n{} ({})\n{}", curve.title, curve.metric, table(all.table(curve), &numbers));
+    text.extend(curves.notes.iter().map(|note| format!("note        {}\n", one_line(note))));
+    let numbers: Vec<usize> = (1..=curves.values.len()).collect();
+    for curve in &curves.curves {
+        text += &format!("\n{} ({})\n{}", curve.title, curve.metric, table(curves.table(curve), &numbers));
     }
     text + "\n"
 }

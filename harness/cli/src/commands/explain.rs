@@ -29,7 +29,7 @@ fn entry(name: &str) -> Option<String> {
     Some(
         text.lines()
             .filter(|line| !line.starts_with("```"))
-            .fold(title.to_owned(), |all, line| all + "\n" + line),
+            .fold(title.to_owned(), |joined, line| joined + "\n" + line),
     )
 }
 

@@ -69,18 +69,18 @@ fn workloads(catalog: &Catalog) -> Vec<(String, String)> {
 
 /// The rows of `list workloads`. The workloads are grouped by the requests that a system must have, the simplest first.
 fn grouped_workloads(catalog: &Catalog) -> Vec<(String, String)> {
-    let mut all = Vec::new();
+    let mut listing = Vec::new();
     for (position, (heading, _)) in WORKLOAD_GROUPS.iter().enumerate() {
         let members =
             catalog.workloads().iter().filter(|workload| workload_group(&workload.requires) == position);
         let members: Vec<_> =
             members.map(|workload| (format!("  {}", workload.name), workload.about.clone())).collect();
         if !members.is_empty() {
-            all.push((format!("{heading}:"), String::new()));
-            all.extend(members);
+            listing.push((format!("{heading}:"), String::new()));
+            listing.extend(members);
         }
     }
-    all
+    listing
 }
 
 /// The headings of the groups of workloads, each with the requests that its workloads may need. The last group has all others.
@@ -121,11 +121,11 @@ fn checkers(catalog: &Catalog) -> Vec<(String, String)> {
 
 /// The invariants of all targets. Targets that share an algorithm share its invariants.
 fn invariants(catalog: &Catalog) -> BTreeMap<String, String> {
-    let all = catalog.targets().iter().flat_map(|target| (target.topology.invariants)());
+    let invariants = catalog.targets().iter().flat_map(|target| (target.topology.invariants)());
     let row = |info: InvariantInfo| {
         (info.name.to_owned(), format!("only in runs, inside the nodes: {} ({})", info.about, info.source))
     };
-    all.map(row).collect()
+    invariants.map(row).collect()
 }
 
 fn targets(catalog: &Catalog) -> Vec<(String, String)> {
@@ -189,12 +189,12 @@ fn faults() -> Vec<(String, String)> {
         _ if kind.is_of_links() || kind == FaultKind::ClientCut => "Of the network",
         _ => "Of nodes",
     };
-    let mut all = Vec::new();
+    let mut listing = Vec::new();
     for name in ["Of nodes", "Of the network"] {
-        all.extend(head(name));
+        listing.extend(head(name));
         for kind in FaultKind::ALL.iter().filter(|kind| group(**kind) == name) {
-            all.push((format!("  {kind}"), kind.about().to_owned()));
-            all.extend(
+            listing.push((format!("  {kind}"), kind.about().to_owned()));
+            listing.extend(
                 kind.described_variants()
                     .map(|(name, about)| (format!("    {kind}:{name}"), about.to_owned())),
             );
@@ -211,7 +211,8 @@ fn faults() -> Vec<(String, String)> {
         ("bursts", BURSTS),
     ];
     let sets = sets.into_iter().chain(Preset::ALL.map(|preset| (preset.name(), preset.about())));
-    all.into_iter()
+    listing
+        .into_iter()
         .chain(head("Sets and patterns"))
         .chain(sets.map(|(name, about)| (format!("  {name}"), about.to_owned())))
         .collect()

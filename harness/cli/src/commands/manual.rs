@@ -63,7 +63,7 @@ fn reference(catalog: &Catalog, parser: Command) -> String {
         catalog.program(),
         helps(&mut parser)
     );
-    for rows in list::described(catalog).chunk_by(|one, next| one.0 == next.0) {
+    for rows in list::described(catalog).chunk_by(|previous, next| previous.0 == next.0) {
         text += &format!("\n## {}s\n\n| name | |\n|---|---|\n", rows[0].0);
         text.extend(
             rows.iter().map(|(_, name, about)| format!("| `{name}` | {} |\n", about.replace('|', "\\|"))),

@@ -20,7 +20,7 @@ use crate::exit::Outcome;
 use crate::streams::{note, stdout};
 use crate::view::{View, waiting};
 
-/// Runs one test, or with `--seeds` several. The verdict is that of the last one.
+/// Runs one test, or with `--seeds` one test for each seed. Returns the verdict of the last test that ran.
 pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
     let mut plan = match &args.repeat {
         Some(directory) => repeated_plan(catalog, directory, args)?,
@@ -29,21 +29,28 @@ pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
     if let Some(seeds) = &args.seeds {
         plan.seeds = seeds.clone().into();
     }
-    let mut first =
-        RealTest::new(catalog, &plan.with_seed(plan.seeds.get(0).unwrap_or_default()), &args.output.results)?;
+
+    // Creating the first test checks the plan, so wrong usage is reported before anything is started.
+    let first_seed = plan.seeds.get(0).unwrap_or_default();
+    let mut first = RealTest::new(catalog, &plan.with_seed(first_seed), &args.output.results)?;
     if args.dry_run {
         return print_dry_run(&first);
     }
     consent::ask_about_hazards(&mut first, args.yes)?;
+
     // Only now may there be a second thread: the target may have had to enter a user namespace.
     let interrupted = interrupt::flag("stopping the test")?;
     let mut verdict = run_one(catalog, args, &first, &interrupted)?;
+
+    // Run the remaining seeds until a test is not valid or the user interrupts.
     for (seed, number) in plan.seeds.iter().zip(1_u64..).skip(1) {
         if verdict != Verdict::Valid || *interrupted.borrow() {
             break;
         }
         note!("\ntest {number} of {}", plan.seeds.len());
         let mut next = RealTest::new(catalog, &plan.with_seed(seed), &args.output.results)?;
+
+        // The user's consent to the hazards of the first test also covers the later tests.
         if first.settings().allows_hazards {
             next.allow_hazards();
         }
@@ -52,9 +59,14 @@ pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
     Ok(Some(verdict))
 }
 
-/// The plan of `--repeat`. The flags may move the test to another build or other hosts, and may make it look more closely.
+/// Returns the plan of the stored run that `--repeat` names.
+///
+/// Flags may move the test to another executable or other hosts, and may add `--fail-fast`, `--leaders-in-turn` or
+/// `--aimed-reads`. They may also change the limits of the checkers.
 fn repeated_plan(catalog: &Catalog, directory: &Path, args: &RunArgs) -> Result<TestPlan, Failure> {
     let given = args.plan();
+
+    // Clear the settings that may accompany `--repeat`, so that only the others are refused.
     args.target.check_alone(&TestPlan {
         executable: None,
         hosts: Vec::new(),
@@ -63,17 +75,21 @@ fn repeated_plan(catalog: &Catalog, directory: &Path, args: &RunArgs) -> Result<
         aimed_reads: false,
         ..given.clone()
     })?;
+
+    // Start from the stored plan, and override it with the settings from the command line.
     let stored = repeated(directory)?;
     let hosts = if given.hosts.is_empty() { stored.hosts.clone() } else { given.hosts.clone() };
     let mut plan = TestPlan { executable: given.executable.clone(), hosts, ..stored };
     for (setting, _) in given.given() {
         setting.copy(&mut plan, &given);
     }
+
     args.target.check_is(&plan.target, catalog.default_target())?;
     consent::ask_unless_made_here(catalog, directory, &plan, args.yes || args.dry_run)?;
     Ok(plan)
 }
 
+/// Prints what the test would do, without running it.
 fn print_dry_run(test: &RealTest) -> Outcome {
     let sections =
         block_on(test.target(), async || dry_run(test.target(), test.settings()))?.map_err(as_usage)?;
@@ -99,26 +115,31 @@ fn run_one(
     if let Some(note) = test.note() {
         note!("{note}");
     }
+
     let view = View::new(&test.settings().plan.target_words(), args.output.display.plain)
         .with_keys()
         .with_live_check();
     let (directory, verdict) = test.run(&view, interrupted.clone())?;
     drop(view);
-    if read_json::<Schedule>(&directory.schedule(), "a schedule")
-        .is_ok_and(|stored| stored.faults.len() > test.settings().schedule.faults.len())
-    {
+
+    // The user can inject faults with keys during the run. Then the stored schedule is longer than the planned one, and
+    // the seed alone does not repeat the test.
+    let planned_faults = test.settings().schedule.faults.len();
+    let stored_schedule = read_json::<Schedule>(&directory.schedule(), "a schedule");
+    if stored_schedule.is_ok_and(|schedule| schedule.faults.len() > planned_faults) {
         let command =
             Command::new([catalog.program(), "run", "--repeat", &directory.root().display().to_string()]);
         note!("to repeat it with the faults that you made: {command}");
     }
+
     waiting("writing the report", || show(catalog, &directory, &verdict, args.output.display.json))?;
-    if verdict.valid == Verdict::Invalid && test.settings().schedule.faults.len() > 1 {
+    if verdict.valid == Verdict::Invalid && planned_faults > 1 {
         note_shrink(catalog, directory.root());
     }
     Ok(verdict.valid)
 }
 
-/// Says how to go on from an invalid run.
+/// Prints the command that shrinks an invalid run.
 pub fn note_shrink(catalog: &Catalog, run: &Path) {
     note!(
         "to show which faults it needs: {}",

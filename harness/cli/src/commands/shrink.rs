@@ -82,12 +82,14 @@ fn print(catalog: &Catalog, shrunk: &Shrunk, original: &Path) -> Result<(), Fail
         Some(_) => format!("shrunk      from {before} to {after} ({trials})"),
         None => format!("not shrunk  no smaller test than {before} has failed ({trials})"),
     }];
-    for Control { fault, label, at_ms, for_ms, .. } in
-        experiment.faults.iter().filter(|_| experiment.smallest.is_some())
-    {
-        lines.push(format!("            at {at_ms} ms for {for_ms} ms: {label}; fault {fault} of the run"));
-        if let Some(origin) = origins.get(fault).filter(|origin| *origin != label) {
-            lines.push(format!("            there it was: {origin}"));
+    if experiment.smallest.is_some() {
+        for Control { fault, label, at_ms, for_ms, .. } in &experiment.faults {
+            lines.push(format!(
+                "            at {at_ms} ms for {for_ms} ms: {label}; fault {fault} of the run"
+            ));
+            if let Some(origin) = origins.get(fault).filter(|origin| *origin != label) {
+                lines.push(format!("            there it was: {origin}"));
+            }
         }
     }
     let story = read_json::<Story>(&smallest.file(Story::FILE), "a finding").ok();

@@ -41,7 +41,11 @@ pub(super) async fn guard(State(site): State<Arc<Site>>, request: Request, next:
 fn shows(request: &Request, token: &str) -> bool {
     let in_address =
         request.uri().query().unwrap_or_default().split('&').filter_map(|pair| pair.strip_prefix("token="));
-    let cookies = request.headers().get(header::COOKIE).and_then(|all| all.to_str().ok()).unwrap_or_default();
+    let cookies = request
+        .headers()
+        .get(header::COOKIE)
+        .and_then(|cookie_header| cookie_header.to_str().ok())
+        .unwrap_or_default();
     let mut shown =
         in_address.chain(cookies.split("; ").filter_map(|pair| pair.strip_prefix("ordalia-token=")));
     // The time of the comparison must not say how much of a guess is right.

@@ -21,7 +21,8 @@ pub(super) async fn file(
     let file = site.file(name).ok_or_else(|| Problem::missing("file"))?;
     let path = file.path();
     let is_of_node = path.strip_prefix(&site.results)?.iter().any(|part| part == "nodes");
-    let kind = match path.extension().and_then(|ending| ending.to_str()).filter(|_| !is_of_node) {
+    let kind = match path.extension().and_then(|ending| ending.to_str()) {
+        _ if is_of_node => "text/plain; charset=utf-8",
         Some("html") => "text/html; charset=utf-8",
         Some("svg") => "image/svg+xml",
         Some("png") => "image/png",

@@ -78,9 +78,11 @@ pub(super) fn rows(lines: &[String]) -> Markup {
 }
 
 fn cells(event: &Event) -> Markup {
-    let what = match event.value.get("label").filter(|_| event.process == Process::Nemesis) {
-        Some(label) => format!("{}: {}", value(&event.value["phase"]), value(label)),
-        None => format!(
+    let what = match event.value.get("label") {
+        Some(label) if event.process == Process::Nemesis => {
+            format!("{}: {}", value(&event.value["phase"]), value(label))
+        }
+        _ => format!(
             "{} {} {}",
             event.f,
             event.key.as_ref().map(value).unwrap_or_default(),

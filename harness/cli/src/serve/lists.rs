@@ -14,17 +14,17 @@ use super::{Asked, Page, Site};
 const ROWS: usize = 50;
 
 /// The items of the page, and the links to the others.
-fn paged<T>(asked: &Asked, from: usize, all: impl Iterator<Item = T>) -> (Vec<T>, Markup) {
-    let mut all = all.skip(from);
-    let shown = all.by_ref().take(ROWS).collect();
-    (shown, pages(asked, (from > 0).then(|| from.saturating_sub(ROWS)), all.next().map(|_| from + ROWS)))
+fn paged<T>(asked: &Asked, from: usize, items: impl Iterator<Item = T>) -> (Vec<T>, Markup) {
+    let mut items = items.skip(from);
+    let shown = items.by_ref().take(ROWS).collect();
+    (shown, pages(asked, (from > 0).then(|| from.saturating_sub(ROWS)), items.next().map(|_| from + ROWS)))
 }
 
 pub(super) fn runs(site: &Site, asked: &Asked) -> Page {
-    let all = results::runs(&site.results)?;
+    let stored_runs = results::runs(&site.results)?;
     let [words, verdict, mode] = ["q", "verdict", "mode"].map(|name| asked.text(name));
-    let row_of = |run: &StoredRun| site.is_safe(&run.root).then(|| run.row()).flatten();
-    let fitting = all
+    let row_of = |run: &StoredRun| if site.is_safe(&run.root) { run.row() } else { None };
+    let fitting = stored_runs
         .iter()
         .filter(|run| mode.is_empty() || run.test.ends_with(".sim") == (mode == "simulated"))
         .filter(|run| {
@@ -43,7 +43,7 @@ pub(super) fn runs(site: &Site, asked: &Asked) -> Page {
             button { "Filter" }
         }
         form #live action="/side-by-side" {
-            p.links { span.quiet { (many(all.len(), "run")) " in all" } button { "Show A and B side by side" } }
+            p.links { span.quiet { (many(stored_runs.len(), "run")) " in all" } button { "Show A and B side by side" } }
             (table("runs", &["verdict", "run", "seed", "started (UTC)", "A", "B"], rows))
             (links)
         }
@@ -108,13 +108,13 @@ struct Summary {
 }
 
 fn groups(site: &Site, asked: &Asked, title: &str, parents: &[String], summary: &str) -> Page {
-    let mut all = Vec::new();
+    let mut entries = Vec::new();
     let results = ConfinedPath::new(&site.results);
     for parent in parents {
-        all.extend(directories(&results.join(parent))?.into_iter().map(|stamp| (stamp, parent)));
+        entries.extend(directories(&results.join(parent))?.into_iter().map(|stamp| (stamp, parent)));
     }
-    all.sort_unstable();
-    let (shown, links) = paged(asked, asked.from()?, all.into_iter().rev());
+    entries.sort_unstable();
+    let (shown, links) = paged(asked, asked.from()?, entries.into_iter().rev());
     let rows = shown.into_iter().map(|(stamp, parent)| {
         let directory = format!("{parent}/{stamp}");
         let page = format!("{parent}/{stamp}/index.html");

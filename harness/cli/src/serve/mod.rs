@@ -130,8 +130,8 @@ impl Asked {
     /// The address of the same page with another first row.
     fn at(&self, from: usize) -> String {
         let others = self.0.iter().filter(|(name, _)| !["from", "token"].contains(&name.as_str()));
-        others.fold(format!("?from={from}"), |all, (name, value)| {
-            format!("{all}&{}={}", layout::encoded(name), layout::encoded(value))
+        others.fold(format!("?from={from}"), |address, (name, value)| {
+            format!("{address}&{}={}", layout::encoded(name), layout::encoded(value))
         })
     }
 }

@@ -34,7 +34,8 @@ pub(super) fn state(site: &Site, run: &StoredRun) -> &'static str {
 
 /// The finding of an invalid run that has a report.
 pub(super) fn story(site: &Site, run: &StoredRun) -> Option<Story> {
-    read_json(&run.file(Story::FILE), "a finding").ok().filter(|_| state(site, run) == "invalid")
+    let story: Story = read_json(&run.file(Story::FILE), "a finding").ok()?;
+    if state(site, run) == "invalid" { Some(story) } else { None }
 }
 
 pub(super) fn page(site: &Site, asked: &Asked) -> Page {

@@ -83,9 +83,9 @@ impl S3 {
                 }
                 Err(error) => (!matches!(error, ureq::Error::BodyExceedsLimit(_)), self.unreachable(&error)),
             };
-            match pauses.next().filter(|_| may_pass) {
-                Some(pause) => std::thread::sleep(Duration::from_millis(pause)),
-                None => return Err(self.error(key, io::Error::other(why))),
+            match pauses.next() {
+                Some(pause) if may_pass => std::thread::sleep(Duration::from_millis(pause)),
+                _ => return Err(self.error(key, io::Error::other(why))),
             }
         }
     }

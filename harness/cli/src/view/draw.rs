@@ -107,7 +107,7 @@ fn run(frame: &mut Frame<'_>, area: Rect, board: &Board, now: &Progress) {
         .injections
         .iter()
         .zip(&now.faults)
-        .filter(|(one, _)| matches!(one, Injection::Links { .. } | Injection::CutClients(_)));
+        .filter(|(injection, _)| matches!(injection, Injection::Links { .. } | Injection::CutClients(_)));
     let rules = rules.map(|(_, label)| label.as_str()).collect::<Vec<_>>().join("; ");
     let rules = if rules.is_empty() {
         "all open".green()

@@ -40,7 +40,7 @@ impl View {
     /// Creates a view that shows progress. Its keys inject no faults.
     pub fn new(title: &str, plain: bool) -> Self {
         let board = Arc::new(Mutex::new(Board { title: title.to_owned(), ..Board::default() }));
-        let screen = (!plain).then(|| Screen::open(Arc::clone(&board))).flatten();
+        let screen = if plain { None } else { Screen::open(Arc::clone(&board)) };
         Self {
             board,
             screen,

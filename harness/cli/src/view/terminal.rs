@@ -60,11 +60,11 @@ pub(super) fn while_taken(draw: impl FnOnce() -> io::Result<()>) -> io::Result<(
 
 /// Installs a hook that keeps panic messages. It leaves the terminal alone, because the simulator survives panics of nodes.
 fn remember_panics() {
-    let usual = std::panic::take_hook();
+    let default_hook = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
         let mut panics = lock(&PANICS);
         *panics = [std::mem::take(&mut panics[1]), panic.to_string()];
-        usual(panic);
+        default_hook(panic);
     }));
 }
 
@@ -98,14 +98,14 @@ mod tests {
         let inner = "stty rows 24 cols 80; \"$IN_TERMINAL\" a_panic_restores --ignored --nocapture; stty -a";
         let mut script = Command::new("script");
         script.args(["-qc", inner, "/dev/null"]).env("IN_TERMINAL", std::env::current_exe().unwrap());
-        let said = script
+        let output = script
             .envs([("TERM", "xterm"), ("SHELL", "/bin/sh")])
             .stdin(Stdio::null())
             .output()
             .unwrap()
             .stdout;
-        let said = String::from_utf8_lossy(&said);
-        let (_, after) = said.split_once("\x1b[?1049l").expect(&said);
+        let output = String::from_utf8_lossy(&output);
+        let (_, after) = output.split_once("\x1b[?1049l").expect(&output);
         assert!(after.contains("on purpose") && after.contains(" icanon"), "{after}");
     }
 }

@@ -211,7 +211,11 @@ fn summaries(plan: &Plan, record: &PlanRecord, merged: Merged<Totals, Row>) -> (
     let of_round = |rows: &[Row]| {
         let rows = rows.to_vec();
         let not_reached = NotReached::default();
-        Summary::of_results(plan, record, Results { rows, not_reached, ended: Ended::All, gaps: Vec::new() })
+        Summary::from_results(
+            plan,
+            record,
+            Results { rows, not_reached, ended: Ended::All, gaps: Vec::new() },
+        )
     };
     let again = later.chunk_by(|a, b| a.round == b.round).map(of_round).collect();
     let mut not_reached = NotReached::default();
@@ -221,8 +225,11 @@ fn summaries(plan: &Plan, record: &PlanRecord, merged: Merged<Totals, Row>) -> (
     // An interrupted shard is a gap. The merged campaign itself cannot be resumed.
     let mut ends = attempts.iter().map(|attempt| &attempt.header.totals.ended);
     let early = ends.find(|ended| matches!(ended, Ended::Stopped(_) | Ended::OutOfTime));
-    let ended = early.filter(|_| (rows.len() as u64) < plan.job_count()).map_or(Ended::All, Clone::clone);
-    (Summary::of_results(plan, record, Results { rows, not_reached, ended, gaps }), again)
+    let ended = match early {
+        Some(ended) if (rows.len() as u64) < plan.job_count() => ended.clone(),
+        _ => Ended::All,
+    };
+    (Summary::from_results(plan, record, Results { rows, not_reached, ended, gaps }), again)
 }
 
 /// Copies the stored runs, of a simulated cell those with the lowest seeds. A run that cannot be copied keeps its verdict.

@@ -228,7 +228,9 @@ impl Catalog {
         let requested = options.get(ENSEMBLE);
         let is_requested = |mixed: &&MixedEntry| {
             mixed.target == entry.info.name
-                && requested.is_some_and(|it| it == mixed.system || TestPlan::is_compose_file(it))
+                && requested.is_some_and(|requested_name| {
+                    requested_name == mixed.system || TestPlan::is_compose_file(requested_name)
+                })
         };
         Ok(self.mixed.iter().find(is_requested).map_or(found, |mixed| Startable::Mixed(entry, *mixed)))
     }

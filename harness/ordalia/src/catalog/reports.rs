@@ -18,6 +18,8 @@ impl Catalog {
     /// The reporter for a run, with the promises of its checkers and the commands that repeat it.
     pub fn reporter(&self, run: &RunDirectory) -> Reporter<'_> {
         let info = info_of(run).ok();
+
+        // Collect the descriptions of all checkers. Only a built-in target also has invariants.
         let own = info
             .as_ref()
             .filter(|info| info.target_file.is_none())
@@ -30,6 +32,8 @@ impl Catalog {
             .chain(ordalia_judge::JUDGEMENTS)
             .chain(invariants)
             .collect();
+
+        // Collect the commands that the report offers for this run.
         let mut commands = Vec::new();
         let interactive = info.as_ref().is_some_and(|info| info.workload == crate::run::INTERACTIVE);
         if info.is_some_and(|info| info.simulated) {
@@ -39,6 +43,8 @@ impl Catalog {
             let path = run.root().display().to_string();
             let verb = if interactive { "repeat the faults under a load" } else { "repeat" };
             commands.push((verb, Command::new([self.program(), "run", "--repeat", &path]).to_string()));
+
+            // Offer the smallest test if shrinking has found one, and offer to shrink if that has not been tried.
             let experiment = read_json::<Experiment>(&run.file(Experiment::FILE), "an experiment").ok();
             commands.extend(match experiment.map(|experiment| experiment.smallest) {
                 Some(Some(smallest)) => {

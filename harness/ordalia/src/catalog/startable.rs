@@ -114,10 +114,12 @@ impl Startable {
                 // Wrong usage comes first: installing the system would not help a program that lacks its client.
                 let target = entry.target(plan).map_err(|why| Failure::wrong("options", why))?;
                 // Hosts are asked for their programs when they are reached.
-                entry
-                    .missing()
-                    .filter(|_| plan.hosts.is_empty())
-                    .map_or(Ok(target), |why| Err(not_installed(why)))
+                if let Some(why) = entry.missing()
+                    && plan.hosts.is_empty()
+                {
+                    return Err(not_installed(why));
+                }
+                Ok(target)
             }
         }
     }

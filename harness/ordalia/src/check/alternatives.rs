@@ -64,7 +64,9 @@ impl Property {
 /// Names the first alternative to a guessed model or checker with which the history is valid.
 pub fn hint(catalog: &Catalog, guessed: &str, history: &Loaded, initial: Option<&Value>) -> Option<String> {
     let mut candidates = ALTERNATIVES.iter().filter(|(of, ..)| of.contains(&guessed)).peekable();
-    candidates.peek().filter(|_| history.event_count() <= MAX_EVENTS)?;
+    if candidates.peek().is_none() || history.event_count() > MAX_EVENTS {
+        return None;
+    }
     let history = history.listed();
     let (_, property, what) =
         candidates.find(|(_, property, _)| property.holds(catalog, &history, initial))?;

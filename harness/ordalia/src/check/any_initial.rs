@@ -44,7 +44,8 @@ pub fn check_flags(check: &Check, as_transactions: Option<bool>) -> Result<(), F
 
 /// Whether the objects of a history can begin with any value.
 pub fn supports(model: &str, history: &History) -> bool {
-    let is_known = |one: &Operation| !one.is_client() || OPERATIONS.contains(&one.f.as_str());
+    let is_known =
+        |operation: &Operation| !operation.is_client() || OPERATIONS.contains(&operation.f.as_str());
     super::writes::MODELS.contains(&model) && history.operations.iter().all(is_known)
 }
 
@@ -59,7 +60,7 @@ pub fn assume(
     checker: &dyn LinearizabilityChecker,
     budget: &Budget,
 ) -> Result<(), Failure> {
-    let used: HashSet<Process> = history.operations.iter().map(|one| one.process).collect();
+    let used: HashSet<Process> = history.operations.iter().map(|operation| operation.process).collect();
     let number = (0..).find(|number| !used.contains(&Process::Client(*number))).unwrap_or_default();
     // Less order can only help, and the verdict is that of the history without the order of equal times.
     let untied = ties::order(history.events.iter().map(ordalia_history::Head::from))
@@ -86,28 +87,31 @@ pub fn assume(
 fn by_key(history: &History) -> Vec<(&Option<Value>, Vec<&Operation>)> {
     let mut keys = Vec::<(_, Vec<_>)>::new();
     let mut positions = HashMap::new();
-    for one in history.operations.iter().filter(|one| one.is_client()) {
-        let at = *positions.entry(&one.key).or_insert(keys.len());
+    for operation in history.operations.iter().filter(|operation| operation.is_client()) {
+        let at = *positions.entry(&operation.key).or_insert(keys.len());
         if at == keys.len() {
-            keys.push((&one.key, Vec::new()));
+            keys.push((&operation.key, Vec::new()));
         }
-        keys[at].1.push(one);
+        keys[at].1.push(operation);
     }
     keys
 }
 
 /// The initial values that are worth trying for one key, the most likely one first. There is at least one.
 fn candidates(operations: &[&Operation]) -> Vec<Value> {
-    let is_read = |one: &Operation| one.f == "read" || one.f == "get";
-    let writes = operations.iter().filter(|one| one.outcome == Outcome::Ok && !is_read(one));
-    let end = writes.filter_map(|one| one.complete_index).min().unwrap_or(u64::MAX);
+    let is_read = |operation: &Operation| operation.f == "read" || operation.f == "get";
+    let writes =
+        operations.iter().filter(|operation| operation.outcome == Outcome::Ok && !is_read(operation));
+    let end = writes.filter_map(|operation| operation.complete_index).min().unwrap_or(u64::MAX);
     let mut values = Vec::new();
     let mut has_refusals = false;
-    for one in operations.iter().take_while(|one| one.invoke_index < end) {
-        has_refusals |= one.outcome == Outcome::Fail;
-        match one.outcome {
-            Outcome::Ok | Outcome::Info if one.f == "cas" => values.push(one.input[0].clone()),
-            Outcome::Ok if is_read(one) || one.f == "swap" => values.push(one.output.clone()),
+    for operation in operations.iter().take_while(|operation| operation.invoke_index < end) {
+        has_refusals |= operation.outcome == Outcome::Fail;
+        match operation.outcome {
+            Outcome::Ok | Outcome::Info if operation.f == "cas" => values.push(operation.input[0].clone()),
+            Outcome::Ok if is_read(operation) || operation.f == "swap" => {
+                values.push(operation.output.clone())
+            }
             _ => {}
         }
     }
@@ -149,11 +153,11 @@ fn prepend(history: &mut History, process: u64, writes: Vec<(Option<Value>, Valu
         event.index += added;
         event.time = event.time.saturating_add(delay);
     }
-    for one in &mut history.operations {
-        one.invoke_index += added;
-        one.invoked_ns = one.invoked_ns.saturating_add(delay);
-        one.complete_index = one.complete_index.map(|index| index + added);
-        one.completed_ns = one.completed_ns.map(|time| time.saturating_add(delay));
+    for operation in &mut history.operations {
+        operation.invoke_index += added;
+        operation.invoked_ns = operation.invoked_ns.saturating_add(delay);
+        operation.complete_index = operation.complete_index.map(|index| index + added);
+        operation.completed_ns = operation.completed_ns.map(|time| time.saturating_add(delay));
     }
     history.operations.splice(..0, pair(&events)?);
     history.events.splice(..0, events);

@@ -32,7 +32,8 @@ fn texts(operation: &Operation) -> Option<(&str, &str)> {
 /// What the appends return; `None` if it is nothing, or no values of their keys.
 fn returned(operations: &[Operation]) -> Option<Returned> {
     let appends = || operations.iter().filter_map(texts);
-    let arguments: HashSet<&str> = operations.iter().filter_map(|one| one.input.as_str()).collect();
+    let arguments: HashSet<&str> =
+        operations.iter().filter_map(|operation| operation.input.as_str()).collect();
     let lengths: HashSet<usize> = arguments.iter().map(|argument| argument.len()).collect();
     // Every value of a key that is not empty begins with the argument of a put or of an append.
     let begins_with_argument = |text: &str| {
@@ -40,10 +41,10 @@ fn returned(operations: &[Operation]) -> Option<Returned> {
         beginnings.any(|beginning| !beginning.is_empty() && arguments.contains(beginning))
     };
     let shows_value = |operation: &Operation| {
-        let Some((argument, result)) = texts(operation).filter(|_| has_result(operation)) else {
+        let Some((argument, result)) = texts(operation) else {
             return false;
         };
-        begins_with_argument(result) || result.ends_with(argument)
+        has_result(operation) && (begins_with_argument(result) || result.ends_with(argument))
     };
     if !operations.iter().any(shows_value) {
         return None;
@@ -63,7 +64,9 @@ pub fn interpret(operations: &mut [Operation], initial: Option<&Value>, source: 
         return;
     };
     // An empty result stands for a missing key, unless a key can also hold the empty string.
-    let has_empty_values = operations.iter().any(|one| one.f != "get" && one.f != "read" && one.input == "");
+    let has_empty_values = operations
+        .iter()
+        .any(|operation| operation.f != "get" && operation.f != "read" && operation.input == "");
     let is_empty_ambiguous = has_empty_values && initial.is_none_or(|initial| *initial != "");
     for operation in operations {
         let Some((argument, result)) = texts(operation) else {

@@ -26,7 +26,7 @@ pub fn as_transactions(check: &Check) -> Result<Option<bool>, Failure> {
         Some(model) => Ok(Some(is_of_transactions(model))),
         None => Ok((has_level
             || !check.checkers.is_empty()
-            || check.initial.as_ref().is_some_and(|each| each.contains(['=', '{'])))
+            || check.initial.as_ref().is_some_and(|initial| initial.contains(['=', '{'])))
         .then_some(has_level)),
     }
 }
@@ -54,12 +54,16 @@ pub fn too_little(operations: Operations<'_>, is_test: bool) -> Option<TestVerdi
 
 /// Whether the reads that find something all return two elements, although no list is written.
 fn reads_only_pairs(operations: Operations<'_>) -> bool {
-    let is_result = |one: &Operation| one.f == "read" && one.outcome == Outcome::Ok && !one.output.is_null();
-    let is_pair = |one: &Operation| one.output.as_array().is_some_and(|all| all.len() == 2);
-    let contradicts =
-        |one: &Operation| is_result(one) && !is_pair(one) || one.f == "write" && one.input.is_array();
-    operations.find(&mut |_, one| contradicts(one)).is_none()
-        && operations.find(&mut |_, one| is_result(one)).is_some()
+    let is_result = |operation: &Operation| {
+        operation.f == "read" && operation.outcome == Outcome::Ok && !operation.output.is_null()
+    };
+    let is_pair =
+        |operation: &Operation| operation.output.as_array().is_some_and(|elements| elements.len() == 2);
+    let contradicts = |operation: &Operation| {
+        is_result(operation) && !is_pair(operation) || operation.f == "write" && operation.input.is_array()
+    };
+    operations.find(&mut |_, operation| contradicts(operation)).is_none()
+        && operations.find(&mut |_, operation| is_result(operation)).is_some()
 }
 
 /// The model for a history. If none is given, it is guessed from the operations, and noted.
@@ -77,11 +81,11 @@ pub fn model(check: &Check, operations: Operations<'_>) -> Result<String, Failur
     let names = words.names().iter().copied().collect::<Vec<_>>().join(", ");
     let fitting = fitting_models(&words);
     match fitting[..] {
-        [one] => {
+        [only_model] => {
             check.note(&format!(
-                "using the model {one}, guessed from the operations {names}; --model selects another"
+                "using the model {only_model}, guessed from the operations {names}; --model selects another"
             ));
-            Ok(one.to_owned())
+            Ok(only_model.to_owned())
         }
         [] => Err(Failure::usage(no_model(&words))),
         _ => Err(Failure::usage(format!(

@@ -25,7 +25,9 @@ impl Tally {
     fn note(&self, check: &Check) {
         let with_error: u64 = self.errors.values().map(|(number, _)| number).sum();
         let commonest = self.errors.values().max_by_key(|(number, _)| *number);
-        if let Some((number, example)) = commonest.filter(|_| with_error > self.operations / 2) {
+        if let Some((number, example)) = commonest
+            && with_error > self.operations / 2
+        {
             check.note(&format!(
                 "the most common error, in {} of {}, is {}",
                 count(*number),
@@ -39,9 +41,9 @@ impl Tally {
 /// Notes the most common error of the clients' operations, if most have an error.
 pub fn note_in(check: &Check, operations: Operations<'_>) {
     let mut tally = Tally::default();
-    operations.find(&mut |_, one| {
-        if one.is_client() {
-            tally.add(one.error.as_ref());
+    operations.find(&mut |_, operation| {
+        if operation.is_client() {
+            tally.add(operation.error.as_ref());
         }
         false
     });
@@ -50,9 +52,10 @@ pub fn note_in(check: &Check, operations: Operations<'_>) {
 
 /// Like [`note_in`], for transactions. Their errors are not kept, so the file is read again, unless it is a pipe.
 pub fn note_in_file(check: &Check) {
-    let Some(Ok((events, _))) = check.file.is_file().then(|| check.reader().read_packed(&check.file)) else {
+    if !check.file.is_file() {
         return;
-    };
+    }
+    let Ok((events, _)) = check.reader().read_packed(&check.file) else { return };
     let mut tally = Tally::default();
     let completions =
         events.iter().filter(|event| event.process.is_client() && event.kind != EventType::Invoke);

@@ -50,9 +50,10 @@ pub fn add_to_properties(
     history: &Loaded,
     verdict: &mut TestVerdict,
 ) {
-    let is_linearizable = verdict.checkers.get(LINEARIZABLE).is_some_and(|one| one.valid == Verdict::Valid);
+    let is_linearizable =
+        verdict.checkers.get(LINEARIZABLE).is_some_and(|judgement| judgement.valid == Verdict::Valid);
     let properties = verdict.checkers.iter_mut().filter(|(name, _)| *name != LINEARIZABLE);
-    for (name, judgement) in properties.filter(|(_, one)| one.valid == Verdict::Invalid) {
+    for (name, judgement) in properties.filter(|(_, judgement)| judgement.valid == Verdict::Invalid) {
         let hint = if name == BANK && judgement.kinds() == ["negative"] {
             Some(
                 "hint: the totals are right; if accounts may be overdrawn, use --negative-balances"
@@ -88,8 +89,8 @@ impl Trial<'_> {
 
     fn coerced(&self) -> Option<String> {
         let mut example = None;
-        let is_valid = self.is_valid_after(|one| {
-            for value in one.key.iter_mut().chain([&mut one.input, &mut one.output]) {
+        let is_valid = self.is_valid_after(|operation| {
+            for value in operation.key.iter_mut().chain([&mut operation.input, &mut operation.output]) {
                 let old = example.is_none().then(|| value.clone());
                 if coerce(value) && old.is_some() {
                     example = old;
@@ -97,23 +98,26 @@ impl Trial<'_> {
             }
             example.is_some()
         });
-        let example = example.filter(|_| is_valid)?;
+        if !is_valid {
+            return None;
+        }
+        let example = example?;
         Some(format!(
             "hint: a number was written and its text was read, or the reverse, as in {example}; it is valid with --coerce"
         ))
     }
 
     fn split(&self) -> Option<String> {
-        let mut results = self.history.operations.iter().filter(|one| one.outcome == Outcome::Ok);
-        let are_pairs = results.all(|one| one.key.is_none() && one.output.get(1).is_some());
-        let split = |one: &mut Operation| {
-            for value in [&mut one.input, &mut one.output] {
+        let mut results = self.history.operations.iter().filter(|operation| operation.outcome == Outcome::Ok);
+        let are_pairs = results.all(|operation| operation.key.is_none() && operation.output.get(1).is_some());
+        let split = |operation: &mut Operation| {
+            for value in [&mut operation.input, &mut operation.output] {
                 let (key, rest) = match value.as_array().map(Vec::as_slice) {
                     Some([key, rest]) => (key.clone(), rest.clone()),
-                    Some([key, rest @ ..]) if one.f == "cas" => (key.clone(), rest.into()),
+                    Some([key, rest @ ..]) if operation.f == "cas" => (key.clone(), rest.into()),
                     _ => continue,
                 };
-                one.key = Some(key);
+                operation.key = Some(key);
                 *value = rest;
             }
             true
@@ -127,8 +131,9 @@ impl Trial<'_> {
         let value = unwritten(self.history)?;
         let word = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
         let as_nil = || {
-            let replace = |one: &mut Operation| {
-                replace_by_nil(&one.f, &mut one.input, &word) | replace_by_nil(&one.f, &mut one.output, &word)
+            let replace = |operation: &mut Operation| {
+                replace_by_nil(&operation.f, &mut operation.input, &word)
+                    | replace_by_nil(&operation.f, &mut operation.output, &word)
             };
             self.is_valid_after(replace).then(|| Command::new(["--nil", &word]).to_string())
         };
@@ -144,7 +149,10 @@ impl Trial<'_> {
 
     fn with_any_initial(&self) -> Option<String> {
         let is_possible = self.initial.is_none() && any_initial::supports(self.model, self.history);
-        let mut history = is_possible.then(|| self.history.clone())?;
+        if !is_possible {
+            return None;
+        }
+        let mut history = self.history.clone();
         let checker = make(self.model, None, "auto").ok()?;
         any_initial::assume(&mut history, &mut Numbering::default(), checker.as_ref(), &budget()).ok()?;
         self.is_valid(&history, None)
@@ -155,19 +163,24 @@ impl Trial<'_> {
 /// The first value that was observed on a key before any invocation had it as its new value.
 fn unwritten(history: &History) -> Option<&Value> {
     let mut written = std::collections::HashMap::new();
-    for one in &history.operations {
+    for operation in &history.operations {
         written
-            .entry((&one.key, if one.f == "cas" { &one.input[1] } else { &one.input }))
-            .or_insert(one.invoke_index);
+            .entry((
+                &operation.key,
+                if operation.f == "cas" { &operation.input[1] } else { &operation.input },
+            ))
+            .or_insert(operation.invoke_index);
     }
-    let observed = history
-        .operations
-        .iter()
-        .filter(|one| one.outcome == Outcome::Ok)
-        .map(|one| (one, if one.f == "cas" { &one.input[0] } else { &one.output }));
-    let mut observed =
-        observed.filter(|(one, value)| !value.is_null() && ["read", "get", "cas"].contains(&one.f.as_str()));
+    let observed =
+        history.operations.iter().filter(|operation| operation.outcome == Outcome::Ok).map(|operation| {
+            (operation, if operation.f == "cas" { &operation.input[0] } else { &operation.output })
+        });
+    let mut observed = observed.filter(|(operation, value)| {
+        !value.is_null() && ["read", "get", "cas"].contains(&operation.f.as_str())
+    });
     observed
-        .find(|(one, value)| written.get(&(&one.key, *value)).is_none_or(|at| Some(*at) > one.complete_index))
+        .find(|(operation, value)| {
+            written.get(&(&operation.key, *value)).is_none_or(|at| Some(*at) > operation.complete_index)
+        })
         .map(|(_, value)| value)
 }

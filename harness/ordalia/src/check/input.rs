@@ -15,8 +15,9 @@ use ordalia_history::{
 use super::{Check, flags, keys};
 
 /// The number of client events that are searched for a transaction, to guess the kind of a history.
-const LOOKED_AT: usize = 200;
+const MAX_EVENTS_TO_GUESS: usize = 200;
 
+/// A history that was read from a file.
 pub enum Input {
     /// The transactions, and all that is known about their file apart from its events.
     Transactions(Box<Transactions>, Source),
@@ -24,8 +25,9 @@ pub enum Input {
     Events(PackedEvents, Source),
 }
 
-/// Whether an event is a transaction in Elle's form. Those of Knossos have `read` and `write`, and use multi-register.
-fn is_of_elle(event: &Event) -> bool {
+/// True if the event is a transaction in Elle's form. The transactions of Knossos do not count: they use `read` and `write`,
+/// and are checked with the model multi-register.
+fn is_elle_transaction(event: &Event) -> bool {
     let verb = event.value[0][0].as_str().unwrap_or_default().trim_start_matches(':').to_lowercase();
     let has_objects = event.value[0].get("key").is_some() && Builder::takes(event);
     has_objects
@@ -33,6 +35,7 @@ fn is_of_elle(event: &Event) -> bool {
         || ["r", "w"].contains(&verb.as_str()) && !["read", "write"].contains(&event.f.as_str())
 }
 
+/// Converts an error of the reader. A foreign or ambiguous file is a usage error.
 fn failure(error: ReadError) -> Failure {
     if matches!(error, ReadError::Foreign { .. } | ReadError::Ambiguous { .. }) {
         Failure::usage(error.to_string())
@@ -52,7 +55,8 @@ fn observed(check: &Check, recorded: Recorded) -> Source {
     Source { recorded, observer: check.observer.clone() }
 }
 
-/// Whether events with equal times may have happened in any order. The history of a run has them in their true order.
+/// True if events with equal times may have happened in any order. This is false for the history of an Ordalia run,
+/// which has its events in their true order. Such a history is recognized by the `run.json` beside it.
 pub fn has_ties(file: &Path) -> bool {
     ![file.with_file_name("run.json"), file.join("run.json")].iter().any(|run| run.is_file())
 }
@@ -75,11 +79,10 @@ pub fn implied_initial(check: &Check, source: &mut Source) -> Option<Value> {
 /// # Errors
 /// Fails if an unused field may hold the sessions.
 pub fn require_plain_sessions(source: &Source) -> Result<(), Failure> {
-    source.reading.session_candidate.as_ref().map_or(Ok(()), |name| {
-        Err(Failure::usage(format!(
-            "the unused field {name} looks like a session, and the verdict depends on sessions; use --map process={name}, or --ignore {name}"
-        )))
-    })
+    let Some(name) = &source.reading.session_candidate else { return Ok(()) };
+    Err(Failure::usage(format!(
+        "the unused field {name} looks like a session, and the verdict depends on sessions; use --map process={name}, or --ignore {name}"
+    )))
 }
 
 /// Reads all events.
@@ -114,7 +117,7 @@ pub fn unpaired(file: &Path, source: &Recorded, error: PairError) -> Failure {
 }
 
 /// Reads a history as transactions or as operations on objects. If `as_transactions` is `None`, the kind is guessed.
-/// Without `guesses_keys`, no value is taken for a key with a value, unless the file or a flag says so.
+/// If `guesses_keys` is true, values that are evidently `[key value]` pairs are split even if no flag asks for that.
 pub fn read(
     check: &Check,
     as_transactions: Option<bool>,
@@ -129,7 +132,9 @@ pub fn read(
             ties_are_concurrent: has_ties(file),
         })
     };
-    // A pipe could not be read again.
+
+    // Try to stream the file as transactions, which needs much less memory. If that fails, the file is read again below,
+    // which is not possible for a pipe.
     if as_transactions != Some(false)
         && keys.is_empty()
         && (file.is_file() || file.is_dir())
@@ -137,6 +142,8 @@ pub fn read(
     {
         return Ok(input);
     }
+
+    // Read all events in packed form.
     let (mut events, recorded) = check.reader().read_packed(file).map_err(failure)?;
     let mut recorded = observed(check, recorded);
     flags::for_reading(&mut recorded)?;
@@ -145,15 +152,17 @@ pub fn read(
             "each value begins with a key, so the keys are checked independently, as with --plain-keys",
         );
     }
-    if !as_transactions.unwrap_or_else(|| {
-        events
-            .iter()
-            .filter(|event| event.process.is_client())
-            .take(LOOKED_AT)
-            .any(|event| is_of_elle(&event))
-    }) {
+
+    // Unless the caller knows the kind of the history, guess it from the first events of clients.
+    let has_transactions = as_transactions.unwrap_or_else(|| {
+        let client_events = events.iter().filter(|event| event.process.is_client());
+        client_events.take(MAX_EVENTS_TO_GUESS).any(|event| is_elle_transaction(&event))
+    });
+    if !has_transactions {
         return Ok(Input::Events(events, recorded));
     }
+
+    // Build the transactions, and then free the events, which are no longer needed.
     unpack(check, &events, &mut recorded)?;
     keys::keep_steps(&mut recorded, keys)?;
     let history = builder()
@@ -163,6 +172,7 @@ pub fn read(
     Ok(transactions(history, recorded))
 }
 
+/// Combines transactions with their source, and counts the records that were not transactions as dropped.
 fn transactions(mut history: Transactions, mut source: Source) -> Input {
     history.numbering = source.numbering.clone();
     history.has_sessions = !source.reading.lacks_processes;
@@ -171,23 +181,37 @@ fn transactions(mut history: Transactions, mut source: Source) -> Input {
     Input::Transactions(Box::new(history), source)
 }
 
-/// Reads transactions without keeping their events, which take fifty times the memory. `None` if the file has none, or if
-/// sorting or splitting its events may help.
+/// Reads transactions without keeping their events, which take fifty times the memory.
+///
+/// Returns `None` if the file has no transactions, or if sorting or splitting its events may help. `is_certain` is true if
+/// the file is already known to hold transactions.
 fn streamed(check: &Check, mut builder: Builder, mut is_certain: bool) -> Result<Option<Input>, Failure> {
-    let mut seen = 0;
-    let most = check.max_history_bytes();
-    let read = check.reader().stream(&check.file, &mut |streamed| {
+    let mut event_count = 0;
+    let max_bytes = check.max_history_bytes();
+    let result = check.reader().stream(&check.file, &mut |streamed| {
+        // Until the kind of the history is known, turn micro-operations into plain events, whose form can be inspected.
         let streamed = match streamed {
             Streamed::MicroOps(event, steps) if !is_certain => {
                 Streamed::Event(Event { value: steps.to_value(), ..event })
             }
             other => other,
         };
-        is_certain = is_certain || !matches!(&streamed, Streamed::Event(event) if !is_of_elle(event));
-        seen += 1;
+        if !is_certain {
+            is_certain = match &streamed {
+                Streamed::Event(event) => is_elle_transaction(event),
+                Streamed::MicroOps(..) | Streamed::Txn(_) => true,
+            };
+        }
+
+        // An error stops the reader. If the first events had no transaction, the error only serves to stop, so it has no text.
+        event_count += 1;
+        if !is_certain && event_count > MAX_EVENTS_TO_GUESS {
+            return Err(String::new());
+        }
+        if builder.bytes() > max_bytes {
+            return Err(too_large(max_bytes));
+        }
         match streamed {
-            _ if !is_certain && seen > LOOKED_AT => Err(String::new()),
-            _ if builder.bytes() > most => Err(too_large(most)),
             Streamed::Event(event) => builder.push(event).map_err(|error| error.to_string()),
             Streamed::MicroOps(event, steps) => {
                 builder.push_micro_ops(event, steps).map_err(|error| error.to_string())
@@ -195,18 +219,21 @@ fn streamed(check: &Check, mut builder: Builder, mut is_certain: bool) -> Result
             Streamed::Txn(txn) => builder.push_session(txn).map_err(|error| error.to_string()),
         }
     });
-    match read {
+
+    match result {
         Ok(recorded) if is_certain && !recorded.has_whole_operations => {
             let mut recorded = observed(check, recorded);
             flags::for_reading(&mut recorded)?;
             Ok(Some(transactions(builder.finish(), recorded)))
         }
-        Err(error) if builder.bytes() > most / 10 => Err(failure(error)),
+
+        // The events take far more memory than the transactions, so reading such a large file again would not succeed.
+        Err(error) if builder.bytes() > max_bytes / 10 => Err(failure(error)),
         _ => Ok(None),
     }
 }
 
-/// Takes the events out of a file, and pairs them.
+/// Takes the events out of `recorded`, and pairs them into operations.
 pub fn history(check: &Check, recorded: &mut Recorded, initial: Option<&Value>) -> Result<History, Failure> {
     let file = check.file.as_path();
     let initial = initial.unwrap_or(&Value::Null);
@@ -215,21 +242,24 @@ pub fn history(check: &Check, recorded: &mut Recorded, initial: Option<&Value>) 
         check.note(&format!("the initial value is {initial}, so the result of {} of nil counts as unknown, as in Knossos; after a write it would not",
             many(unknown_reads, "read")));
     }
+
     let mut history = History::new(std::mem::take(&mut recorded.events))
         .map_err(|error| unpaired(file, recorded, error))?;
+
+    // An operation without a key takes the key of its completion. If both have a key, they must agree for an ok operation.
     for operation in &mut history.operations {
         let Some(completion) = operation.complete_index.and_then(|index| history.events.get(index as usize))
         else {
             continue;
         };
-        let Some(found) = &completion.key else { continue };
-        let key = operation.key.get_or_insert_with(|| found.clone());
-        if key != found && operation.outcome == Outcome::Ok {
+        let Some(completion_key) = &completion.key else { continue };
+        let key = operation.key.get_or_insert_with(|| completion_key.clone());
+        if key != completion_key && operation.outcome == Outcome::Ok {
             let location = recorded.lines.location(file, completion.index);
             return Err(anyhow!(
                 "{location}: expected the key {} of the invocation, found {}",
                 value(key),
-                value(found)
+                value(completion_key)
             )
             .into());
         }

@@ -17,15 +17,20 @@ pub fn keep(operations: &mut Vec<Operation>, keys: &[String], source: &mut Sourc
     if keys.is_empty() {
         return Ok(());
     }
-    if let Some(absent) = keys.iter().find(|key| !operations.iter().any(|one| is(one.key.as_ref(), key))) {
+    if let Some(absent) =
+        keys.iter().find(|key| !operations.iter().any(|operation| is(operation.key.as_ref(), key)))
+    {
         return Err(Failure::usage(format!(
             "--key: {}",
-            unknown_key(absent, operations.iter().filter_map(|one| one.key.as_ref()))
+            unknown_key(absent, operations.iter().filter_map(|operation| operation.key.as_ref()))
         )));
     }
-    let others = operations.extract_if(.., |one| !keys.iter().any(|key| is(one.key.as_ref(), key)));
-    let events: u64 =
-        others.filter(Operation::is_client).map(|one| 1 + u64::from(one.complete_index.is_some())).sum();
+    let others =
+        operations.extract_if(.., |operation| !keys.iter().any(|key| is(operation.key.as_ref(), key)));
+    let events: u64 = others
+        .filter(Operation::is_client)
+        .map(|operation| 1 + u64::from(operation.complete_index.is_some()))
+        .sum();
     let records = events / source.events_per_record();
     source.reading.drop_records(Dropped::OtherKey, records);
     Ok(())
@@ -40,7 +45,7 @@ pub fn keep_steps(source: &mut Source, keys: &[String]) -> Result<(), Failure> {
     if keys.is_empty() {
         return Ok(());
     }
-    let all = || {
+    let used_keys = || {
         source.events.iter().filter(|event| event.process.is_client()).flat_map(|event| {
             event
                 .value
@@ -51,8 +56,8 @@ pub fn keep_steps(source: &mut Source, keys: &[String]) -> Result<(), Failure> {
                 .map(|step| key_of(event.key.as_ref(), step))
         })
     };
-    if let Some(absent) = keys.iter().find(|key| !all().any(|found| is(Some(found), key))) {
-        return Err(Failure::usage(format!("--key: {}", unknown_key(absent, all()))));
+    if let Some(absent) = keys.iter().find(|key| !used_keys().any(|found| is(Some(found), key))) {
+        return Err(Failure::usage(format!("--key: {}", unknown_key(absent, used_keys()))));
     }
     for event in source.events.iter_mut().filter(|event| event.process.is_client()) {
         let is_kept = |step: &Value| {

@@ -67,5 +67,5 @@ pub fn named_in(text: &str) -> Option<&'static str> {
         let rest = words.replace(&format!("-{name}-"), "--");
         std::mem::replace(&mut words, rest) != words
     });
-    names.first().copied().filter(|_| names.len() == 1)
+    if names.len() == 1 { Some(names[0]) } else { None }
 }

@@ -3,10 +3,11 @@
 //! ```no_run
 //! use ordalia::Catalog;
 //! use ordalia::check::Check;
+//! use ordalia::checker::Verdict;
 //!
 //! # fn example(catalog: &Catalog) -> Result<(), ordalia::Failure> {
 //! let checked = Check::new("history.jsonl").run(catalog)?;
-//! println!("{}", checked.verdict.valid);
+//! assert_eq!(checked.verdict.valid, Verdict::Valid);
 //! # Ok(())
 //! # }
 //! ```

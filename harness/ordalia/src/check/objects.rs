@@ -34,24 +34,30 @@ struct Checks<'a> {
     progress: Arc<Progress>,
     /// Whether `--html` is the whole report, so that the timeline goes to a file beside it.
     has_report: bool,
-    /// The catalog with the alternatives to the model, if that was guessed.
+    /// The catalog in which to look for alternatives to a guessed model. `None` if the user chose what to check.
     guessed_from: Option<&'a Catalog>,
 }
 
-/// What the checkers have found in one order of the events.
+/// The results of all checkers for one order of the events.
 struct Found {
     linearizable: Option<Examination>,
     others: TestVerdict,
 }
 
 impl Found {
+    /// Returns the worst verdict of all checkers.
     fn verdict(&self) -> Verdict {
-        self.linearizable.iter().map(|found| found.judgement.valid).fold(self.others.valid, Verdict::max)
+        match &self.linearizable {
+            Some(examination) => self.others.valid.max(examination.judgement.valid),
+            None => self.others.valid,
+        }
     }
 }
 
-/// Checks the events of a file. They are in their source, unless they are still packed.
-/// `is_guessed` says that the user has named neither a model nor a checker.
+/// Checks a history of operations on objects, and writes the requested files.
+///
+/// The events are in `packed` if that is given, and otherwise in `source`. `is_guessed` is true if the user has named
+/// neither a model nor a checker.
 pub fn judge(
     catalog: &Catalog,
     check: &Check,
@@ -61,6 +67,7 @@ pub fn judge(
     packed: Option<PackedEvents>,
     mut source: Source,
 ) -> Result<Checked, Failure> {
+    // Create the checkers other than linearizability, and check that the flags and the file suit them.
     let others = properties::named(catalog, check, initial)?;
     flags::for_objects(check, check.model.as_deref(), &others, initial)?;
     if check.total.is_none() && others.iter().any(|checker| checker.name() == properties::BANK) {
@@ -70,6 +77,8 @@ pub fn judge(
     if uses_sessions {
         input::require_plain_sessions(&source)?;
     }
+
+    // Pair the events into operations. The events of nodes count as dropped if no checker looks at them.
     let mut history = Loaded::new(check, packed, &mut source, initial)?;
     if others.iter().all(|checker| checker.scope() == Scope::Clients) {
         source.reading.drop_records(Dropped::NoClient, history.events_of_nodes());
@@ -78,30 +87,41 @@ pub fn judge(
     let guessed_from = is_guessed.then_some(catalog);
     let outcomes = Outcomes::new(history.operations());
     let has_report = test.is_some() || !properties::with_linearizable(check);
-    let mut verdict = match lacks_model
-        .then(|| choice::too_little(history.operations(), test.is_some()))
-        .flatten()
-    {
-        Some(unknown) => {
-            let html = check.html.as_ref().filter(|_| !has_report);
+
+    // Without a named model or checker, the model must be guessed from the operations. If they do not allow a guess, the
+    // verdict is unknown and nothing is checked.
+    let unknown_verdict =
+        if lacks_model { choice::too_little(history.operations(), test.is_some()) } else { None };
+    let mut verdict = match unknown_verdict {
+        Some(verdict) => {
+            // A whole report needs no model, so it is still written below.
+            let html = if has_report { None } else { check.html.as_ref() };
             for path in html.into_iter().chain(&check.certificate).chain(&check.minimal) {
                 check.note(&format!("{} was not written: the model is unknown", path.display()));
             }
-            unknown
+            verdict
         }
         None => {
             let checks =
                 Checks { has_report, guessed_from, ..Checks::new(check, initial, others, &history)? };
+
+            // Models ignore the results of writes. If the results are values of the key, rewrite the writes as operations
+            // whose results are checked.
             let has_writes =
                 uses_sessions || checks.model().is_some_and(|model| writes::MODELS.contains(&model));
             if has_writes && writes::have_results(history.operations()) {
                 writes::interpret(&check.file, history.listed_mut(check, &source)?, initial, &mut source)?;
             }
-            let recorded = history.operations().len();
+
+            // `--initial any` adds writes of the initial values. They are counted, because they are no evidence that the
+            // system did anything.
+            let recorded_count = history.operations().len();
             if any_initial::is_asked(check) {
                 checks.assume_any_initial(history.listed_mut(check, &source)?, &mut source)?;
             }
             let mut verdict = checks.judge(&mut history, &source)?;
+
+            // A valid verdict means little if the model ignored results or arguments, or if nothing was observed.
             if let Some(model) = checks.model() {
                 let is_of_test = test.is_some() || !input::has_ties(&check.file);
                 results::require_checked(model, history.operations(), is_of_test, &mut source, &mut verdict);
@@ -114,24 +134,26 @@ pub fn judge(
                     );
                 }
             }
-            ordalia_judge::require_observation(
-                history.operations(),
-                history.operations().len() - recorded,
-                verdict,
-            )
+            let invented_count = history.operations().len() - recorded_count;
+            ordalia_judge::require_observation(history.operations(), invented_count, verdict)
         }
     };
+
+    // Add the hints and notes that help the user to understand the verdict.
     hints::add_to_properties(check, guessed_from, &history, &mut verdict);
     properties::note_limits(&verdict, &mut source);
     if verdict.valid == Verdict::Unknown {
         errors::note_in(check, history.operations());
     }
+
+    // A test of Jepsen or Maelstrom has requirements of its own, and its own verdict to compare with.
     if let Some(test) = &test {
         test.requirements.judge(history.operations(), &mut verdict);
         test.compare(verdict.valid, &mut source);
     }
+
     if has_report && let Loaded::Listed(history) = history {
-        report::write(catalog, check, test, (history, &source), &verdict)?;
+        report::write(catalog, check, test, history, &source, &verdict)?;
     }
     Ok(Checked { verdict, subject: Subject::Objects(outcomes), source: source.recorded })
 }
@@ -154,6 +176,8 @@ impl<'a> Checks<'a> {
         };
         if properties::with_linearizable(check) {
             let model = choice::model(check, history.operations())?;
+
+            // The model may have been guessed just now, so the flags are checked against it again.
             flags::for_objects(check, Some(&model), &checks.others, initial)?;
             let checker = make(&model, initial, check.algorithm())?;
             if check.checkers.is_empty() && properties::shares_revisions(&model, history.operations()) {
@@ -168,7 +192,7 @@ impl<'a> Checks<'a> {
         self.linearizable.as_ref().map(|(model, _)| model.as_str())
     }
 
-    /// Gives each key the initial value that fits it, as `--initial any` asks.
+    /// Implements `--initial any`: gives each key an initial value that fits its operations.
     fn assume_any_initial(&self, history: &mut History, source: &mut Source) -> Result<(), Failure> {
         match &self.linearizable {
             Some((model, checker)) if any_initial::supports(model, history) => {
@@ -183,20 +207,29 @@ impl<'a> Checks<'a> {
     /// Checks a history, and writes the requested files. Events are named as in the file.
     fn judge(&self, history: &mut Loaded, source: &Source) -> Result<TestVerdict, Failure> {
         let mut found = self.examine(history);
-        // Less order can only help, so it matters only for a history that is invalid.
+
+        // Events with equal times may have happened in another order than the file lists them. Removing that order can only
+        // make a history valid, so only an invalid history is checked again without it.
         let is_in_doubt = found.verdict() == Verdict::Invalid && input::has_ties(&self.check.file);
-        let untied = is_in_doubt.then(|| history.untied()).flatten();
-        let mut for_report = None;
-        let numbering = match untied {
+        let untied_order = if is_in_doubt { history.untied() } else { None };
+        let mut history_for_report = None;
+        let numbering = match untied_order {
             Some(order) => {
-                let tied = std::mem::replace(history, history.reordered(&order));
-                for_report = Some(tied).filter(|_| self.check.html.is_some());
+                let reordered = history.reordered(&order);
+                if self.check.html.is_some() {
+                    // The report shows the events in the order of the file, so that history is restored at the end.
+                    history_for_report = Some(std::mem::replace(history, reordered));
+                } else {
+                    *history = reordered;
+                }
                 found = self.examine_untied(history, &order, &found);
                 &source.numbering.reordered(order.former)
             }
             None => &source.numbering,
         };
         self.require_working_programs()?;
+
+        // Combine the results. Explaining may call the user's model again, so it is checked for a failure once more.
         let mut verdict = found.others;
         if let Some(mut examination) = found.linearizable {
             self.explain(history, numbering, &mut examination)?;
@@ -204,20 +237,25 @@ impl<'a> Checks<'a> {
             verdict.add(super::LINEARIZABLE, examination.judgement);
         }
         self.qualify(&mut verdict, source);
+
+        // The checkers name events by their position in the history. Translate that to the numbering of the file.
         for judgement in verdict.checkers.values_mut() {
             renumber(judgement, numbering);
         }
-        if let Some(tied) = for_report {
-            *history = tied;
+        if let Some(original) = history_for_report {
+            *history = original;
         }
         Ok(verdict)
     }
 
     /// Fails as wrong usage if a model or a checker of the user has failed.
     fn require_working_programs(&self) -> Result<(), Failure> {
-        let of_model = self.linearizable.as_ref().and_then(|(_, checker)| checker.failure());
-        let failure = of_model.or_else(|| self.others.iter().find_map(|checker| checker.failure()));
-        failure.map_or(Ok(()), |why| Err(Failure::usage(why)))
+        let model_failure = self.linearizable.as_ref().and_then(|(_, checker)| checker.failure());
+        let failure = model_failure.or_else(|| self.others.iter().find_map(|checker| checker.failure()));
+        match failure {
+            Some(why) => Err(Failure::usage(why)),
+            None => Ok(()),
+        }
     }
 
     /// Runs all checkers. An interrupt ends the check.
@@ -239,9 +277,13 @@ impl<'a> Checks<'a> {
         Found { linearizable, others: properties::judge(&self.others, &budget, &listed, &self.progress) }
     }
 
-    /// Checks again without the order that equal times gave. `tied` is what was found with that order.
+    /// Checks the history again, with no order among events that have equal times. `tied` holds the results for the order
+    /// of the file.
     fn examine_untied(&self, untied: &Loaded, order: &Order, tied: &Found) -> Found {
         let mut found = self.examine(untied);
+
+        // If the order within a process had to be given up too, the reordered history may be valid although the real history
+        // is not. So a judgement that has only now become valid is unknown.
         let Some(index) = order.loosened else { return found };
         let others = found.others.checkers.values_mut().zip(tied.others.checkers.values());
         let linearizable = found
@@ -249,10 +291,10 @@ impl<'a> Checks<'a> {
             .iter_mut()
             .zip(&tied.linearizable)
             .map(|(now, before)| (&mut now.judgement, &before.judgement));
-        for (judgement, _) in others
-            .chain(linearizable)
-            .filter(|(now, before)| now.valid == Verdict::Valid && before.valid != Verdict::Valid)
-        {
+        for (judgement, before) in others.chain(linearizable) {
+            if judgement.valid != Verdict::Valid || before.valid == Verdict::Valid {
+                continue;
+            }
             let why = message!(
                 "the clock is too coarse: several processes complete and invoke operations at one time, first at {}, and the verdict depends on their order",
                 wording::event(index)
@@ -269,18 +311,21 @@ impl<'a> Checks<'a> {
         numbering: &Numbering,
         examination: &mut Examination,
     ) -> Result<(), Failure> {
-        let (Some((model, checker)), Self { check, initial, .. }) = (&self.linearizable, self) else {
-            return Ok(());
-        };
+        let Some((model, checker)) = &self.linearizable else { return Ok(()) };
         let checker = checker.as_ref();
-        let initial = *initial;
+        let check = self.check;
+        let initial = self.initial;
         let judgement = &mut examination.judgement;
+
+        // If the operations do not fit the model, suggest other models.
         if judgement.valid == Verdict::Unknown
             && examination.keys.is_empty()
             && checker.fits(history.operations()).is_err()
         {
             judgement.detail("other_models", choice::other_models(model, history.operations()));
         }
+
+        // An invalid history may only have been misread. Look for flags or weaker properties with which it is valid.
         let is_built_in = crate::programs::named(model).is_none();
         let hints = if judgement.valid == Verdict::Invalid && !any_initial::is_asked(check) && is_built_in {
             let alternative =
@@ -295,15 +340,17 @@ impl<'a> Checks<'a> {
         if !hints.is_empty() {
             judgement.detail("hints", &hints);
         }
+
         // The history is packed only if no file is to be written.
         let Loaded::Listed(history) = history else { return Ok(()) };
         let checked = CheckedHistory { model, initial, checker, history, found: examination, check };
         checked.write()?;
         if let Some(path) = &check.html {
-            let beside = report::timeline(path);
-            let back = report::address(path);
+            // If the report takes `path`, the timeline goes to a file beside it and links back to the report.
+            let timeline_path = report::timeline(path);
+            let report_address = report::address(path);
             let place = if self.has_report {
-                (beside.as_path(), Some(back.as_str()))
+                (timeline_path.as_path(), Some(report_address.as_str()))
             } else {
                 (path.as_path(), None)
             };
@@ -312,14 +359,15 @@ impl<'a> Checks<'a> {
         Ok(())
     }
 
-    /// Adds what the file does not say to the judgements.
+    /// Records in the judgements which information the file lacks: sessions, or the results of reads.
     fn qualify(&self, verdict: &mut TestVerdict, source: &Source) {
-        for checker in
-            self.others.iter().filter(|checker| checker.inputs().sessions && source.reading.lacks_processes)
-        {
-            let why =
-                "the operations have no sessions; if that field has another name, use --map process=NAME";
-            if let Some(judgement) = verdict.checkers.get_mut(checker.name()) {
+        for checker in &self.others {
+            if checker.inputs().sessions
+                && source.reading.lacks_processes
+                && let Some(judgement) = verdict.checkers.get_mut(checker.name())
+            {
+                let why =
+                    "the operations have no sessions; if that field has another name, use --map process=NAME";
                 judgement.unknown("no-sessions", why);
             }
         }
@@ -328,6 +376,8 @@ impl<'a> Checks<'a> {
                 judgement.detail("unknown_reads", reads);
             }
         }
+
+        // A judgement may have become unknown, so the overall verdict is computed again.
         *verdict = TestVerdict::compose(std::mem::take(&mut verdict.checkers));
     }
 }

@@ -30,10 +30,10 @@ pub fn shares_revisions(model: &str, operations: Operations<'_>) -> bool {
     if model != "revision-register" {
         return false;
     }
-    let Some(first) = operations.find(&mut |_, one| one.is_client()) else {
+    let Some(first) = operations.find(&mut |_, operation| operation.is_client()) else {
         return false;
     };
-    operations.find(&mut |_, one| one.is_client() && one.key != first.key).is_some()
+    operations.find(&mut |_, operation| operation.is_client() && operation.key != first.key).is_some()
 }
 
 /// Says what the checkers have let pass, although a user may expect them to fail it.

@@ -24,7 +24,7 @@ const RULES: &[Rule] = &[
     ("bank", "reads return the balances of accounts", |shape| {
         shape.has(&["transfer"], &["read"])
             || shape.has(&["read"], &[])
-                && shape.read.as_object().is_some_and(|all| all.values().any(Value::is_number))
+                && shape.read.as_object().is_some_and(|fields| fields.values().any(Value::is_number))
     }),
     ("long-fork", "each read is of a group of keys", |shape| {
         shape.has(&["read"], &["write"]) && shape.read[1][0] == "r"
@@ -116,7 +116,7 @@ impl<'a> Shape<'a> {
             ("read", EventType::Ok, value) => {
                 self.read = if self.read.is_null() { value } else { self.read };
                 self.reads_are_lists &= value.is_array() && !value[0].is_array();
-                self.reads_are_pairs &= value.as_array().is_some_and(|all| all.len() == 2);
+                self.reads_are_pairs &= value.as_array().is_some_and(|elements| elements.len() == 2);
             }
             ("write", EventType::Invoke, value) => self.writes_lists |= value.is_array(),
             (f @ ("range" | "txn"), _, value) if value["Type"] == f => self.has_requests = true,

@@ -32,15 +32,16 @@ pub fn write(
     catalog: &Catalog,
     check: &Check,
     test: Option<&Test>,
-    (mut history, source): (History, &Source),
+    mut history: History,
+    source: &Source,
     verdict: &TestVerdict,
 ) -> anyhow::Result<()> {
     let Some(path) = &check.html else { return Ok(()) };
-    for one in &mut history.operations {
-        one.invoke_index = source.numbering.number(one.invoke_index);
-        one.complete_index = one.complete_index.map(|index| source.numbering.number(index));
+    for operation in &mut history.operations {
+        operation.invoke_index = source.numbering.number(operation.invoke_index);
+        operation.complete_index = operation.complete_index.map(|index| source.numbering.number(index));
     }
-    history.operations.sort_by_key(|one| one.invoke_index);
+    history.operations.sort_by_key(|operation| operation.invoke_index);
     let mut verdict = verdict.clone();
     let mut notices = vec![format!("the history is {}", check.file.display())];
     notices.extend(source.notices.iter().cloned().chain(source.numbering.describe_times()));

@@ -44,8 +44,9 @@ fn first_unchecked<'a>(operations: Operations<'a>, f: &str) -> Option<&'a Operat
     // If all return 1, that is an acknowledgement. So is 0, which Go writes for no result, unless it may be a count of removals
     // or the refusal of a cas.
     let is_code = first.output == 1 || first.output == 0 && !["delete", "remove", "cas"].contains(&f);
-    let mut differs =
-        |_: usize, one: &Operation| one.f == f && one.outcome == Outcome::Ok && one.output != first.output;
+    let mut differs = |_: usize, operation: &Operation| {
+        operation.f == f && operation.outcome == Outcome::Ok && operation.output != first.output
+    };
     (!is_code || operations.find(&mut differs).is_some()).then_some(first)
 }
 

@@ -119,3 +119,36 @@ fn judge_objects(
     }
     objects::judge(catalog, check, test, initial.or(implied.as_ref()), is_guessed, packed, source)
 }
+
+#[cfg(test)]
+mod tests {
+    use ordalia_checker::Verdict;
+    use serde_json::json;
+
+    use super::*;
+
+    /// Checks a history in which a write of 1 ends at the time 2, and then a read of nil is invoked at this time.
+    fn verdict_with_read_at(time: u64) -> Verdict {
+        let events = [
+            json!({"time": 1, "process": 0, "type": "invoke", "f": "write", "value": 1}),
+            json!({"time": 2, "process": 0, "type": "ok", "f": "write", "value": 1}),
+            json!({"time": time, "process": 1, "type": "invoke", "f": "read", "value": null}),
+            json!({"time": 5, "process": 1, "type": "ok", "f": "read", "value": null}),
+            json!({"time": 6, "process": 1, "type": "invoke", "f": "read", "value": null}),
+            json!({"time": 7, "process": 1, "type": "ok", "f": "read", "value": 1}),
+        ];
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, events.map(|event| format!("{event}\n")).concat()).unwrap();
+        Check::new(file.path()).run(&Catalog::default()).unwrap().verdict.valid
+    }
+
+    #[test]
+    fn a_stale_read_is_found_with_a_guessed_model() {
+        assert_eq!(verdict_with_read_at(3), Verdict::Invalid);
+    }
+
+    #[test]
+    fn equal_times_do_not_order_two_processes() {
+        assert_eq!(verdict_with_read_at(2), Verdict::Valid);
+    }
+}

@@ -41,17 +41,24 @@ pub fn judge(
             history.model()
         ));
     }
+
+    // Without invocations there is no real-time order, so the analysis falls back to a weaker level. In that case, and for
+    // levels with the order of sessions, the verdict depends on the sessions being right.
     let level = level_in(check, source.format);
-    let begun = Instant::now();
-    if level.1 == Order::Session || level.1 == Order::RealTime && !history.has_invocations {
+    let started = Instant::now();
+    let lacks_real_time = level.1 == Order::RealTime && !history.has_invocations;
+    if level.1 == Order::Session || lacks_real_time {
         input::require_plain_sessions(&source)?;
     }
+
     let analysis = Analysis::new(history, level, &check.budget());
     let mut judgement = analysis.judgement();
-    judgement.detail("seconds", begun.elapsed().as_secs_f64());
-    if level.1 == Order::RealTime && !history.has_invocations {
+    judgement.detail("seconds", started.elapsed().as_secs_f64());
+    if lacks_real_time {
         without_real_time(check, analysis.level, &mut judgement);
     }
+
+    // Point out likely causes of a surprising verdict: an initial value, unused timestamps, or many errors.
     if check.initial.is_none()
         && history.model() == "rw-register"
         && judgement.kinds().contains(&"garbage-read")
@@ -63,19 +70,25 @@ pub fn judge(
     if judgement.valid == Verdict::Unknown && number("committed") <= number("transactions") / 2 {
         errors::note_in_file(check);
     }
+
+    // Write the requested files. For a test of Jepsen or Maelstrom, `--html` is the whole report, which is written below.
     renumber(&mut judgement, &source.numbering);
-    write_files(check, check.html.as_deref().filter(|_| test.is_none()), &analysis, &judgement)?;
+    let html = if test.is_none() { check.html.as_deref() } else { None };
+    write_files(check, html, &analysis, &judgement)?;
     let mut verdict = TestVerdict::compose([(Isolation::NAME.to_owned(), judgement)].into());
-    if let Some(test) = test.filter(|test| check.html.is_some() || test.requirements.availability.is_some()) {
-        // The events were not kept, because most checks do not need them.
-        let mut again = check.reader().read(&check.file)?;
-        let events = input::history(check, &mut again, None)?;
+    if let Some(test) = test
+        && (check.html.is_some() || test.requirements.availability.is_some())
+    {
+        // The report and the availability need the events. Most checks do not, so they were not kept and are read again.
+        let mut recorded = check.reader().read(&check.file)?;
+        let events = input::history(check, &mut recorded, None)?;
         test.requirements.judge((&events.operations).into(), &mut verdict);
-        report::write(catalog, check, Some(test), (events, &source), &verdict)?;
+        report::write(catalog, check, Some(test), events, &source, &verdict)?;
     }
     if let Some(test) = &test {
         test.compare(verdict.valid, &mut source);
     }
+
     let subject = Subject::Transactions {
         has_invocations: history.has_invocations,
         has_sessions: history.has_sessions,
@@ -83,7 +96,8 @@ pub fn judge(
     Ok(Checked { verdict, subject, source: source.recorded })
 }
 
-/// Says that only a weaker level was analysed. That is not enough if the user has asked for real time.
+/// Reports that only a level without real time was analysed. If the user requested a level explicitly, the judgement
+/// cannot be valid.
 fn without_real_time(check: &Check, analysed: Level, judgement: &mut Judgement) {
     let why = format!("there are no invocations, so real time cannot be judged, only {analysed}");
     let Some(asked) = check.level else {
@@ -91,7 +105,7 @@ fn without_real_time(check: &Check, analysed: Level, judgement: &mut Judgement) 
         return;
     };
     judgement.unknown("unsupported-level", why);
-    // A violation is one of the level that was analysed, but what stays unknown is the level that was asked for.
+    // An invalid judgement names the analysed level, which was violated. An unknown judgement names the requested level.
     if judgement.valid == Verdict::Unknown {
         judgement.detail("level", asked.to_string());
     }
@@ -99,6 +113,7 @@ fn without_real_time(check: &Check, analysed: Level, judgement: &mut Judgement) 
 
 /// Says which commit timestamps are missing, or could be used.
 fn note_timestamps(check: &Check, history: &Transactions, source: &Source) {
+    // Recognizes field names such as `commit`, `committed_at` or `commit_ts`.
     let is_timestamp = |name: &&String| {
         let name = name.to_lowercase();
         let rest = name.replacen("committed", "", 1).replacen("commit", "", 1);
@@ -119,13 +134,14 @@ fn note_timestamps(check: &Check, history: &Transactions, source: &Source) {
     }
 }
 
+/// Writes the page, the certificate and the minimal history, each only if it was requested.
 fn write_files(
     check: &Check,
     html: Option<&Path>,
     analysis: &Analysis<'_>,
     judgement: &Judgement,
 ) -> anyhow::Result<()> {
-    let unwritten = |path: &Path| {
+    let note_unwritten = |path: &Path| {
         check.note(&format!("{} was not written: the verdict is {}", path.display(), judgement.valid))
     };
     if let Some(path) = html {
@@ -135,25 +151,25 @@ fn write_files(
             )
         })?;
     }
-    match check
-        .certificate
-        .as_ref()
-        .map(|path| (path, analysis.certificate().filter(|_| judgement.valid != Verdict::Unknown)))
-    {
-        Some((path, Some(certificate))) => {
-            written(path, |out| Ok(serde_json::to_writer(out, &certificate)?))?
+
+    if let Some(path) = &check.certificate {
+        match analysis.certificate() {
+            Some(certificate) if judgement.valid != Verdict::Unknown => {
+                written(path, |out| Ok(serde_json::to_writer(out, &certificate)?))?;
+            }
+            _ => note_unwritten(path),
         }
-        Some((path, None)) => unwritten(path),
-        None => {}
     }
-    match check.minimal.as_ref().map(|path| (path, analysis.minimal())) {
-        Some((path, Some(events))) => {
-            written(path, |out| events.iter().try_for_each(|event| write_event(path, out, event)))?;
-            let count = events.iter().filter(|event| event.kind != EventType::Invoke).count();
-            check.note(&format!("{} has the anomaly in {}", path.display(), many(count, "transaction")));
+
+    if let Some(path) = &check.minimal {
+        match analysis.minimal() {
+            Some(events) => {
+                written(path, |out| events.iter().try_for_each(|event| write_event(path, out, event)))?;
+                let count = events.iter().filter(|event| event.kind != EventType::Invoke).count();
+                check.note(&format!("{} has the anomaly in {}", path.display(), many(count, "transaction")));
+            }
+            None => note_unwritten(path),
         }
-        Some((path, None)) => unwritten(path),
-        None => {}
     }
     Ok(())
 }

@@ -123,7 +123,9 @@ fn unguessed(certificate: &Certificate) -> Failure {
 /// The history in the order that a certificate must be about. A violation must not rest on the order of events with equal
 /// times, and a legal order must respect that of each process.
 fn as_checked(history: History, certificate: &Certificate, has_ties: bool) -> History {
-    match has_ties.then(|| ties::order(history.events.iter().map(ordalia_history::Head::from))).flatten() {
+    let order =
+        if has_ties { ties::order(history.events.iter().map(ordalia_history::Head::from)) } else { None };
+    match order {
         Some(untied) if certificate.violation.is_some() => untied.applied_to(&history),
         Some(untied)
             if untied.loosened.is_none() && certificate.history != Fingerprint::new(&history.operations) =>

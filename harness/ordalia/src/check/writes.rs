@@ -24,13 +24,14 @@ fn is_write(operation: &Operation) -> bool {
 }
 
 /// Whether a cas has returned another pair than its argument.
-fn is_other_cas(one: &Operation) -> bool {
-    one.f == "cas" && one.output.get(1).is_some() && one.output != one.input
+fn is_other_cas(operation: &Operation) -> bool {
+    operation.f == "cas" && operation.output.get(1).is_some() && operation.output != operation.input
 }
 
 /// Whether there is anything to [`interpret`].
 pub fn have_results(operations: Operations<'_>) -> bool {
-    let has_any = |one: &Operation| is_other_cas(one) || one.f != "cas" && has_result(one);
+    let has_any =
+        |operation: &Operation| is_other_cas(operation) || operation.f != "cas" && has_result(operation);
     operations.find_result(&[&WRITES[..], &["append", "cas"]].concat(), &has_any).is_some()
 }
 
@@ -45,27 +46,37 @@ pub fn interpret(
     source: &mut Source,
 ) -> Result<(), Failure> {
     appends::interpret(&mut history.operations, initial, source);
-    let ok = || history.operations.iter().filter(|one| one.outcome == Outcome::Ok);
-    let location =
-        |one: &Operation| source.lines.location(file, one.complete_index.unwrap_or(one.invoke_index));
-    let differs = |one: &Operation| {
+    let ok = || history.operations.iter().filter(|operation| operation.outcome == Outcome::Ok);
+    let location = |operation: &Operation| {
+        source.lines.location(file, operation.complete_index.unwrap_or(operation.invoke_index))
+    };
+    let differs = |operation: &Operation| {
         anyhow!(
             "{}: expected the {} of {} that was invoked, found {}",
-            location(one),
-            one.f,
-            value(&one.input),
-            value(&one.output)
+            location(operation),
+            operation.f,
+            value(&operation.input),
+            value(&operation.output)
         )
     };
+
+    // If the file has no separate field for outputs, the completion of a cas must repeat the pair of its invocation.
     let has_outputs = source.reading.used.values().any(|ours| *ours == "output");
-    if let Some(cas) = ok().find(|one| is_other_cas(one)).filter(|_| !has_outputs) {
+    if let Some(cas) = ok().find(|operation| is_other_cas(operation))
+        && !has_outputs
+    {
         return Err(differs(cas).into());
     }
-    let results: Vec<&Operation> = ok().filter(|one| is_write(one) && has_result(one)).collect();
+
+    // Writes that return the values that they replace also observe the register, so they are checked as swaps.
+    let results: Vec<&Operation> =
+        ok().filter(|operation| is_write(operation) && has_result(operation)).collect();
     let Some(first) = results.first() else { return Ok(()) };
     if are_replaced_values(&history.operations, &results, initial) {
-        let is_swap = |one: &&mut Operation| {
-            is_write(one) && one.outcome == Outcome::Ok && (finds_nothing(one, initial) || has_result(one))
+        let is_swap = |operation: &&mut Operation| {
+            is_write(operation)
+                && operation.outcome == Outcome::Ok
+                && (finds_nothing(operation, initial) || has_result(operation))
         };
         for write in history.operations.iter_mut().filter(is_swap) {
             write.f = "swap".into();
@@ -74,10 +85,14 @@ pub fn interpret(
         );
         return Ok(());
     }
-    let is_word = |one: &&&Operation| {
-        one.output.as_str().is_some_and(|text| !text.contains(|letter: char| letter.is_ascii_digit()))
+
+    // If the reader had to assume that operations were ok, a result without digits may really be an outcome.
+    let is_word = |operation: &&&Operation| {
+        operation.output.as_str().is_some_and(|text| !text.contains(|letter: char| letter.is_ascii_digit()))
     };
-    if let Some(write) = results.iter().find(is_word).filter(|_| source.reading.assumed_ok > 0) {
+    if let Some(write) = results.iter().find(is_word)
+        && source.reading.assumed_ok > 0
+    {
         let location = location(write);
         let word = value(&write.output);
         return Err(Failure::usage(format!(
@@ -85,7 +100,9 @@ pub fn interpret(
             write.f
         )));
     }
-    let echoes = ok().filter(|one| is_write(one) && one.output == one.input).count();
+
+    // If the other writes repeat their arguments, a result of the same type that differs is probably an error in the file.
+    let echoes = ok().filter(|operation| is_write(operation) && operation.output == operation.input).count();
     let is_like_argument = discriminant(&first.input) == discriminant(&first.output);
     if !has_outputs && is_like_argument && results.len() <= echoes.max(1) {
         return Err(differs(first).into());
@@ -101,21 +118,26 @@ fn finds_nothing(write: &Operation, initial: Option<&Value>) -> bool {
 /// Whether these results are values that their keys had, and not revisions or counts that happen to be equal to some.
 fn are_replaced_values(operations: &[Operation], results: &[&Operation], initial: Option<&Value>) -> bool {
     let mut written = HashMap::new();
-    for one in operations.iter().filter(|one| is_write(one) || one.f == "cas") {
+    for operation in operations.iter().filter(|operation| is_write(operation) || operation.f == "cas") {
         written
-            .entry((&one.key, if one.f == "cas" { &one.input[1] } else { &one.input }))
-            .or_insert(one.invoke_index);
+            .entry((
+                &operation.key,
+                if operation.f == "cas" { &operation.input[1] } else { &operation.input },
+            ))
+            .or_insert(operation.invoke_index);
     }
-    let was_written = |one: &&&Operation| {
-        Some(&one.output) == initial
-            || written.get(&(&one.key, &one.output)).is_some_and(|at| Some(*at) < one.complete_index)
+    let was_written = |operation: &&&Operation| {
+        Some(&operation.output) == initial
+            || written
+                .get(&(&operation.key, &operation.output))
+                .is_some_and(|at| Some(*at) < operation.complete_index)
     };
     let held = results.iter().filter(was_written).count();
     // The first write to a key finds nothing, or a value of which the history does not know.
-    let has_first = operations
-        .iter()
-        .any(|one| is_write(one) && one.outcome == Outcome::Ok && finds_nothing(one, initial));
-    let keys: HashSet<_> = results.iter().map(|one| &one.key).collect();
-    let vary = results.iter().any(|one| one.output != results[0].output);
+    let has_first = operations.iter().any(|operation| {
+        is_write(operation) && operation.outcome == Outcome::Ok && finds_nothing(operation, initial)
+    });
+    let keys: HashSet<_> = results.iter().map(|operation| &operation.key).collect();
+    let vary = results.iter().any(|operation| operation.output != results[0].output);
     2 * held >= results.len() && (has_first || vary && held + keys.len() >= results.len())
 }

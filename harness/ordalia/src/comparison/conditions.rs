@@ -71,17 +71,17 @@ impl Conditions {
 
 /// The groups from which faults are drawn. If the sides have different ones, all nodes are one group.
 fn common_groups(sides: &[Side], nodes: u16, notes: &mut Vec<String>) -> Vec<Group> {
-    let all: Vec<Vec<Group>> = sides.iter().map(|side| side.groups(nodes)).collect();
-    if all.iter().all(|groups| *groups == all[0]) {
-        return all[0].clone();
+    let groups_by_side: Vec<Vec<Group>> = sides.iter().map(|side| side.groups(nodes)).collect();
+    if groups_by_side.iter().all(|groups| *groups == groups_by_side[0]) {
+        return groups_by_side[0].clone();
     }
-    if all.iter().any(|groups| groups.len() > 1) {
+    if groups_by_side.iter().any(|groups| groups.len() > 1) {
         notes.push(
             "The sides have different groups of nodes, so one fault may hit nodes with different tasks."
                 .to_owned(),
         );
     }
-    let have_leaders = all.iter().all(|groups| !Group::electing(groups).is_empty());
+    let have_leaders = groups_by_side.iter().all(|groups| !Group::electing(groups).is_empty());
     if have_leaders { Group::of_all(nodes) } else { Group::of_equals(nodes) }
 }
 

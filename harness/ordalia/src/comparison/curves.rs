@@ -130,11 +130,13 @@ impl Sides<'_> {
         interrupted: &watch::Receiver<bool>,
         runs: &mut Vec<CurveRun>,
     ) -> Result<(), Failure> {
+        // Reuse the results of the seeds that were finished before the comparison was resumed.
         let Progress { checkpoint, earlier } = progress;
         for line in earlier.values().filter(|line| line.value == step.value) {
             runs.extend(line.measured.iter().filter(|run| run.side < step.sides.len()).cloned());
         }
 
+        // For each seed, all sides run under the same fault schedule.
         let budget = self.plan.budget();
         let measure = |seed: &u64| {
             let schedule = step.conditions.schedule(*seed)?;
@@ -154,6 +156,7 @@ impl Sides<'_> {
         pool::run_each(jobs, self.jobs, measure, |seed, of_seed| {
             let mut measured = Vec::new();
             for (mut run, test) in of_seed {
+                // Store only the first run that is not valid for each side and verdict.
                 let is_first =
                     !runs.iter().any(|other| other.side == run.side && other.verdict == run.verdict);
                 if is_first && run.verdict != Verdict::Valid {
@@ -181,13 +184,13 @@ fn summarized(mut curves: Curves, steps: &[Step], is_complete: bool) -> Curves {
 /// What theory predicts for a metric of a side, if it does so for all values.
 fn predicted(steps: &[Step], side: usize, metric: &str) -> Option<Predicted> {
     let at = |step: &Step| {
-        let all = step.sides.get(side)?.theory(step.conditions.plan.nodes?);
-        all.into_iter().find(|theory| theory.metric == metric && theory.value.is_finite())
+        let theories = step.sides.get(side)?.theory(step.conditions.plan.nodes?);
+        theories.into_iter().find(|theory| theory.metric == metric && theory.value.is_finite())
     };
-    let all: Vec<_> = steps.iter().map(at).collect::<Option<_>>()?;
+    let theories: Vec<_> = steps.iter().map(at).collect::<Option<_>>()?;
     Some(Predicted {
-        formula: all.first()?.formula.to_owned(),
-        values: all.iter().map(|theory| theory.value).collect(),
+        formula: theories.first()?.formula.to_owned(),
+        values: theories.iter().map(|theory| theory.value).collect(),
     })
 }
 

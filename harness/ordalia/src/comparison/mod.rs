@@ -141,8 +141,13 @@ fn entry(side: usize, info: RunInfo, run: &RunDirectory, directory: String) -> R
 }
 
 impl Runs {
-    /// Compares the sides, and writes `compare.json` and the page. The verdict is at least `least`.
-    fn compare(self, directory: &Directory, results: &Path, least: Verdict) -> Result<Comparison, Failure> {
+    /// Compares the sides, and writes `compare.json` and the page. The verdict is at least `min_verdict`.
+    fn compare(
+        self,
+        directory: &Directory,
+        results: &Path,
+        min_verdict: Verdict,
+    ) -> Result<Comparison, Failure> {
         let Runs { names, entries, mut notes, interrupted, command } = self;
         if entries.is_empty() {
             let why = "nothing to compare: interrupted before every side had a run";
@@ -153,7 +158,7 @@ impl Runs {
         // Runs that cannot be compared are wrong usage.
         let refused = |unlike: Unlike| Failure::usage(unlike.to_string());
         let mut comparison = compare(&names, entries).map_err(refused)?;
-        comparison.verdict = comparison.verdict.max(least);
+        comparison.verdict = comparison.verdict.max(min_verdict);
         if interrupted {
             notes.push(
                 "Interrupted, or out of time: only seeds with a run of every side are compared.".to_owned(),

@@ -201,7 +201,9 @@ fn entries(runs: Vec<RunDirectory>, directory: &Directory) -> Result<Vec<(Entry,
 /// A line for a run that is done.
 fn describe(side: &str, seed: u64, entry: &Entry) -> String {
     let metrics = &entry.metrics;
-    let p99 = metrics.latency.map_or("–".to_owned(), |all| Unit::Microseconds.text(all.invocation.p99_us));
+    let p99 = metrics
+        .latency
+        .map_or("–".to_owned(), |latency| Unit::Microseconds.text(latency.invocation.p99_us));
     let unavailable = Unit::Milliseconds.text(metrics.unavailable_ms as f64);
     let verdict = entry.verdict.valid;
     let ok = Unit::PerSecond.text(metrics.ok_per_s);

@@ -176,8 +176,8 @@ pub fn merge(
     }
     // A violation counts even if the files of its run are lost.
     let is_whole = gaps.is_empty() && tests.len() as u64 == seeds.end.saturating_sub(seeds.start);
-    let least = if is_whole { Verdict::Valid } else { Verdict::Unknown };
-    let verdict = tests.iter().map(|(_, pair)| pair.verdict).fold(least, Verdict::max);
+    let min_verdict = if is_whole { Verdict::Valid } else { Verdict::Unknown };
+    let verdict = tests.iter().map(|(_, pair)| pair.verdict).fold(min_verdict, Verdict::max);
     if runs.is_empty() {
         return Ok(MergedComparison::Nothing { verdict: verdict.max(Verdict::Unknown), gaps });
     }

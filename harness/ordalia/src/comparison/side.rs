@@ -65,9 +65,9 @@ impl Side {
             (None, Startable::Own(entry)) => (entry.topology.fault_model)(&self.own.options),
             (None, _) => FaultModel::default(),
         };
-        let triggers = match self.real.as_ref().filter(|_| mode == Mode::Real) {
-            Some(real) => real.info().triggers(),
-            None => model.triggers.iter().map(Into::into).collect(),
+        let triggers = match &self.real {
+            Some(real) if mode == Mode::Real => real.info().triggers(),
+            _ => model.triggers.iter().map(Into::into).collect(),
         };
         Subject {
             groups,
@@ -96,9 +96,9 @@ impl Side {
     }
 }
 
-/// The available sides, at least `least`, and a note for each that is not available.
-pub fn sides(requested: &Sides<'_>, least: usize) -> Result<(Vec<Side>, Vec<String>), Failure> {
-    if requested.sides.len() < least {
+/// The available sides, at least `min_sides`, and a note for each that is not available.
+pub fn sides(requested: &Sides<'_>, min_sides: usize) -> Result<(Vec<Side>, Vec<String>), Failure> {
+    if requested.sides.len() < min_sides {
         let found = requested.sides.first().map_or("", String::as_str);
         return Err(Failure::usage(format!("expected at least two sides, found only {found:?}")));
     }
@@ -126,7 +126,7 @@ pub fn sides(requested: &Sides<'_>, least: usize) -> Result<(Vec<Side>, Vec<Stri
     if requested.plan.mode == Mode::Sim {
         notes.push(requested.environment.note());
     }
-    match sides.len() < least {
+    match sides.len() < min_sides {
         true => Err(Failure::Harness(anyhow::anyhow!(
             "nothing to compare, because fewer than two sides are available: {}",
             notes.join("; ")

@@ -44,11 +44,11 @@ pub(super) fn correlations(seeds: &[(Choices, bool)]) -> Vec<Correlation> {
         values.entry(name).or_default().extend(own.iter().map(String::as_str));
     }
     let strongest = |(name, values): (&str, Vec<&str>)| {
-        let all = conditions(&values).into_iter().map(|condition| compare(name, &condition, seeds));
-        all.min_by(|a, b| a.p_value.total_cmp(&b.p_value))
+        let comparisons = conditions(&values).into_iter().map(|condition| compare(name, &condition, seeds));
+        comparisons.min_by(|a, b| a.p_value.total_cmp(&b.p_value))
     };
     let mut found: Vec<Correlation> = values.into_iter().filter_map(strongest).collect();
-    found.retain(|one| one.p_value < MAX_P_VALUE);
+    found.retain(|correlation| correlation.p_value < MAX_P_VALUE);
     found.sort_by(|a, b| a.p_value.total_cmp(&b.p_value));
     found.truncate(MAX_NAMED);
     found
@@ -91,8 +91,8 @@ fn conditions<'a>(values: &[&'a str]) -> Vec<Condition<'a>> {
     numbers.sort_unstable();
     for quarter in 1..4 {
         let (below, above) = numbers.split_at(numbers.len() * quarter / 4);
-        conditions.extend(below.last().map(|most| Condition::AtMost(*most)));
-        conditions.extend(above.first().map(|least| Condition::AtLeast(*least)));
+        conditions.extend(below.last().map(|max_value| Condition::AtMost(*max_value)));
+        conditions.extend(above.first().map(|min_value| Condition::AtLeast(*min_value)));
     }
     conditions
 }
@@ -113,15 +113,16 @@ fn compare(name: &str, condition: &Condition<'_>, seeds: &[(Choices, bool)]) -> 
     }
 }
 
-/// The probability that at least `failing_with` of `failing` seeds are among the `with` seeds of `all` that have a
+/// The probability that at least `failing_with` of `failing` seeds are among the `with` seeds of `total` that have a
 /// setting, if it does not matter: Fisher's exact test, one-sided.
-fn p_value(failing_with: usize, failing: usize, with: usize, all: usize) -> f64 {
+fn p_value(failing_with: usize, failing: usize, with: usize, total: usize) -> f64 {
     // The logarithm of the number of ways to choose some of several.
     let ways = |some: usize, several: usize| -> f64 {
         (0..some).map(|at| ((several - at) as f64 / (at + 1) as f64).ln()).sum()
     };
-    let exactly =
-        |number: usize| (ways(number, with) + ways(failing - number, all - with) - ways(failing, all)).exp();
+    let exactly = |number: usize| {
+        (ways(number, with) + ways(failing - number, total - with) - ways(failing, total)).exp()
+    };
     (failing_with..=failing.min(with)).map(exactly).sum()
 }
 

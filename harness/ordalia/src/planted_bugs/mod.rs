@@ -45,7 +45,7 @@ impl PlantedBug {
             Some(name) => vec![catalog.find_target(name)?],
             None => catalog.targets().to_vec(),
         };
-        let mut all = Vec::new();
+        let mut planted = Vec::new();
         for target in targets {
             check_bugs(&target.info.into(), names)?;
             for &bug in target.info.bugs {
@@ -53,20 +53,20 @@ impl PlantedBug {
                     continue;
                 }
                 let Some((_, workloads)) = target.shown_by.iter().find(|(name, _)| *name == bug.name) else {
-                    all.push(Self { target, bug, workload: None });
+                    planted.push(Self { target, bug, workload: None });
                     continue;
                 };
                 for &workload in *workloads {
-                    all.push(Self { target, bug, workload: Some(workload) });
+                    planted.push(Self { target, bug, workload: Some(workload) });
                 }
             }
         }
-        if all.is_empty() {
+        if planted.is_empty() {
             let program = catalog.program();
             let without = target.unwrap_or(program);
             return Err(Failure::usage(format!("{without} has no planted bugs; see `{program} list bugs`")));
         }
-        Ok(all)
+        Ok(planted)
     }
 
     /// The plan of the tests with this bug. A workload in `common` replaces the one that the bug needs.

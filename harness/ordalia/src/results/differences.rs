@@ -70,7 +70,11 @@ impl Differences {
     /// The differences as tables with titles. Each row has a name and the values of both runs.
     pub fn tables(&self) -> [(&'static str, Vec<[String; 3]>); 3] {
         let rows = |list: &[Difference]| {
-            list.iter().map(|one| [one.what.clone(), text(&one.first), text(&one.second)]).collect()
+            list.iter()
+                .map(|difference| {
+                    [difference.what.clone(), text(&difference.first), text(&difference.second)]
+                })
+                .collect()
         };
         [
             ("settings that differ", rows(&self.settings)),
@@ -105,14 +109,14 @@ fn side(results: &Path, name: &Path, with_metrics: bool) -> Result<Side, Failure
             .map_or(Value::Null, |text| format!("{:08x}", crc32fast::hash(&text)).into())
     });
     settings.insert("schedule (checksum)".to_owned(), faults);
-    let metrics = with_metrics.then(|| metrics_of(&directory).ok()).flatten().map(serde_json::to_value);
+    let metrics = if with_metrics { metrics_of(&directory).ok().map(serde_json::to_value) } else { None };
     let metrics = metrics.unwrap_or(Ok(Value::Null))?;
     Ok(Side { name: run.name, settings, verdicts, metrics: flat(&metrics) })
 }
 
 /// All values in an object by their path, without those that always differ.
 fn flat(value: &Value) -> Map<String, Value> {
-    let mut all = Map::new();
+    let mut leaves = Map::new();
     let mut waiting: Vec<(String, &Value)> = vec![(String::new(), value)];
     while let Some((path, value)) = waiting.pop() {
         match value {
@@ -124,16 +128,20 @@ fn flat(value: &Value) -> Map<String, Value> {
                 }));
             }
             value if !path.is_empty() => {
-                all.insert(path, value.clone());
+                leaves.insert(path, value.clone());
             }
             _ => {}
         }
     }
-    all
+    leaves
 }
 
 /// The values of both runs for each name: all of them, or only those that differ.
-fn differences(first: &Map<String, Value>, second: &Map<String, Value>, all: bool) -> Vec<Difference> {
+fn differences(
+    first: &Map<String, Value>,
+    second: &Map<String, Value>,
+    include_equal: bool,
+) -> Vec<Difference> {
     let names: BTreeSet<&String> = first.keys().chain(second.keys()).collect();
     let value = |side: &Map<String, Value>, name: &String| side.get(name).cloned().unwrap_or(Value::Null);
     let both = names.into_iter().map(|name| Difference {
@@ -141,7 +149,7 @@ fn differences(first: &Map<String, Value>, second: &Map<String, Value>, all: boo
         first: value(first, name),
         second: value(second, name),
     });
-    both.filter(|one| all || one.first != one.second).collect()
+    both.filter(|difference| include_equal || difference.first != difference.second).collect()
 }
 
 /// A value as text.

@@ -79,12 +79,12 @@ pub fn results_directory(results: &Path) -> Result<PathBuf, Failure> {
 /// Fails if a directory cannot be read.
 pub fn runs(results: &Path) -> Result<Vec<StoredRun>, Failure> {
     let mut runs = Vec::new();
-    let all = ConfinedPath::new(results);
-    for test in directories(&all)? {
+    let results_root = ConfinedPath::new(results);
+    for test in directories(&results_root)? {
         if OTHERS.contains(&test.as_str()) || !test.contains('.') || test.starts_with('.') {
             continue;
         }
-        for directory in directories(&all.join(&test))? {
+        for directory in directories(&results_root.join(&test))? {
             if directory.contains('-') {
                 runs.push(StoredRun::at(results, &test, &directory));
             }
@@ -183,30 +183,34 @@ pub fn resolve(results: &Path, name: &Path) -> Result<PathBuf, Failure> {
 /// # Errors
 /// Fails if a directory or a file cannot be read. Then it is unknown which runs are still needed.
 pub fn references(results: &Path) -> Result<BTreeMap<String, String>, Failure> {
-    let mut all = BTreeMap::new();
+    let mut mentioned = BTreeMap::new();
     let results = ConfinedPath::new(results);
     for name in directories(&results.join("campaigns"))? {
         let campaigns = results.join("campaigns").join(&name);
         for stamp in directories(&campaigns)? {
             let by = format!("campaigns/{name}/{stamp}");
-            mentions(&campaigns.join(&stamp).join("journal.jsonl"), &by, &mut all)?;
+            mentions(&campaigns.join(&stamp).join("journal.jsonl"), &by, &mut mentioned)?;
         }
     }
     for stamp in directories(&results.join("comparisons"))? {
         let by = format!("comparisons/{stamp}");
-        mentions(&results.join(&by).join("compare.json"), &by, &mut all)?;
+        mentions(&results.join(&by).join("compare.json"), &by, &mut mentioned)?;
     }
     let baselines = results.join("baselines");
     for (name, is_directory) in baselines.entries().map_err(RecordError::at(&baselines))? {
         if !is_directory {
-            mentions(&baselines.join(&name), &format!("baselines/{name}"), &mut all)?;
+            mentions(&baselines.join(&name), &format!("baselines/{name}"), &mut mentioned)?;
         }
     }
-    Ok(all)
+    Ok(mentioned)
 }
 
 /// Adds the runs that a JSON file mentions: all strings that end like the path of a run, whatever the structure.
-fn mentions(file: &ConfinedPath, by: &str, all: &mut BTreeMap<String, String>) -> Result<(), RecordError> {
+fn mentions(
+    file: &ConfinedPath,
+    by: &str,
+    mentioned: &mut BTreeMap<String, String>,
+) -> Result<(), RecordError> {
     each_line(file, |_, line| {
         let text = String::from_utf8_lossy(line);
         for token in text.split('"').filter(|token| token.contains('/') && token.len() < 4096) {
@@ -215,7 +219,7 @@ fn mentions(file: &ConfinedPath, by: &str, all: &mut BTreeMap<String, String>) -
                 && test.contains('.')
                 && directory.contains('-')
             {
-                all.entry(format!("{test}/{directory}")).or_insert_with(|| by.to_owned());
+                mentioned.entry(format!("{test}/{directory}")).or_insert_with(|| by.to_owned());
             }
         }
         Ok(())

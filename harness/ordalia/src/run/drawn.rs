@@ -15,21 +15,23 @@ use super::{SimTests, real_scope, with_default_rate};
 use crate::catalog::{Startable, TargetEntry};
 use crate::{Catalog, Failure};
 
-/// The most nodes of a cluster whose size is drawn.
+/// The maximum number of nodes in a cluster whose size is drawn.
 const MAX_NODES: u16 = 5;
 
 /// The profile of a test, by name.
 pub(super) struct Chosen {
     pub profile: &'static str,
-    /// Those among which its seed has chosen. They depend on the drawn cluster.
+    /// The profiles among which the seed has chosen. They depend on the drawn cluster.
     pub among: Vec<&'static str>,
 }
 
-/// The random numbers of a seed. Each setting has its own, so one that is given changes no other.
+/// The random choices of a seed. Each choice depends only on the seed and the name of its setting, so giving one setting
+/// explicitly does not shift the random numbers of the others.
 #[derive(Clone, Copy)]
 struct Draws(u64);
 
 impl Draws {
+    /// Returns the index below `choices` that the seed chooses for a setting, or 0 if there are no choices.
     fn index(self, setting: &str, choices: usize) -> usize {
         // SplitMix64's finalizer. A checksum alone is linear, so the choices of a seed would depend on each other.
         let mut bits = (u64::from(crc32fast::hash(setting.as_bytes())) << 32 ^ self.0)
@@ -48,17 +50,19 @@ impl Draws {
     }
 }
 
-/// The plan with all settings that the seed draws, and its profile.
+/// Draws the settings that `given` leaves open from the seed. Returns the completed plan and the chosen profile.
 ///
 /// # Errors
 /// Fails if the target cannot be made.
-pub(super) fn draw(
+pub(super) fn sample_plan(
     catalog: &Catalog,
     entry: &Startable,
     given: &TestPlan,
     seed: u64,
 ) -> Result<(TestPlan, Chosen), Failure> {
     let draws = Draws(seed);
+
+    // Choose the cluster first, because it determines which faults are possible.
     let mut plan = entry.with_defaults(given.clone());
     if let Startable::Own(own) = entry {
         plan = with_cluster(catalog, own, plan, seed);
@@ -66,11 +70,16 @@ pub(super) fn draw(
     let target = entry.make(&plan)?;
     let cluster = plan.clone();
     let allowed = Allowed::new(target.as_ref(), entry, &cluster);
+
+    // The seeds take turns with the profiles whose required faults are possible. If the faults are given, the profile does
+    // not choose them, so every profile is allowed.
     let has_faults = plan.faults.is_some() || plan.schedule.is_some();
     let is_allowed =
         |profile: &&TestProfile| has_faults || profile.needs.iter().all(|name| allowed.has(name));
     let profiles = Vec::from_iter(PROFILES.iter().filter(is_allowed));
     let profile = profiles[(seed % profiles.len() as u64) as usize];
+
+    // Choose the faults and their interval.
     if !has_faults {
         plan.faults = Some(allowed.faults(profile, draws));
     }
@@ -78,14 +87,19 @@ pub(super) fn draw(
         plan.fault_interval =
             plan.fault_interval.or(draws.millis("fault-interval", profile.fault_intervals_ms));
     }
+
+    // If the optional faults crowd the required ones out of the schedule, keep only the required ones.
     if !has_faults && !allowed.has_room(profile, &plan, seed) {
         plan.faults = Some(profile.needs.join(","));
     }
-    // It cuts links, so it is not added to faults that were given.
+
+    // `--leaders-in-turn` cuts links, so it is not added to faults that were given.
     let leads_in_turn = draws.pick("leaders-in-turn", profile.real.leaders_in_turn) == Some(true);
     plan.leaders_in_turn |= leads_in_turn && !has_faults && allowed.can_lead_in_turn();
-    // Clients of a Byzantine protocol believe no single node.
+    // Reads are not aimed at one node in a Byzantine protocol, whose clients trust no single node.
     plan.aimed_reads |= profile.real.aimed_reads && !allowed.scope.tolerates_byzantine();
+
+    // Choose the load. Settings that are already in the plan take precedence.
     plan.concurrency =
         plan.concurrency.or(draws.pick("clients", profile.real.clients_per_node).map(Concurrency::PerNode));
     plan.keys = plan.keys.or(draws.pick("keys", profile.real.keys));
@@ -96,6 +110,7 @@ pub(super) fn draw(
     let workload = catalog.find_workload(plan.workload.as_deref().unwrap_or(entry.workload()))?;
     let mut plan = with_default_rate(plan, &workload);
     plan.rate = plan.rate.or(draws.pick("rate", profile.real.rates).map(|rate| Rate(Some(rate.into()))));
+
     let name = |profile: &TestProfile| if has_faults { profile.real.name } else { profile.name };
     Ok((plan, Chosen { profile: name(profile), among: profiles.into_iter().map(name).collect() }))
 }
@@ -108,11 +123,9 @@ fn with_cluster(catalog: &Catalog, own: &TargetEntry, plan: TestPlan, seed: u64)
     let rate = plan.rate.or(Some(Rate(None)));
     let simulated =
         TestPlan { time_limit, rate, executable: None, hosts: Vec::new(), ..plan.in_mode(Mode::Sim) };
-    let Ok(tests) =
-        SimTests::with_all_workloads(catalog, &simulated).map(|tests| tests.with_at_most(MAX_NODES))
-    else {
-        return plan;
-    };
+    let Ok(tests) = SimTests::with_all_workloads(catalog, &simulated) else { return plan };
+    let tests = tests.with_at_most(MAX_NODES);
+
     let draws = Draws(seed);
     let mut workloads = tests.workload_names();
     // Half of the tests leave out the workloads that only some bugs need.
@@ -120,9 +133,12 @@ fn with_cluster(catalog: &Catalog, own: &TargetEntry, plan: TestPlan, seed: u64)
         workloads.retain(|name| own.workloads.contains(name));
     }
     let workload = plan.workload.clone().or(draws.pick("workload", &workloads).map(str::to_owned));
-    let drawn = tests.test(seed).settings;
-    let nodes = plan.nodes.or(plan.hosts.is_empty().then_some(drawn.nodes));
-    TestPlan { options: drawn.target.options, nodes, workload, ..plan }
+
+    // Take the options and the size from the simulated test of this seed. With hosts, the size is left open, so that it can
+    // follow from the number of hosts.
+    let settings = tests.test(seed).settings;
+    let nodes = if plan.nodes.is_none() && plan.hosts.is_empty() { Some(settings.nodes) } else { plan.nodes };
+    TestPlan { options: settings.target.options, nodes, workload, ..plan }
 }
 
 /// The faults that a target claims to tolerate, and that are possible in its cluster.
@@ -139,9 +155,9 @@ impl<'a> Allowed<'a> {
     fn new(target: &'a dyn Target, entry: &Startable, plan: &'a TestPlan) -> Self {
         let mut scope = real_scope(target, entry.nodes(), plan);
         scope.claimed.retain(|kind| !(plan.direct && kind.is_of_links()));
-        let all = Profile::parse_for("all", &scope).map(|all| all.kinds).unwrap_or_default();
-        scope.claimed.retain(|kind| all.contains_key(kind));
-        let kinds = all.keys().map(|kind| kind.name()).collect();
+        let all_kinds = Profile::parse_for("all", &scope).map(|profile| profile.kinds).unwrap_or_default();
+        scope.claimed.retain(|kind| all_kinds.contains_key(kind));
+        let kinds = all_kinds.keys().map(|kind| kind.name()).collect();
         Self { target, plan, scope, nodes: plan.nodes.unwrap_or(entry.nodes()), kinds }
     }
 
@@ -155,10 +171,11 @@ impl<'a> Allowed<'a> {
         self.has("partition:leader") && check_leaders_in_turn(self.target, self.nodes).is_ok()
     }
 
-    /// Whether the schedule of a seed has the kinds that its profile needs. In a short test, added kinds can take their place.
+    /// True if the schedule of the seed contains every kind of fault that the profile requires. In a short test, the
+    /// optional kinds can crowd them out.
     fn has_room(&self, profile: &TestProfile, plan: &TestPlan, seed: u64) -> bool {
         let faults = generate(plan, self.target, &self.scope, self.nodes, seed)
-            .map(|drawn| drawn.faults)
+            .map(|schedule| schedule.faults)
             .unwrap_or_default();
         let needed = profile.needs.iter().filter_map(|name| Profile::parse(name).ok());
         let mut kinds = needed.flat_map(|needed| needed.kinds.into_keys());
@@ -167,6 +184,7 @@ impl<'a> Allowed<'a> {
 
     /// The list of faults of a test, as for `--faults`.
     fn faults(&self, profile: &TestProfile, draws: Draws) -> String {
+        // Split the optional names of the profile into modes and kinds of faults, and keep only the possible kinds.
         let is_mode = |name: &&str| Profile::MODES.contains(name);
         let expanded = profile
             .adds
@@ -174,6 +192,9 @@ impl<'a> Allowed<'a> {
             .flat_map(|name| if *name == "all" { &self.kinds[..] } else { std::slice::from_ref(name) });
         let (modes, kinds): (Vec<&str>, Vec<&str>) = expanded.copied().partition(is_mode);
         let kinds = Vec::from_iter(kinds.into_iter().filter(|name| self.has(name)));
+
+        // Take all required faults, and each optional kind with a chance of one half. If that gives none, pick a single
+        // kind.
         let is_drawn = |name: &&str| draws.index(name, 2) == 0;
         let mut names =
             Vec::from_iter(profile.needs.iter().copied().chain(kinds.iter().copied().filter(is_drawn)));
@@ -183,6 +204,8 @@ impl<'a> Allowed<'a> {
         if names.is_empty() {
             return "none".to_owned();
         }
+
+        // Modes only modify other faults, so they are added last, once the list is known not to be empty.
         names.extend(modes.into_iter().filter(is_drawn));
         names.join(",")
     }

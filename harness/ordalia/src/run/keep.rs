@@ -38,6 +38,8 @@ pub fn keep(
     let directory =
         RunDirectory::create(results, &name, &ordalia_store::record::time_stamp(), test.settings.seed)?;
     on_directory(directory.root());
+
+    // Complete the record with the build, the command and the start time, and write the files of the run.
     env!("CARGO_PKG_VERSION").clone_into(&mut run.info.version);
     run.info.binary = ordalia_store::record::binary_checksum();
     run.info.command = test.command.clone().unwrap_or_else(|| repeat_command(catalog, directory.root()));
@@ -49,6 +51,8 @@ pub fn keep(
         std::fs::write(directory.file("output.log").path(), &run.output)?;
     }
     test.write(directory.simulation().path())?;
+
+    // Judge the stored files, as for a run with real processes.
     let verdict =
         judge_directory(&directory, &test.workload().checkers_for(&test.settings.target.options), budget)?;
     Ok(Kept { directory, verdict, operations: run.effort.operations })

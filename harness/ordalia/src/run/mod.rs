@@ -60,9 +60,10 @@ pub(crate) fn check_length(plan: &TestPlan, nodes: usize, profile: &Profile) -> 
         return Ok(());
     }
     // Presets have about five faults in a second. However short the interval is, faults last at least some ms.
-    let longest = if profile.presets.is_empty() { u64::MAX } else { 200 };
-    let interval_ms = span::in_ms(plan.real_fault_interval()).clamp(10, longest);
+    let max_interval_ms = if profile.presets.is_empty() { u64::MAX } else { 200 };
+    let interval_ms = span::in_ms(plan.real_fault_interval()).clamp(10, max_interval_ms);
     let faults = span::in_ms(plan.time_limit()) / interval_ms;
+
     // A fault takes about 100 bytes, and 12 for each link that it names: half of them on average.
     let names_links =
         !profile.presets.is_empty() || profile.all_kinds().iter().any(|kind| kind.is_of_links());
@@ -71,12 +72,13 @@ pub(crate) fn check_length(plan: &TestPlan, nodes: usize, profile: &Profile) -> 
     if size <= MAX_SCHEDULE {
         return Ok(());
     }
+
     let faults = many(faults, "fault");
     let time = span::text(plan.time_limit());
     let size = bytes(size);
-    let most = bytes(MAX_SCHEDULE);
+    let max_size = bytes(MAX_SCHEDULE);
     Err(Failure::usage(format!(
-        "about {faults} in {time} are a schedule of {size}, but at most {most} are possible; use less time, a longer \
+        "about {faults} in {time} are a schedule of {size}, but at most {max_size} are possible; use less time, a longer \
          --fault-interval, or --faults none"
     )))
 }
@@ -100,7 +102,7 @@ pub(crate) fn random_schedule(
     Ok(schedule)
 }
 
-/// The error for faults of which none is possible.
+/// Returns the error for a test in which none of the requested faults is possible.
 fn impossible_faults(plan: &TestPlan, nodes: u16, profile: &Profile) -> Failure {
     let faults = plan.faults.clone().unwrap_or_else(|| profile.to_string());
     if profile.all_kinds().is_empty() {
@@ -111,17 +113,14 @@ fn impossible_faults(plan: &TestPlan, nodes: u16, profile: &Profile) -> Failure 
     }
     let nodes = many(nodes, "node");
     let limit = span::text(plan.time_limit());
-    let hint = match profile.kinds.contains_key(&ordalia_nemesis::FaultKind::Disk) {
-        true => {
-            "; data is damaged only on a minority, unless `damaged_nodes` in [disk] of a target file says otherwise"
-        }
-        false if profile.kinds.values().any(|variants| variants.contains("leader")) => {
-            "; the variant leader needs nodes that elect one, or [leader] in a target file"
-        }
-        false if !profile.presets.is_empty() => {
-            "; sequences of faults need three nodes that elect a leader, and in a target file election_timeout"
-        }
-        false => "",
+    let hint = if profile.kinds.contains_key(&ordalia_nemesis::FaultKind::Disk) {
+        "; data is damaged only on a minority, unless `damaged_nodes` in [disk] of a target file says otherwise"
+    } else if profile.kinds.values().any(|variants| variants.contains("leader")) {
+        "; the variant leader needs nodes that elect one, or [leader] in a target file"
+    } else if !profile.presets.is_empty() {
+        "; sequences of faults need three nodes that elect a leader, and in a target file election_timeout"
+    } else {
+        ""
     };
     Failure::usage(format!(
         "no fault of {faults:?} is possible with {nodes} in {limit}; use more nodes or time, or --faults none{hint}"

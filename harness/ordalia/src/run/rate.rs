@@ -5,15 +5,19 @@ use ordalia_store::plan::{Rate, TestPlan};
 
 use crate::catalog::WorkloadEntry;
 
-/// The usual rate of the workload, if it has one and the plan's rate is absent or `max`.
+/// Returns the default rate of the workload, or `None` if the workload has none or the plan gives a number.
 pub(super) fn limit(plan: &TestPlan, workload: &WorkloadEntry) -> Option<f64> {
-    // The usual rate does not depend on the settings.
+    // The default rate does not depend on the settings.
     let settings = WorkloadSettings { threads: 3, nodes: 3, ..WorkloadSettings::default() };
     let is_given = matches!(plan.rate, Some(Rate(Some(_))));
-    (workload.make)(&settings).default_rate().filter(|_| !is_given)
+    let default_rate = (workload.make)(&settings).default_rate();
+    if is_given { None } else { default_rate }
 }
 
-/// The plan with the usual rate of the workload, unless it gives a number.
+/// Sets the rate of the plan to the workload's default, unless the plan gives a number.
 pub fn with_default_rate(plan: TestPlan, workload: &WorkloadEntry) -> TestPlan {
-    TestPlan { rate: limit(&plan, workload).map(|rate| Rate(Some(rate))).or(plan.rate), ..plan }
+    match limit(&plan, workload) {
+        Some(rate) => TestPlan { rate: Some(Rate(Some(rate))), ..plan },
+        None => plan,
+    }
 }

@@ -15,7 +15,7 @@ use ordalia_store::record::{JudgeError, RunDirectory};
 use tokio::runtime::Runtime;
 use tokio::sync::watch;
 
-use super::drawn::{Chosen, draw};
+use super::drawn::{Chosen, sample_plan};
 use super::{
     Resolved, check_schedule, random_schedule, real_scope, resolve, with_default_rate, wrong_faults,
 };
@@ -59,22 +59,31 @@ impl RealTest {
     pub fn new(catalog: &Catalog, given: &TestPlan, results: &Path) -> Result<Self, Failure> {
         let (entry, resolved) = resolve(catalog, given)?;
         let seed = given.seeds.get(0).unwrap_or_default();
-        let usual = entry.with_defaults(given.clone());
-        let has_drawn_kinds = given.draw && usual.faults.is_none() && usual.schedule.is_none();
-        let (Resolved { workload, schedule, nodes }, plan, profile) = match given.draw {
-            true => {
-                let (plan, profile) =
-                    draw(catalog, &entry, &TestPlan { nodes: resolved.nodes, ..given.clone() }, seed)?;
-                (resolve(catalog, &plan)?.1, plan, Some(profile))
-            }
-            false => (resolved, usual, None),
+        let default_plan = entry.with_defaults(given.clone());
+        let has_drawn_kinds = given.draw && default_plan.faults.is_none() && default_plan.schedule.is_none();
+
+        // With `--draw`, the seed chooses the settings that were not given. It may choose another workload or number of
+        // nodes, so the new plan is resolved again.
+        let (resolved, plan, profile) = if given.draw {
+            let sized_plan = TestPlan { nodes: resolved.nodes, ..given.clone() };
+            let (plan, profile) = sample_plan(catalog, &entry, &sized_plan, seed)?;
+            let (_, resolved) = resolve(catalog, &plan)?;
+            (resolved, plan, Some(profile))
+        } else {
+            (resolved, default_plan, None)
         };
+        let Resolved { workload, schedule, nodes } = resolved;
+
+        // If neither the plan nor its schedule has a number of nodes, use one node for each host if the target allows that
+        // size, and otherwise the target's default.
         let one_on_each_host = u16::try_from(plan.hosts.len()).ok().filter(|hosts| {
             (1..=TestPlan::MAX_PROCESSES).contains(hosts) && entry.check_size(*hosts, &plan.options).is_ok()
         });
         let nodes = plan.nodes.or(nodes).or(one_on_each_host).unwrap_or(entry.nodes());
         entry.check_size(nodes, &plan.options)?;
         let target = entry.make(&plan)?;
+
+        // Write the remaining defaults into the plan, so that the stored plan and the command name them explicitly.
         let mut plan = with_default_rate(plan, &workload).with_seed(seed).with_real_defaults();
         plan.nodes = Some(nodes);
         plan.concurrency = plan.concurrency.map(|clients| Concurrency::Total(clients.total(nodes)));
@@ -82,6 +91,9 @@ impl RealTest {
         let scope = real_scope(target.as_ref(), entry.nodes(), &plan);
         // Without link faults there is no need for proxies.
         plan.direct |= !scope.possible.iter().any(|kind| kind.is_of_links());
+
+        // Use the recorded schedule if there is one, and otherwise generate a schedule from the seed. The target's note is
+        // added to errors, because it may explain why a fault is not possible.
         let with_note = |failure: Failure| match target.info().note {
             Some(note) => Failure::wrong("faults", format!("{failure}; {note}")),
             None => failure,
@@ -96,7 +108,8 @@ impl RealTest {
                 generate(&plan, target.as_ref(), &scope, nodes, seed).map_err(with_note)?
             }
         };
-        let command = repeating(given, &plan, catalog.program(), results);
+
+        let command = command_to_repeat(given, &plan, catalog.program(), results);
         let settings = TestSettings {
             plan,
             schedule,
@@ -117,14 +130,14 @@ impl RealTest {
         Self { workload, ..self }
     }
 
-    /// The same test, stored in another directory than its command says.
+    /// Stores the run in `results`, without changing the command that repeats the test.
     pub(crate) fn stored_in(mut self, results: &Path) -> Self {
         results.clone_into(&mut self.settings.results);
         self
     }
 
-    /// The same test, whose nodes are started by running this test function of the running executable again. `command`
-    /// repeats the test.
+    /// Makes a built-in target start its nodes by running the test function `name` of the current executable.
+    /// `command` is the command that repeats the test.
     pub(crate) fn in_test_function(
         mut self,
         catalog: &Catalog,
@@ -150,9 +163,9 @@ impl RealTest {
         &self.settings
     }
 
-    /// A note for the user, printed before the test.
+    /// Returns the note to print before the test. A test with a single node has none.
     pub fn note(&self) -> Option<&str> {
-        self.note.as_deref().filter(|_| self.settings.schedule.nodes > 1)
+        if self.settings.schedule.nodes > 1 { self.note.as_deref() } else { None }
     }
 
     /// The name of the profile from which the faults and the load were drawn; `None` if the plan does not draw.
@@ -160,23 +173,27 @@ impl RealTest {
         self.profile.as_ref().map(|chosen| chosen.profile)
     }
 
-    /// The names of the profiles that its cluster allows. Empty if the plan does not draw.
+    /// The names of the profiles that the cluster of this test allows. Empty if the plan does not draw.
     pub(crate) fn allowed_profiles(&self) -> &[&'static str] {
         self.profile.as_ref().map_or(&[], |chosen| &chosen.among)
     }
 
-    /// How many such tests run at a time: the given number, or two for each processor, because they mostly wait.
+    /// Returns how many tests of this target run in parallel. The default is two for each processor, because tests
+    /// mostly wait.
     ///
     /// # Errors
-    /// Fails if several are asked for, but would disturb each other.
+    /// Fails if `given` asks for parallel tests, but they would disturb each other.
     pub fn jobs(&self, given: Option<usize>) -> Result<usize, Failure> {
         let info = self.target.info();
-        match (given, info.is_exclusive || !info.site.is_here()) {
-            (None | Some(1), true) => Ok(1),
-            (Some(_), true) => Err(Failure::usage(
+        let must_run_alone = info.is_exclusive || !info.site.is_here();
+        if !must_run_alone {
+            return Ok(given.unwrap_or(2 * crate::sweep::processors()));
+        }
+        match given {
+            None | Some(1) => Ok(1),
+            Some(_) => Err(Failure::usage(
                 "--jobs: expected 1, because the nodes have hosts, containers, files or a fixed port that two tests would share",
             )),
-            (_, false) => Ok(given.unwrap_or(2 * crate::sweep::processors())),
         }
     }
 
@@ -198,6 +215,7 @@ impl RealTest {
         let workload = self.workload.as_ref();
         let test = async || run_test(target, workload, &self.settings, observer, interrupted).await;
         let directory = block_on(target, test)?.map_err(as_usage)?;
+
         observer.phase("checking the history");
         let checkers = workload.checkers_for(&target.info().settings.options);
         let verdict = judge_run(&directory, &checkers, &self.settings.plan.budget())?;
@@ -243,13 +261,14 @@ pub fn as_usage(error: ordalia_runner::RunError) -> Failure {
     }
 }
 
-/// The command that repeats a test: with all its settings, or with those that were given and the seed that draws the
-/// others.
-fn repeating(given: &TestPlan, plan: &TestPlan, program: &str, results: &Path) -> String {
+/// Returns the command that repeats a test. It normally names all settings. With `--draw` it leaves out most of the
+/// drawn settings, because the seed draws them again.
+fn command_to_repeat(given: &TestPlan, plan: &TestPlan, program: &str, results: &Path) -> String {
     let TestPlan { seeds, workload, time_limit, liveness, .. } = plan.clone();
-    let mut command = match given.draw {
-        true => TestPlan { seeds, workload, time_limit, liveness, ..given.clone() }.command(program),
-        false => plan.command(program),
+    let mut command = if given.draw {
+        TestPlan { seeds, workload, time_limit, liveness, ..given.clone() }.command(program)
+    } else {
+        plan.command(program)
     };
     if results != Path::new("results") {
         command.flag("--results", results.display());
@@ -264,7 +283,7 @@ fn default_faults(scope: &Scope, direct: bool) -> String {
     Profile::usual(&scope)
 }
 
-/// The faults of the plan, which the target must support.
+/// Parses the faults of the plan, and checks that the target supports them.
 fn profile(plan: &TestPlan, scope: &Scope) -> Result<Profile, Failure> {
     let usage = |error: ProfileError| match error {
         ProfileError::Scope(_) => {
@@ -297,16 +316,16 @@ pub(super) fn generate(
         election_timeout: model.election_timeout,
         byzantine_nodes: plan.byzantine_nodes.unwrap_or(scope.byzantine_nodes(nodes)),
     };
-    random_schedule(plan, seed, &subject, &profile).map(|drawn| scope.fit(drawn))
+    random_schedule(plan, seed, &subject, &profile).map(|schedule| scope.fit(schedule))
 }
 
 /// Whether the nodes of the first group are connected to each other.
 fn has_inner_links(target: &dyn Target, nodes: u16, groups: &[Group]) -> bool {
-    let all = NodeId::all(nodes);
+    let node_ids = NodeId::all(nodes);
     let sets = Group::replica_sets(groups);
     let first = sets.first().map_or(&[][..], |group| &group.nodes);
     let is_linked =
-        |node: &NodeId| target.layout().neighbours(*node, &all).iter().any(|peer| first.contains(peer));
+        |node: &NodeId| target.layout().neighbours(*node, &node_ids).iter().any(|peer| first.contains(peer));
     first.iter().any(is_linked)
 }
 

@@ -95,14 +95,17 @@ fn settings(
         );
         return Err(Failure::wrong("workload", why));
     }
+
+    // A recorded schedule gives the number of nodes, unless the plan has its own. Then the schedule must fit that number.
     let schedule = plan.schedule.as_deref().map(read_schedule).transpose()?;
     let nodes = plan.nodes.or(schedule.as_ref().map(|schedule| schedule.nodes));
     TestPlan { nodes, ..plan.clone() }.check().map_err(Failure::Usage)?;
     plan.load_shape().check().map_err(Failure::usage)?;
     if let Some(nodes) = nodes {
         check_size(nodes)?;
-        let fits = schedule.iter().try_for_each(|schedule| schedule.check_fits(nodes));
-        fits.map_err(|error| Failure::wrong("schedule", error.to_string()))?;
+        if let Some(schedule) = &schedule {
+            schedule.check_fits(nodes).map_err(|error| Failure::wrong("schedule", error.to_string()))?;
+        }
     }
     Ok(Resolved { workload, schedule, nodes })
 }
@@ -111,11 +114,14 @@ fn settings(
 fn check_own(own: &TargetEntry, plan: &TestPlan, nodes: Option<u16>) -> Result<(), Failure> {
     let name = own.info.name;
     let nodes = nodes.unwrap_or(own.nodes);
+
+    // Another executable may accept other options, so only the options for this build are checked here.
     if plan.executable.is_none() && !plan.options.is_empty() {
         let settings =
             TargetSettings { name: plan.target.clone(), options: plan.options.clone(), bugs: Vec::new() };
         (own.check_options)(settings, nodes).map_err(|why| Failure::wrong("options", why))?;
     }
+
     let Some(byzantine) = plan.byzantine_nodes else { return Ok(()) };
     let tolerated = (own.topology.fault_model)(&plan.options).assumes.byzantine_nodes.count(nodes);
     if byzantine > nodes {
@@ -131,7 +137,7 @@ fn check_own(own: &TargetEntry, plan: &TestPlan, nodes: Option<u16>) -> Result<(
     Ok(())
 }
 
-/// Reads a recorded schedule. A file with another content is wrong usage; one that cannot be read is not.
+/// Reads a recorded schedule. Invalid content is a usage error, whereas an I/O error is a failure of the harness.
 fn read_schedule(path: &Path) -> Result<Schedule, Failure> {
     let text = read_text(path).map_err(|error| {
         let cannot_read =

@@ -13,8 +13,8 @@ use crate::catalog::{Abilities, TargetEntry};
 /// The faults that a target can have in the simulator.
 pub(crate) fn simulated(entry: &TargetEntry, plan: &TestPlan) -> Scope {
     let topology = &entry.topology;
-    let most = (topology.sizes)().iter().copied().max().unwrap_or(2);
-    let nodes = NodeId::all(most);
+    let max_nodes = (topology.sizes)().iter().copied().max().unwrap_or(2);
+    let nodes = NodeId::all(max_nodes);
     let has_neighbours = |id: &NodeId| {
         let nodes = nodes.clone();
         let options = plan.options.clone();
@@ -22,15 +22,18 @@ pub(crate) fn simulated(entry: &TargetEntry, plan: &TestPlan) -> Scope {
         !(topology.neighbours)(&NodeConfig { id: *id, nodes, options, bugs }).is_empty()
     };
     let assumes = (topology.fault_model)(&plan.options).assumes;
-    let groups = (topology.groups)(most, &plan.options);
+    let groups = (topology.groups)(max_nodes, &plan.options);
+
+    // Start with the faults that the simulator can inject, and remove those that do not apply to this target.
     let Abilities { faults: mut kinds, mut support, .. } = entry.simulator.abilities();
     kinds.retain(|kind| topology.has_records || !kind.is_of_disks());
-    // A node that takes any request has not promised to understand this one.
+    // Membership faults need a target that lists `Reconfigure` explicitly. Accepting any request is not enough.
     let changes_members = entry.info.supports.contains(&Reconfigure::TYPE);
     kinds.retain(|kind| changes_members || *kind != FaultKind::Membership);
     if changes_members {
         support.declared.push(FaultKind::Membership);
     }
+
     Scope::new(&kinds, assumes, nodes.iter().any(has_neighbours))
         .supporting(support)
         .with_groups(groups)

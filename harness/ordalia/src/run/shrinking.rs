@@ -29,22 +29,25 @@ pub fn shrink_if(
     time: Duration,
     condition: &dyn Fn(&SimTest) -> Result<Tried, Failure>,
 ) -> Result<Shrunk, Failure> {
-    let (found, original, _) = test.judged(Watch::default(), budget)?;
-    let was_expected = !original.info.beyond_assumptions.is_empty();
-    let run = |settings: &SimSettings| -> Result<Tried, Failure> {
+    // Run the original test first, because each smaller test must fail in the same way.
+    let (original_verdict, original_run, _) = test.judged(Watch::default(), budget)?;
+    let was_beyond_assumptions = !original_run.info.beyond_assumptions.is_empty();
+
+    let try_settings = |settings: &SimSettings| -> Result<Tried, Failure> {
         let smaller = test.with(settings);
         smaller.check_size()?;
         let (verdict, SimRun { effort, info, .. }, _) = smaller.judged(Watch::default(), budget)?;
         // With fewer nodes or closer faults, even a correct target may fail.
-        let leaves_assumptions = !was_expected && !info.beyond_assumptions.is_empty();
-        if leaves_assumptions || !fails_like(&verdict, &found, checkers) {
+        let leaves_assumptions = !was_beyond_assumptions && !info.beyond_assumptions.is_empty();
+        if leaves_assumptions || !fails_like(&verdict, &original_verdict, checkers) {
             return Ok(Tried { fails: false, events: effort.events });
         }
         let tried = condition(&smaller)?;
         Ok(Tried { events: effort.events.saturating_add(tried.events), ..tried })
     };
+
     // A test that cannot be run does not count as failing.
-    let run = |settings: &SimSettings| run(settings).unwrap_or_default();
+    let run = |settings: &SimSettings| try_settings(settings).unwrap_or_default();
     Ok(ordalia_sim::shrink(&test.settings, ShrinkBudget::within(time), &run))
 }
 

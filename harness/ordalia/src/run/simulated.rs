@@ -56,10 +56,10 @@ impl SimFile {
             let why = format!("{shown}: expected version {VERSION}, found {version}");
             return Err(Failure::usage(why));
         }
-        let read: Self = read_json(file, EXPECTED)?;
+        let sim_file: Self = read_json(file, EXPECTED)?;
         // The file is not damaged, but such a test cannot be run: that is wrong usage.
-        read.settings.check().map_err(|why| Failure::usage(format!("{shown}: {why}")))?;
-        Ok(read)
+        sim_file.settings.check().map_err(|why| Failure::usage(format!("{shown}: {why}")))?;
+        Ok(sim_file)
     }
 }
 
@@ -83,16 +83,16 @@ impl SimTest {
         let named = ConfinedPath::new(path);
         let file = if path.is_dir() { named.join("sim.json") } else { named };
         let SimFile { workload, settings, command, .. } = SimFile::read(&file)?;
+
+        // Look up the target and the workload by their stored names.
         let workload = Some(workload);
         let nodes = Some(settings.nodes);
         let plan = TestPlan { workload, nodes, ..target_of(&settings.target) };
         let (target, Resolved { workload, .. }) = resolve_simulated(catalog, &plan)?;
         // The test may be beyond the assumptions of the target, but not beyond the abilities of its simulator.
         if !target.has_real_nodes {
-            check_schedule(
-                &simulated_scope(&target, &TestPlan { beyond_assumptions: true, ..plan }),
-                &settings.schedule,
-            )?;
+            let scope = simulated_scope(&target, &TestPlan { beyond_assumptions: true, ..plan });
+            check_schedule(&scope, &settings.schedule)?;
         }
         Ok(Self { target, workload, settings, command })
     }
@@ -166,7 +166,7 @@ impl SimTest {
     /// # Errors
     /// Fails like [`SimTest::run`].
     pub fn difference(&self) -> Result<Option<String>, Failure> {
-        // A log may have addresses and ids of processes in it.
+        // The output is not compared, because it may contain addresses and process ids.
         let run = |trace| {
             self.run(Watch { status: true, trace }).map(|run| SimRun { output: String::new(), ..run })
         };
@@ -174,7 +174,9 @@ impl SimTest {
         if self.target.simulator.abilities().is_in_process {
             return compare(true);
         }
-        // The trace of another process costs several times the run, and its checksum covers all packets.
+
+        // Tracing a simulator in another process costs several times as much as the run, and the checksum of an untraced run
+        // already covers all packets. So the trace is recorded only to describe a difference that was found without it.
         let Some(untraced) = compare(false)? else { return Ok(None) };
         Ok(compare(true)?.or(Some(untraced)))
     }
@@ -221,10 +223,12 @@ impl SimTest {
     }
 }
 
-/// Workloads that only some bugs need get few seeds, because transactions take several times as long to simulate and to check.
+/// One seed in this many runs a rare workload, which only some bugs need. Such workloads get few seeds, because
+/// transactions take several times as long to simulate and to check.
 const RARE: u64 = 8;
 
-/// For the same reason, their tests have about so many operations, or 30 a second, unless the rate is given.
+/// The approximate number of operations in a test of a rare workload, unless the plan gives a rate. The limit on the rate
+/// that follows from this number is never below 30 operations a second.
 const RARE_OPERATIONS: f64 = 900.0;
 
 /// The simulated tests of a plan, one for each seed.
@@ -246,12 +250,19 @@ impl SimTests {
     pub fn new(catalog: &Catalog, plan: &TestPlan) -> Result<Self, Failure> {
         let mut plan = TestPlan { mode: Mode::Sim, ..plan.clone() };
         let (target, Resolved { workload, schedule, nodes }) = resolve_simulated(catalog, &plan)?;
-        // A number of Byzantine nodes is meant for one size.
-        plan.nodes = plan.nodes.or(plan.byzantine_nodes.map(|_| target.nodes));
-        let has_no_faults = plan.faults.is_none() && schedule.is_none();
-        if has_no_faults {
+
+        // A number of Byzantine nodes makes sense for only one cluster size, so the seeds must not draw the size.
+        if plan.nodes.is_none() && plan.byzantine_nodes.is_some() {
+            plan.nodes = Some(target.nodes);
+        }
+
+        // If the user named no faults, the target may suggest faults for its planted bugs.
+        let uses_default_faults = plan.faults.is_none() && schedule.is_none();
+        if uses_default_faults {
             plan.faults = target.faults_for(&plan.bugs);
         }
+
+        // Check that the target has what the plan asks for: the invariant, a leader, and the faults of the schedule.
         let invariants: Vec<&str> = (target.topology.invariants)().iter().map(|info| info.name).collect();
         if let Some(name) = plan.invariant.as_deref().filter(|name| !invariants.contains(name)) {
             return Err(Failure::usage(unknown("invariant", name, invariants)));
@@ -266,6 +277,8 @@ impl SimTests {
             check_schedule(&scope, schedule)?;
             check_triggers(&target, &plan, schedule)?;
         }
+
+        // The swarm draws the settings of each test from its seed.
         let profile = plan.faults.as_deref().map(|faults| Profile::parse_for(faults, &scope)).transpose();
         let mut swarm = Swarm {
             profile: profile.map_err(|error| wrong_faults(&error))?,
@@ -277,8 +290,9 @@ impl SimTests {
             fault_model: target.topology.fault_model,
             plan,
         };
-        // Faults that nobody has named are no reason to refuse a test that is too short for them.
-        if has_no_faults && check_faults(&swarm).is_err() {
+
+        // If the suggested faults are not possible, for example in a short test, drop them instead of refusing the test.
+        if uses_default_faults && check_faults(&swarm).is_err() {
             swarm.profile = None;
             swarm.plan.faults = None;
         }
@@ -297,16 +311,18 @@ impl SimTests {
         let Self { target, swarm, .. } = &tests;
         let nodes =
             plan.nodes.or(swarm.schedule.as_ref().map(|schedule| schedule.nodes)).unwrap_or(target.nodes);
-        let is_complete = (swarm.groups)(nodes, &plan.options).len()
+        let has_all_groups = (swarm.groups)(nodes, &plan.options).len()
             >= (swarm.groups)(target.nodes, &BTreeMap::new()).len();
-        if plan.workload.is_none() && is_complete {
-            let others = target
+        if plan.workload.is_none() && has_all_groups {
+            // The rare workloads are those that show a planted bug, but are not among the target's regular workloads.
+            let rare_names: BTreeSet<_> = target
                 .shown_by
                 .iter()
                 .flat_map(|(_, names)| names.iter())
-                .filter(|name| !target.workloads.contains(name));
+                .filter(|name| !target.workloads.contains(name))
+                .collect();
             let find = |name: &&str| catalog.find_workload(name);
-            let rare = BTreeSet::from_iter(others).into_iter().map(find).collect::<Result<_, _>>()?;
+            let rare = rare_names.into_iter().map(find).collect::<Result<_, _>>()?;
             tests.workloads = target.workloads.iter().map(find).collect::<Result<_, _>>()?;
             tests.rare = rare;
         }
@@ -345,9 +361,12 @@ impl SimTests {
     /// The test of a seed.
     pub fn test(&self, seed: u64) -> SimTest {
         let plan = self.plan();
+
+        // The seeds take turns with the workloads. One seed in `RARE` takes its turn among the rare workloads instead.
         let is_rare = !self.rare.is_empty() && seed % RARE == 5;
         let (workloads, turn) = if is_rare { (&self.rare, seed / RARE) } else { (&self.workloads, seed) };
         let workload = Arc::clone(&workloads[(turn % workloads.len() as u64) as usize]);
+
         let explicit = TestPlan {
             // The command has these defaults in it, because they may change in later versions.
             workload: Some(workload.name.clone()),
@@ -357,6 +376,8 @@ impl SimTests {
         };
         let command = Some(explicit.command(&self.program).to_string());
         let mut test = SimTest { target: self.target, workload, settings: self.swarm.test(seed), command };
+
+        // Adjust the drawn settings to the simulator and the workload.
         if !self.target.simulator.abilities().has_clock_drift {
             // The stored test must not claim a drift that it did not have.
             test.settings.environment.drift_ppm = 0;
@@ -364,26 +385,38 @@ impl SimTests {
         if plan.client_timeout.is_none() {
             test.settings.client_timeout = test.settings.client_timeout.max(test.workload().least_timeout());
         }
-        let few = (is_rare && plan.rate.is_none())
-            .then(|| (RARE_OPERATIONS / plan.time_limit().as_secs_f64()).ceil().max(30.0));
-        for most in super::rate::limit(plan, &test.workload).into_iter().chain(few) {
-            test.settings.rate = Some(test.settings.rate.map_or(most, |drawn| drawn.min(most)));
+
+        // Limit the drawn rate to the workload's default. Rare workloads are slow to check, so they have a second limit.
+        if let Some(max_rate) = super::rate::limit(plan, &test.workload) {
+            limit_rate(&mut test.settings, max_rate);
+        }
+        if is_rare && plan.rate.is_none() {
+            let max_rate = (RARE_OPERATIONS / plan.time_limit().as_secs_f64()).ceil().max(30.0);
+            limit_rate(&mut test.settings, max_rate);
         }
         test
     }
 }
 
+/// Lowers the rate of a test to `max_rate`. A test without a rate gets `max_rate`.
+fn limit_rate(settings: &mut SimSettings, max_rate: f64) {
+    settings.rate = Some(settings.rate.map_or(max_rate, |rate| rate.min(max_rate)));
+}
+
 /// Checks that the requested faults are possible: there are not too many, and one of a few seeds has some.
 fn check_faults(swarm: &Swarm) -> Result<(), Failure> {
+    // Estimate the size of the schedule for the largest cluster that a seed can draw.
     if swarm.schedule.is_none() {
         let nodes = swarm.plan.nodes.or(swarm.sizes.iter().copied().max()).unwrap_or(1);
-        let drawn = if nodes > TestPlan::MAX_PROCESSES {
+        let default_profile = if nodes > TestPlan::MAX_PROCESSES {
             Profile::new([FaultKind::Kill])
         } else {
             Profile::default()
         };
-        check_length(&swarm.plan, nodes.into(), &swarm.profile.clone().unwrap_or(drawn))?;
+        check_length(&swarm.plan, nodes.into(), &swarm.profile.clone().unwrap_or(default_profile))?;
     }
+
+    // A single seed may draw no fault by chance, so the faults count as impossible only if several seeds draw none.
     let Some(profile) = swarm.profile.as_ref().filter(|profile| !profile.is_none()) else { return Ok(()) };
     let has_faults = |seed| !swarm.test(seed).schedule.faults.is_empty();
     if swarm.schedule.is_some() || (0..8).any(has_faults) || swarm.plan.seeds.iter().take(8).any(has_faults) {
@@ -397,10 +430,15 @@ fn check_triggers(target: &TargetEntry, plan: &TestPlan, schedule: &Schedule) ->
     let declared = (target.topology.fault_model)(&plan.options).triggers.iter().map(|trigger| trigger.name);
     let simulated = target.simulator.abilities().triggers.iter().copied();
     let names = Vec::from_iter(declared.chain([TimedFault::NEW_LEADER]).chain(simulated));
-    let mut used = schedule.faults.iter().flat_map(|timed| timed.triggers().map(|name| (timed.id, name)));
-    let Some((id, name)) = used.find(|(_, name)| !names.contains(name)) else { return Ok(()) };
-    let why = unknown("trigger", name, names);
-    Err(Failure::wrong("schedule", format!("fault {id}: {why}")))
+    for timed in &schedule.faults {
+        for name in timed.triggers() {
+            if !names.contains(&name) {
+                let why = unknown("trigger", name, names);
+                return Err(Failure::wrong("schedule", format!("fault {}: {why}", timed.id)));
+            }
+        }
+    }
+    Ok(())
 }
 
 /// The cluster sizes from which a seed chooses: the usual sizes of the target that are possible with these options.
@@ -410,16 +448,16 @@ fn sizes(
     nodes: Option<u16>,
     options: &BTreeMap<String, String>,
 ) -> Result<Vec<u16>, Failure> {
-    let usual = (entry.topology.sizes)();
+    let default_sizes = (entry.topology.sizes)();
     if let Some(nodes) = nodes {
         entry.check_size(nodes, options)?;
-        return Ok(usual.to_vec());
+        return Ok(default_sizes.to_vec());
     }
     let fit = |size: &u16| entry.check_size(*size, options).is_ok();
-    let fitting: Vec<u16> = usual.iter().copied().filter(fit).collect();
+    let fitting: Vec<u16> = default_sizes.iter().copied().filter(fit).collect();
     if fitting.is_empty() {
         // Returns the error that says which sizes are possible.
-        for size in usual {
+        for size in default_sizes {
             entry.check_size(*size, options)?;
         }
     }

@@ -14,7 +14,7 @@ use crate::Failure;
 /// The name of the workload of a run whose operations were made by a person.
 pub const INTERACTIVE: &str = "interactive";
 
-/// The settings of a stored run, with possible values.
+/// Reads the settings of a stored run, and checks that their values are valid.
 ///
 /// # Errors
 /// Fails if the file cannot be read. A run in the format of another version, or with impossible values, is a usage error.
@@ -65,8 +65,8 @@ pub fn plan_of(info: &RunInfo) -> TestPlan {
     }
 }
 
-/// The command that repeats the stored run of another [simulator](crate::catalog::Simulator) with the real build of its service. It has
-/// `FILE.toml` in place of the target file, which also gives that build its bugs and options.
+/// Returns the command that repeats a run of an external [simulator](crate::catalog::Simulator) with the real build of
+/// the service. The command has the placeholder `FILE.toml` for the target file, which also sets the bugs and options.
 ///
 /// # Errors
 /// Fails if the directory has no run.
@@ -87,13 +87,16 @@ pub fn command_for_file(directory: &Path) -> Result<String, Failure> {
 pub fn repeated(directory: &Path) -> Result<TestPlan, Failure> {
     let directory = RunDirectory::open(directory)?;
     let info = info_of(&directory)?;
-    // A plan has an ordinary path, which is later opened like one that the user has named.
+
+    // The plan holds an ordinary path, which is later opened like a path from the user. So the file is first opened here,
+    // through the confined path.
     let schedule = directory.schedule();
     schedule.open().map_err(RecordError::at(&schedule))?;
     let plan = TestPlan { schedule: Some(schedule.path().to_owned()), ..plan_of(&info).in_mode(Mode::Real) };
     if !info.simulated {
         return Ok(plan);
     }
+
     // Faults go on while operations are open. A shrunk test may rely on that, but real operations end at other times.
     let faults: Schedule = read_json(&schedule, "a fault schedule")?;
     let time_limit = Some(Duration::from_millis(info.time_limit_ms().max(faults.end_ms())));

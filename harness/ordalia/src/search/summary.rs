@@ -68,6 +68,7 @@ impl Searched {
     }
 
     pub(super) fn new(tests: &[Tested], expected: &Expected, is_interrupted: bool) -> Self {
+        // Count the tests of each profile and the effective faults of each kind, and note which triggers have ever fired.
         let mut profiles = BTreeMap::new();
         let mut effective = BTreeMap::<_, u64>::new();
         let mut triggers = BTreeMap::new();
@@ -81,13 +82,17 @@ impl Searched {
                 *triggers.entry(name).or_insert(false) |= has_fired;
             }
         }
+
+        // A search that has a finding does not count as interrupted. One that was interrupted or has gaps is at best
+        // unknown.
         let with = |verdict| tests.iter().filter(move |tested| tested.verdict == verdict);
         let finding = with(Verdict::Invalid).next().cloned();
         let is_interrupted = is_interrupted && finding.is_none();
         let not_tested = not_tested(tests, &effective, expected);
-        let least = if is_interrupted || !not_tested.is_empty() { Verdict::Unknown } else { Verdict::Valid };
+        let min_verdict =
+            if is_interrupted || !not_tested.is_empty() { Verdict::Unknown } else { Verdict::Valid };
         Self {
-            verdict: tests.iter().map(|tested| tested.verdict).fold(least, Verdict::max),
+            verdict: tests.iter().map(|tested| tested.verdict).fold(min_verdict, Verdict::max),
             tests: tests.len(),
             finding,
             unknown: with(Verdict::Unknown).cloned().collect(),
@@ -113,22 +118,22 @@ impl Searched {
 
 fn not_tested(tests: &[Tested], effective: &BTreeMap<String, u64>, expected: &Expected) -> Vec<String> {
     let missed = effective.iter().filter(|(_, count)| **count == 0);
-    let mut all =
+    let mut gaps =
         Vec::from_iter(missed.map(|(kind, _)| format!("no {kind} fault had an effect in any test")));
     let is_untried = |name: &&str| tests.iter().all(|tested| tested.profile != *name);
     let untried = Vec::from_iter(expected.profiles.iter().map(String::as_str).filter(is_untried));
     if tests.is_empty() || !expected.profiles.is_empty() && effective.is_empty() {
-        all.push("no test with faults was completed; give the search more time".to_owned());
+        gaps.push("no test with faults was completed; give the search more time".to_owned());
     } else if !untried.is_empty() {
-        all.push(format!("these profiles had no test: {}; give the search more time", untried.join(", ")));
+        gaps.push(format!("these profiles had no test: {}; give the search more time", untried.join(", ")));
     }
     if tests.iter().filter_map(|tested| tested.has_compared_states).max() == Some(false) {
-        all.push(
+        gaps.push(
             "no test has compared the states of all replicas; `target check` shows what [state] selects"
                 .to_owned(),
         );
     }
-    all
+    gaps
 }
 
 #[cfg(test)]

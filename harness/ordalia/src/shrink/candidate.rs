@@ -83,18 +83,18 @@ impl Candidate {
             time_limit_ms: test.end_ms().max(LEAD_MS).saturating_add(tail_ms),
             ..test.clone()
         };
-        let mut all = vec![
+        let mut candidates = vec![
             (Simpler::Compact, ending(&compact, TAIL_MS)),
             (Simpler::Tail(TAIL_MS), ending(self, TAIL_MS)),
             (Simpler::Tail(TAIL_MS / 4), ending(self, TAIL_MS / 4)),
         ];
         // A little less time is not worth the runs.
-        all.retain(|(_, test)| test.time_limit_ms.saturating_add(1_000) <= self.time_limit_ms);
+        candidates.retain(|(_, test)| test.time_limit_ms.saturating_add(1_000) <= self.time_limit_ms);
         let fewer = [1, 2]
-            .map(|each| each * usize::from(nodes))
+            .map(|per_node| per_node * usize::from(nodes))
             .into_iter()
             .filter(|fewer| *fewer < self.concurrency);
-        all.extend(
+        candidates.extend(
             fewer.map(|concurrency| (Simpler::Clients(concurrency), Self { concurrency, ..self.clone() })),
         );
         for (at, Traced { timed, .. }) in self.faults.iter().enumerate() {
@@ -107,10 +107,10 @@ impl Candidate {
             {
                 let mut test = self.clone();
                 test.faults[at].timed = timed;
-                all.push((way, test));
+                candidates.push((way, test));
             }
         }
-        all
+        candidates
     }
 
     /// Moves the faults forward, so that no time passes without one that the cluster does not need.
@@ -200,11 +200,14 @@ impl Failing {
 
     /// The tests that lack a half of the faults, a quarter, and so on, as in delta debugging (Zeller and Hildebrandt 2002).
     pub(super) fn subsets(&self, timing: Timing) -> Vec<Candidate> {
-        let all = self.earlier();
-        let sizes = std::iter::successors(Some(all.len().div_ceil(2).max(1)), |size| {
+        let positions = self.earlier();
+        let sizes = std::iter::successors(Some(positions.len().div_ceil(2).max(1)), |size| {
             (*size > 1).then(|| size.div_ceil(2))
         });
-        let without = |chunk: &[usize]| all.iter().copied().filter(|at| !chunk.contains(at)).collect();
-        self.smaller(sizes.flat_map(|size| all.chunks(size)).map(without).chain([all.clone()]), timing)
+        let without = |chunk: &[usize]| positions.iter().copied().filter(|at| !chunk.contains(at)).collect();
+        self.smaller(
+            sizes.flat_map(|size| positions.chunks(size)).map(without).chain([positions.clone()]),
+            timing,
+        )
     }
 }

@@ -192,10 +192,10 @@ impl Strategy {
         let distinct =
             tests.iter().enumerate().filter(|(at, test)| !tests[..*at].contains(test)).map(|(_, test)| test);
         let distinct = Vec::from_iter(distinct.filter(|test| !self.rarer.contains(test)));
-        let all = Vec::from_iter(
+        let attempts = Vec::from_iter(
             (0..tries).flat_map(|number| distinct.iter().copied().map(move |test| (test, number))),
         );
-        for batch in all.chunks(trials.jobs()) {
+        for batch in attempts.chunks(trials.jobs()) {
             let failures = batch
                 .iter()
                 .zip(trials.run(batch)?)
@@ -283,11 +283,12 @@ fn measure(trials: &mut dyn Trials, test: &Candidate, count: u8, repeats: &mut R
 fn fails_in_a_row(trials: &mut dyn Trials, test: &Candidate) -> Result<Option<Failing>, Stop> {
     let mut last = None;
     for batch in Vec::from_iter((0..IN_A_ROW).map(|number| (test, number))).chunks(trials.jobs()) {
-        let Some(mut all) = trials.run(batch)?.into_iter().map(Outcome::failing).collect::<Option<Vec<_>>>()
+        let Some(mut failing_runs) =
+            trials.run(batch)?.into_iter().map(Outcome::failing).collect::<Option<Vec<_>>>()
         else {
             return Ok(None);
         };
-        last = all.pop();
+        last = failing_runs.pop();
     }
     Ok(last)
 }

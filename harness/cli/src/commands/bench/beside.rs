@@ -41,26 +41,26 @@ struct Measured {
 /// Measures, and prints a table.
 pub fn bench(catalog: &Catalog, args: &BenchArgs) -> Outcome {
     let (subjects, skipped) = subjects(catalog, args)?;
-    let mut all: Vec<Measured> = Vec::new();
+    let mut measurements: Vec<Measured> = Vec::new();
     for round in 1..=args.rounds {
         for &clients in &args.clients {
             for subject in &subjects {
                 let target = subject.system.make(&subject.plan)?;
                 let metrics = measure_target(args, target.as_ref(), &Halves, clients, false, WARM_UP)?;
                 note!("round {round}: {:24} {}", subject.name, row(&metrics));
-                all.push(Measured { subject: subject.name.clone(), round, metrics });
+                measurements.push(Measured { subject: subject.name.clone(), round, metrics });
             }
         }
     }
     let mut out = stdout();
     if args.json {
-        print_json(&all)?;
+        print_json(&measurements)?;
         return Ok(None);
     }
     writeln!(out, "half reads, half writes, {}", conditions(args))?;
     for &clients in &args.clients {
         for subject in &subjects {
-            writeln!(out, "{}", line(&all, &subject.name, &subjects[0].name, clients))?;
+            writeln!(out, "{}", line(&measurements, &subject.name, &subjects[0].name, clients))?;
         }
     }
     for why in skipped {
@@ -111,13 +111,15 @@ fn kinds_of_reads(real: &SystemEntry) -> Vec<Subject> {
 }
 
 /// The medians of a subject, and the ratios of its throughput and median latency to those of the first subject.
-fn line(all: &[Measured], name: &str, first: &str, clients: usize) -> String {
-    let of = |name: &str| -> Vec<Metrics> {
-        let of_it = all.iter().filter(|one| one.subject == name && one.metrics.clients == clients);
-        of_it.map(|one| one.metrics).collect()
+fn line(measurements: &[Measured], name: &str, first: &str, clients: usize) -> String {
+    let metrics_for = |name: &str| -> Vec<Metrics> {
+        let matching = measurements
+            .iter()
+            .filter(|measurement| measurement.subject == name && measurement.metrics.clients == clients);
+        matching.map(|measurement| measurement.metrics).collect()
     };
-    let own = of(name);
-    let reference = of(first);
+    let own = metrics_for(name);
+    let reference = metrics_for(first);
     let ratio = |metric: fn(&Metrics) -> f64| {
         median(own.iter().zip(&reference).map(|(own, first)| metric(own) / metric(first).max(1.0)))
     };

@@ -90,21 +90,21 @@ pub fn bench(catalog: &Catalog, args: &BenchArgs) -> Outcome {
     // Only targets that support link faults can run with proxies.
     let with_proxies = entry.make(&plan)?.info().faults.iter().any(is_link_fault);
     let modes: &[bool] = if with_proxies { &[false, true] } else { &[false] };
-    let mut all = Vec::new();
+    let mut measurements = Vec::new();
     for round in 1..=args.rounds {
         for &clients in &args.clients {
             for &proxied in modes {
                 let metrics = measure(catalog, args, &entry, clients, proxied)?;
                 note!("round {round}: {}", row(&metrics));
-                all.push(metrics);
+                measurements.push(metrics);
             }
         }
     }
     let mut out = stdout();
     if args.json {
-        print_json(&all)?;
+        print_json(&measurements)?;
     } else {
-        write!(out, "{}", table(args, &all))?;
+        write!(out, "{}", table(args, &measurements))?;
     }
     Ok(None)
 }
@@ -186,11 +186,11 @@ fn metrics(directory: &RunDirectory, clients: usize, proxied: bool, warm_up: f64
 }
 
 /// The medians over the rounds, and the median of the ratios of proxied to direct throughput.
-fn table(args: &BenchArgs, all: &[Metrics]) -> String {
+fn table(args: &BenchArgs, measurements: &[Metrics]) -> String {
     let mut text = format!("{}, {}\n", args.target.target, conditions(args));
     for &clients in &args.clients {
         let of = |proxied: bool| -> Vec<Metrics> {
-            all.iter().filter(|f| f.clients == clients && f.proxied == proxied).copied().collect()
+            measurements.iter().filter(|f| f.clients == clients && f.proxied == proxied).copied().collect()
         };
         let direct = of(false);
         let proxied = of(true);

@@ -49,22 +49,22 @@ pub fn bench(catalog: &Catalog, args: &BenchArgs) -> Outcome {
             kinds.push((faults, all_cores));
         }
     }
-    let mut all = Vec::new();
+    let mut measurements = Vec::new();
     for round in 1..=args.rounds {
         for &(faults, cores) in &kinds {
             let metrics = measure(catalog, args, faults, cores)?;
             note!("round {round}: {}", metrics.row());
-            all.push(metrics);
+            measurements.push(metrics);
         }
     }
     let mut out = stdout();
     if args.json {
-        print_json(&all)?;
+        print_json(&measurements)?;
         return Ok(None);
     }
     writeln!(out, "{}, {}", args.target.target, conditions(args))?;
     for kind in kinds {
-        let of_kind = all.iter().filter(|metrics| (metrics.faults, metrics.cores) == kind);
+        let of_kind = measurements.iter().filter(|metrics| (metrics.faults, metrics.cores) == kind);
         writeln!(out, "{}", typical(&of_kind.copied().collect::<Vec<_>>()).row())?;
     }
     Ok(None)

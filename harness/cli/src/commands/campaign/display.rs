@@ -61,8 +61,9 @@ impl Estimate {
 
     /// The remaining time in milliseconds, if it can be estimated already.
     fn left_ms(&self) -> Option<u64> {
-        let each = self.done_ms.checked_div(self.done).unwrap_or(self.guess_ms);
-        (each > 0 || self.left == 0).then(|| self.left.saturating_mul(each) / self.parallel.max(1))
+        let ms_per_test = self.done_ms.checked_div(self.done).unwrap_or(self.guess_ms);
+        (ms_per_test > 0 || self.left == 0)
+            .then(|| self.left.saturating_mul(ms_per_test) / self.parallel.max(1))
     }
 }
 
@@ -143,9 +144,9 @@ impl Watcher for Display {
 impl State {
     fn tally(&self) -> Tally {
         let left = self.sim.left_ms().zip(self.real.left_ms()).map(|(sim, real)| sim.saturating_add(real));
-        let most =
+        let ms_to_deadline =
             self.deadline.map(|deadline| span::in_ms(deadline.saturating_duration_since(Instant::now())));
-        let left = left.map(|ms| Duration::from_millis(ms.min(most.unwrap_or(u64::MAX))));
+        let left = left.map(|ms| Duration::from_millis(ms.min(ms_to_deadline.unwrap_or(u64::MAX))));
         let mut now: Vec<&str> = self.running.values().take(NAMED).map(String::as_str).collect();
         let more = format!("{} more", self.running.len().saturating_sub(NAMED));
         if self.running.len() > NAMED {

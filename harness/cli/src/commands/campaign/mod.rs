@@ -113,7 +113,7 @@ pub fn distribute(
 }
 
 fn run_shard(mut campaign: Campaign<'_>, assignment: &Assignment, outputs: &Outputs) -> Outcome {
-    let division = Division::of_campaign(campaign.plan);
+    let division = Division::for_campaign(campaign.plan);
     campaign.order.retain(|job| division.has(assignment.shard, *job));
     let worker = Worker::begin(assignment, campaign.definition(assignment.shard.count())?)?;
     let interrupted = interrupt::flag(INTERRUPTED)?;
@@ -128,7 +128,7 @@ pub fn merge(catalog: &Catalog, shards: &Shards, settings: &CampaignSettings, ou
         ordalia::campaign::merge(
             catalog,
             (shards, settings),
-            Division::of_campaign,
+            Division::for_campaign,
             &outputs.results,
             &print_note,
         )

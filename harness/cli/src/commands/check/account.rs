@@ -100,14 +100,13 @@ pub fn print(source: &Recorded) -> anyhow::Result<()> {
     let reading = &source.reading;
     let reasons =
         reading.dropped.iter().map(|(why, records)| format!("{} {}", count(*records), reason(*why).1));
-    let reasons =
-        Some(listed(reasons)).filter(|_| !reading.dropped.is_empty()).map(|reasons| format!(" ({reasons})"));
+    let reasons = if reading.dropped.is_empty() { String::new() } else { format!(" ({})", listed(reasons)) };
     writeln!(
         out,
         "\nread {}, dropped {}{}; events are numbered by {}",
         many(reading.records, "record"),
         count(reading.dropped.values().sum()),
-        reasons.unwrap_or_default(),
+        reasons,
         numbering(source.numbering.by).1
     )?;
     if let Some(times) = source.numbering.describe_times() {

@@ -120,8 +120,8 @@ fn concurrent(details: &Map<String, Value>) -> Option<String> {
     let listed = details.get("concurrent")?.as_array()?;
     let shown: Vec<String> =
         listed.iter().filter_map(Value::as_object).filter_map(mention).take(LISTED).collect();
-    let all = number(details, "concurrent_count").unwrap_or(0);
-    let more = all.saturating_sub(shown.len() as u64);
+    let total = number(details, "concurrent_count").unwrap_or(0);
+    let more = total.saturating_sub(shown.len() as u64);
     let more = if more > 0 { format!("; and {more} more") } else { String::new() };
     Some(format!("{}{more}", shown.join("; ")))
 }
@@ -132,10 +132,10 @@ const LISTED: usize = 4;
 /// `312 operations before it have a legal order (520 completed on this key)`
 fn linearized(details: &Map<String, Value>) -> Option<String> {
     let ordered = number(details, "prefix_length")?;
-    let all = number(details, "key_operations")?;
+    let total = number(details, "key_operations")?;
     let scope = if details.get("key").is_some_and(|key| !key.is_null()) { " on this key" } else { "" };
     let verb = if ordered == 1 { "has" } else { "have" };
-    Some(format!("{} before it {verb} a legal order ({all} completed{scope})", many(ordered, "operation")))
+    Some(format!("{} before it {verb} a legal order ({total} completed{scope})", many(ordered, "operation")))
 }
 
 /// `write 5 by process 2 (events 320–322)`
@@ -172,7 +172,7 @@ fn effort(details: &Map<String, Value>) -> Option<String> {
         .into_iter()
         .flatten()
         .map(|(name, keys)| match (keys.as_u64(), number(details, "keys_checked")) {
-            (Some(keys), Some(all)) if all > 1 => format!("{name} ({})", many(keys, "key")),
+            (Some(keys), Some(total)) if total > 1 => format!("{name} ({})", many(keys, "key")),
             _ => name.clone(),
         })
         .collect();
@@ -194,6 +194,8 @@ fn hints(judgement: &Judgement, check: &Check) -> Vec<String> {
                     "the check stopped at the violation, and left {keys} unfinished; --key KEY checks one"
                 ));
             }
+
+            // Suggest the files that this model supports and that the user has not requested yet.
             let proofs = has_proofs(string(&judgement.details, "model"));
             let is_built_in = check.model.as_deref().and_then(ordalia::programs::named).is_none();
             let more = [

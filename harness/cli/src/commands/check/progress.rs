@@ -40,7 +40,7 @@ impl Display {
             }
             stop_at_interrupt(Arc::clone(&progress));
             if live {
-                draw(&progress, started, runs_on);
+                render(&progress, started, runs_on);
             } else {
                 write(&progress, started, runs_on);
             }
@@ -67,7 +67,7 @@ fn stop_at_interrupt(progress: Arc<Progress>) {
     WAITING.call_once(|| drop(on_interrupt("stopping the check", move || progress.interrupt())));
 }
 
-fn draw(progress: &Progress, started: Instant, runs_on: impl Fn(Duration) -> bool) {
+fn render(progress: &Progress, started: Instant, runs_on: impl Fn(Duration) -> bool) {
     let bar = ProgressBar::new_spinner();
     if let Ok(style) = ProgressStyle::with_template("{spinner} {wide_msg}") {
         bar.set_style(style);

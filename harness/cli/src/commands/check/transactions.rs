@@ -67,7 +67,12 @@ fn print_isolation(judgement: &Judgement, subject: Subject) -> anyhow::Result<()
     )?;
     for (at, reason) in judgement.reasons().iter().enumerate() {
         writeln!(out, "{reason}\n")?;
-        let Some(kind) = judgement.kinds().first().copied().filter(|_| at == 0) else { continue };
+
+        // Only the first reason is followed by an example.
+        if at > 0 {
+            continue;
+        }
+        let Some(kind) = judgement.kinds().first().copied() else { continue };
         let example = Example::deserialize(&details["anomalies"][kind][0])?;
         for (at, txn) in example.transactions.iter().take(MAX_PRINTED).enumerate() {
             let operations: Vec<&str> = txn.operations.iter().map(|(text, _)| text.as_str()).collect();

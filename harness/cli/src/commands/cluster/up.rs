@@ -96,8 +96,9 @@ async fn open_endpoints(operator: &Arc<Operator>, first: u16, has_keys: bool) ->
 
 fn instructions(catalog: &Catalog, args: &UpArgs, nodes: u16, has_keys: bool) -> String {
     let mut command = Command::new([catalog.program(), "cluster"]);
-    command
-        .flag_if("--results", Some(args.results.display()).filter(|_| args.results != Path::new("results")));
+    if args.results != Path::new("results") {
+        command.flag("--results", args.results.display());
+    }
     let of_keys = if has_keys { &["put x 1", "get x --node n1", "check"][..] } else { &[] };
     let actions = ["status"].iter().chain(of_keys).chain(&["kill n1", "heal", "down", "--help"]);
     let head =

@@ -30,10 +30,10 @@ pub fn print(found: GateReport, outputs: &Outputs) -> anyhow::Result<()> {
         // A link in a file begins at the directory of that file.
         let results = std::path::absolute(results)?;
         let file = std::path::absolute(path)?;
-        let relative = file
-            .parent()
-            .and_then(|directory| pathdiff::diff_paths(results, directory))
-            .filter(|_| args.results_url.is_none());
+        let relative = match file.parent() {
+            Some(directory) if args.results_url.is_none() => pathdiff::diff_paths(results, directory),
+            _ => None,
+        };
         let results =
             relative.map_or(found.results.clone(), |path| Path::new(".").join(path).display().to_string());
         write_file(path, &markdown::markdown(&GateReport { results, ..found.clone() }))?;

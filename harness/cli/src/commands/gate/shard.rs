@@ -63,7 +63,7 @@ fn run_shard(
     args: &GateArgs,
 ) -> Outcome {
     let plan = own.plan;
-    let division = Division::of_gate(plan);
+    let division = Division::for_gate(plan);
     own.order.retain(|job| division.has(assignment.shard, *job));
     let definition = own.gate_definition(assignment.shard.count(), baseline, args.any_machine)?;
     let worker = Worker::begin(assignment, definition)?;
@@ -83,8 +83,8 @@ fn run_shard(
 
     let mut published = own.publish(worker, &worked, Some(machine()), &print_note)?;
     let new_findings = found.concerns.iter().filter(|concern| matches!(concern, Concern::NewFinding { .. }));
-    let least = if published.interrupted { Verdict::Unknown } else { Verdict::Valid };
-    published.verdict = new_findings.map(Concern::verdict).fold(least, Verdict::max);
+    let min_verdict = if published.interrupted { Verdict::Unknown } else { Verdict::Valid };
+    published.verdict = new_findings.map(Concern::verdict).fold(min_verdict, Verdict::max);
     batch::conclude_shard(assignment, &published, "run")
 }
 
@@ -102,7 +102,7 @@ pub fn merge(
         ordalia::campaign::merge(
             catalog,
             (shards, settings),
-            Division::of_gate,
+            Division::for_gate,
             &outputs.results,
             &print_note,
         )

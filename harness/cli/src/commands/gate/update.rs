@@ -25,6 +25,8 @@ pub fn update(catalog: &Catalog, args: &GateArgs) -> Outcome {
     let file = campaign_file(args, former.as_ref())?;
     let (plan, text) = read(catalog, &file)?;
     super::check_plan(&plan)?;
+
+    // Run all jobs once, and repeat the real ones, because their results vary from run to run.
     let run = |jobs| super::run(&super::round(catalog, &plan, &text, jobs, args, None), args);
     let mut summaries = vec![run(plan.jobs_in_order())?];
     let real = real_jobs(&plan);
@@ -38,6 +40,8 @@ pub fn update(catalog: &Catalog, args: &GateArgs) -> Outcome {
         note!("interrupted: the baseline was not changed");
         return Ok(Some(Verdict::Unknown));
     }
+
+    // Each finding needs a reason, either from the former baseline or from `--accept`.
     let mut cells = BTreeMap::new();
     let mut unexplained = Vec::new();
     for ran in CellRuns::from_rounds(&summaries[0], &summaries[1..]) {
@@ -59,6 +63,7 @@ pub fn update(catalog: &Catalog, args: &GateArgs) -> Outcome {
         note!("add --accept REASON to accept them");
         return Ok(summaries.iter().map(|summary| summary.verdict).max());
     }
+
     let baseline = Baseline {
         version: VERSION,
         campaign: relative(&file, &args.baseline),

@@ -28,8 +28,8 @@ struct GcPlan<'a> {
 /// Compresses and removes stored runs, or prints what would be done.
 pub fn gc(results: &Path, args: &GcArgs) -> Outcome {
     let results = &results_directory(results)?;
-    let all = runs(results)?;
-    let plan = plan(results, &all, args)?;
+    let stored_runs = runs(results)?;
+    let plan = plan(results, &stored_runs, args)?;
     let mut out = stdout();
     if args.yes {
         let saved = compress(&plan)?;
@@ -63,14 +63,14 @@ fn why(args: &GcArgs) -> String {
     format!("gc{}{}", age.unwrap_or_default(), keep.unwrap_or_default())
 }
 
-fn plan<'a>(results: &Path, all: &'a [StoredRun], args: &GcArgs) -> Result<GcPlan<'a>, Failure> {
+fn plan<'a>(results: &Path, stored_runs: &'a [StoredRun], args: &GcArgs) -> Result<GcPlan<'a>, Failure> {
     let cutoff = args.older_than.map(ordalia_store::record::time_stamp_before);
     let fresh = ordalia_store::record::time_stamp_before(args.spare);
     let removing = args.older_than.is_some() || args.keep.is_some();
     let references = references(results)?;
     let mut seen: BTreeMap<&str, usize> = BTreeMap::new();
     let mut plan = GcPlan::default();
-    for run in all.iter().filter(|run| run.stamp < fresh) {
+    for run in stored_runs.iter().filter(|run| run.stamp < fresh) {
         // The newest run comes first, so this is the number of newer runs of the same test.
         let newer = seen.entry(&run.test).or_default();
         let old = cutoff.as_ref().is_none_or(|cutoff| run.stamp < *cutoff);

@@ -29,8 +29,8 @@ fn row_or_note(run: &StoredRun) -> Option<Row> {
 pub fn list(results: &Path, args: &ListResultsArgs) -> Outcome {
     let limit = if args.limit == 0 { usize::MAX } else { args.limit };
     let since = args.since.map(ordalia_store::record::time_stamp_before);
-    let all = runs(&results_directory(results)?)?;
-    let named = all.iter().filter(|run| name_matches(run, args, since.as_deref()));
+    let stored_runs = runs(&results_directory(results)?)?;
+    let named = stored_runs.iter().filter(|run| name_matches(run, args, since.as_deref()));
     let rows =
         named.filter_map(row_or_note).filter(|row| args.verdict.is_none_or(|verdict| has(row, verdict)));
     let rows: Vec<Row> = rows.take(limit).collect();
@@ -40,7 +40,7 @@ pub fn list(results: &Path, args: &ListResultsArgs) -> Outcome {
         return Ok(None);
     }
     write!(out, "{}", table(rows.iter().map(line), &[4]))?;
-    note!("{} of {}", count(rows.len() as u64), many(all.len(), "stored run"));
+    note!("{} of {}", count(rows.len() as u64), many(stored_runs.len(), "stored run"));
     Ok(None)
 }
 

@@ -23,22 +23,22 @@ struct Named {
 /// Removes all given directories, or none if one of the names is wrong or one of the directories is still under way.
 pub fn rm(results: &Path, args: &RmArgs) -> Outcome {
     let results = &results_directory(results)?;
-    let mut all = Vec::new();
+    let mut removals = Vec::new();
     for name in &args.runs {
         let found = find(results, name)?;
-        if all.iter().all(|other: &Named| other.directory != found.directory) {
-            all.push(found);
+        if removals.iter().all(|other: &Named| other.directory != found.directory) {
+            removals.push(found);
         }
     }
-    for one in &all {
-        DirectoryLock::new(&results.join(&one.directory)).map(drop)?;
+    for removal in &removals {
+        DirectoryLock::new(&results.join(&removal.directory)).map(drop)?;
     }
     let references = references(results)?;
     let mut out = stdout();
-    for one in all {
-        let freed = remove(results, &one.directory, one.verdict, one.command, "named")?;
-        writeln!(out, "removed {} ({})", one.directory, bytes(freed))?;
-        if let Some(by) = references.get(&one.directory).filter(|by| results.join(by).exists()) {
+    for removal in removals {
+        let freed = remove(results, &removal.directory, removal.verdict, removal.command, "named")?;
+        writeln!(out, "removed {} ({})", removal.directory, bytes(freed))?;
+        if let Some(by) = references.get(&removal.directory).filter(|by| results.join(by).exists()) {
             writeln!(out, "  it was used by {by}")?;
         }
     }

@@ -51,7 +51,7 @@ pub fn sim(catalog: &Catalog, args: &SimArgs) -> Outcome {
             "--real: this program has only the simulated build; a finding prints the command for the real one",
         ));
     }
-    let one = |test: SimTest| match args.check_determinism {
+    let run_single = |test: SimTest| match args.check_determinism {
         true => check_determinism(&test),
         false => single(catalog, &test, args),
     };
@@ -59,13 +59,13 @@ pub fn sim(catalog: &Catalog, args: &SimArgs) -> Outcome {
         args.target.check_alone(&args.plan())?;
         let test = SimTest::read(catalog, stored)?;
         args.target.check_is(&test.settings.target.name, catalog.default_target())?;
-        return one(test);
+        return run_single(test);
     }
     let tests = SimTests::with_all_workloads(catalog, &args.plan())?;
     if let Some(seed) = args.seed {
         let test = tests.test(seed);
         test.settings.check().map_err(Failure::Usage)?;
-        return one(test);
+        return run_single(test);
     }
     let default = if args.batch.limits.budget.is_some() { 0..u64::MAX } else { DEFAULT_SEEDS };
     let seeds = args.seeds.clone().unwrap_or(default);
@@ -152,6 +152,8 @@ fn repeat(
             "{checker} looks inside the nodes, so real processes may not show it; sweep with --no-invariants to see what clients notice"
         );
     }
+
+    // A test that cannot run with real processes is no error, because the simulated finding still stands.
     let test = match RealTest::new(catalog, &plan, storing.results) {
         Ok(test) => test,
         Err(why) => {
@@ -160,6 +162,8 @@ fn repeat(
         }
     };
     note!("to repeat it with real processes: {}", test.settings().command);
+
+    // Real runs are not deterministic, so count in how many of them the same checker fails.
     let (_keep, never) = watch::channel(false);
     let mut found = 0;
     for number in 1..=storing.real {

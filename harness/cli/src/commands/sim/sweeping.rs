@@ -214,11 +214,11 @@ fn print(tests: &SimTests, swept: &Swept, json: bool) -> anyhow::Result<()> {
             writeln!(out, "  seed {seed} {what}: {checker}: {why}")?;
             writeln!(out, "    with {}", tests.test(*seed).described())?;
         }
-        for (checker, all) in counts.into_iter().filter(|(_, all)| *all > LISTED) {
+        for (checker, total) in counts.into_iter().filter(|(_, total)| *total > LISTED) {
             writeln!(
                 out,
                 "  and {} more {what} by {checker}; --json lists all",
-                count((all - LISTED) as u64)
+                count((total - LISTED) as u64)
             )?;
         }
     }
@@ -229,9 +229,9 @@ fn print(tests: &SimTests, swept: &Swept, json: bool) -> anyhow::Result<()> {
 /// Prints which coverage points in the code of the nodes no run reached. Bugs hide there.
 fn print_missing(assertions: &Assertions, out: &mut impl Write) -> anyhow::Result<()> {
     let missing = assertions.missing().count();
-    let all = assertions.iter().len();
+    let total = assertions.iter().len();
     if missing > 0 {
-        writeln!(out, "{missing} of {} were not reached:", many(all, "coverage point"))?;
+        writeln!(out, "{missing} of {} were not reached:", many(total, "coverage point"))?;
     }
     for (message, what) in assertions.missing() {
         writeln!(out, "  {what}: {message}")?;

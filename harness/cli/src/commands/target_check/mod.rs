@@ -133,8 +133,12 @@ impl Check<'_> {
         triggers::watch_during(self.target, self.try_all(samples)).await?;
         self.print_notes(samples);
         self.live.end().await?;
-        let error = self.target.inspector().protocol_error().filter(|_| self.problems.is_empty());
-        error.map_or(Ok(self.problems), |why| Err(RunError::Target(why)))
+        if let Some(why) = self.target.inspector().protocol_error()
+            && self.problems.is_empty()
+        {
+            return Err(RunError::Target(why));
+        }
+        Ok(self.problems)
     }
 
     /// Tries the requests at a node, and then the faults.
@@ -152,7 +156,9 @@ impl Check<'_> {
         let client = client.as_mut();
         self.try_samples(node, client, samples).await?;
         self.compare_states().await;
-        if let Some(update) = samples.update.as_ref().filter(|_| self.problems.is_empty()) {
+        if let Some(update) = &samples.update
+            && self.problems.is_empty()
+        {
             self.try_others(node, update).await;
             if matches!(self.target.info().site, Site::Running(_)) {
                 line(
@@ -174,10 +180,10 @@ impl Check<'_> {
             line("", format!("{node} has the state {hash} at index {index}"));
         }
         error.inspect(|error| line("note", error));
-        let differs = |one: &&StateHash| {
-            states
-                .iter()
-                .any(|other| other.node != one.node && other.index == one.index && other.hash != one.hash)
+        let differs = |candidate: &&StateHash| {
+            states.iter().any(|other| {
+                other.node != candidate.node && other.index == candidate.index && other.hash != candidate.hash
+            })
         };
         if let Some(StateHash { index, .. }) = states.iter().find(differs) {
             self.report(&format!("the states at index {index} differ"), REMEDY, None);
@@ -211,7 +217,9 @@ impl Check<'_> {
                 _ if is_outdated && self.can_read_writes(client, &samples.control).await => Problem::Stale,
                 problem => problem,
             };
-            if let Some(why) = inspector.protocol_error().filter(|_| problem != Problem::Denied) {
+            if let Some(why) = inspector.protocol_error()
+                && problem != Problem::Denied
+            {
                 return Err(RunError::Target(why));
             }
             self.report(&what, &problem.advice(sample, &inspector.client_kind(node)), problem.verdict());
@@ -288,7 +296,8 @@ impl Check<'_> {
     async fn serving(&self, request: Option<&Body>) -> Option<(NodeId, Box<dyn Client>)> {
         let begun = Instant::now();
         while let Some(request) = request
-            .filter(|_| begun.elapsed() < PATIENCE && self.target.inspector().protocol_error().is_none())
+            && begun.elapsed() < PATIENCE
+            && self.target.inspector().protocol_error().is_none()
         {
             let mut clients = self.live.clients();
             let leader = self.live.leader().await;

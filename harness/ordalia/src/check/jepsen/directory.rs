@@ -51,7 +51,7 @@ pub fn history_file(check: &Check) -> Result<PathBuf, Failure> {
     }
     let file = HISTORIES.iter().find_map(|name| find(directory, name));
     let is_partial = file.as_deref().is_some_and(lacks_final_polls);
-    let file = is_partial.then(|| find(directory, "history.txt")).flatten().or(file);
+    let file = if is_partial { find(directory, "history.txt").or(file) } else { file };
     // A test without operations has an empty history.
     let empty = || HISTORIES.iter().map(|name| directory.join(name)).find(|file| file.is_file());
     if let Some(file) = file.or_else(empty) {

@@ -33,7 +33,10 @@ pub struct Test {
 impl Test {
     /// The test of a history that has one of Jepsen's names for it.
     pub fn new(check: &Check) -> Option<Self> {
-        let file = check.file.canonicalize().ok().filter(|_| directory::is_history(&check.file))?;
+        let file = check.file.canonicalize().ok()?;
+        if !directory::is_history(&check.file) {
+            return None;
+        }
         let directory = file.parent()?;
         let name = |path: Option<&Path>| Some(path?.file_name()?.to_string_lossy().into_owned());
         let names = [name(directory.parent()), name(Some(directory))];

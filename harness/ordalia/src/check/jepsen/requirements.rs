@@ -25,27 +25,29 @@ impl Requirements {
         for (_, f, outcome) in
             operations.briefs().filter(|(process, ..)| process.is_client() && self != Self::default())
         {
-            let (ok, all) = kinds.entry(f).or_default();
+            let (ok, total) = kinds.entry(f).or_default();
             *ok += u64::from(outcome == Outcome::Ok);
-            *all += 1;
+            *total += 1;
         }
         let mut stats = Judgement::new(Verdict::Valid);
-        for (f, (_, all)) in kinds.iter().filter(|(f, (ok, _))| *ok == 0 && !NEVER_OK.contains(f)) {
-            let all = many(*all, &format!("{f} operation"));
-            stats.unknown("too-few", format!("0 of {all} were ok, so the test proves too little; Jepsen's checker stats fails such a test"));
+        for (f, (_, total)) in kinds.iter().filter(|(f, (ok, _))| *ok == 0 && !NEVER_OK.contains(f)) {
+            let total = many(*total, &format!("{f} operation"));
+            stats.unknown("too-few", format!("0 of {total} were ok, so the test proves too little; Jepsen's checker stats fails such a test"));
         }
         if self.each_succeeds && stats.valid != Verdict::Valid {
             verdict.add("stats", stats);
         }
-        let (ok, all) = kinds.values().fold((0, 0), |sum, kind| (sum.0 + kind.0, sum.1 + kind.1));
-        if let Some(share) = self.availability.filter(|share| all > 0 && (ok as f64 / all as f64) < *share) {
+        let (ok, total) = kinds.values().fold((0, 0), |sum, kind| (sum.0 + kind.0, sum.1 + kind.1));
+        if let Some(share) =
+            self.availability.filter(|share| total > 0 && (ok as f64 / total as f64) < *share)
+        {
             let ok = count(ok);
-            let all = many(all, "operation");
+            let total = many(total, "operation");
             let share = percent(share);
             let mut availability = Judgement::new(Verdict::Valid);
             availability.broken(
                 "unavailable",
-                format!("{ok} of {all} were ok, but :availability in jepsen.log demands {share}"),
+                format!("{ok} of {total} were ok, but :availability in jepsen.log demands {share}"),
             );
             verdict.add("availability", availability);
         }

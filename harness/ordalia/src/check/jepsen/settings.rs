@@ -50,16 +50,23 @@ impl Settings {
     fn parse(log: &str, results: &str, name: &str) -> Self {
         let map = log.split_once("Running test:").map_or("", |(_, map)| map);
         let word = |key| words(map, key).into_iter().next();
-        let name = word(":name").filter(|_| name.is_empty()).unwrap_or(name);
+        let name = if name.is_empty() { word(":name").unwrap_or(name) } else { name };
         let is_of_maelstrom = map.contains("#object[maelstrom.")
             || results.contains(":msgs-per-op")
             || COUNTERS.contains(&name);
-        let of_key = |key: &&str| {
+        let levels_from_key = |key: &&str| {
             let names: Vec<String> =
                 words(map, key).into_iter().filter(|name| *name != "nil").map(str::to_owned).collect();
             (!names.is_empty()).then(|| (names, format!("{key} in {LOG}")))
         };
-        let of_name = || Some((vec![levels::named_in(name)?.to_owned()], "the name of the test".to_owned()));
+        let levels_from_name =
+            || Some((vec![levels::named_in(name)?.to_owned()], "the name of the test".to_owned()));
+        let availability = match word(":availability") {
+            _ if !is_of_maelstrom => None,
+            Some("total") => Some(1.0),
+            Some(share) => share.parse().ok(),
+            None => None,
+        };
         let verdicts = Results::new(results);
         Self {
             is_of_maelstrom,
@@ -69,7 +76,7 @@ impl Settings {
             uses_knossos: ["#knossos.model.", ":configs", ":final-paths", ":analyzer"]
                 .iter()
                 .any(|sign| results.contains(sign)),
-            levels: LEVEL_KEYS.iter().find_map(of_key).or_else(of_name),
+            levels: LEVEL_KEYS.iter().find_map(levels_from_key).or_else(levels_from_name),
             initial: match words(map, ":model")[..] {
                 ["value", "nil"] | [_, "value", "nil"] => Some(Value::Null),
                 ["value", value] | [_, "value", value] => value.parse().ok().filter(Value::is_number),
@@ -79,9 +86,7 @@ impl Settings {
             allows_negative_balances: word(":negative-balances?") == Some("true"),
             requirements: Requirements {
                 each_succeeds: is_of_maelstrom || results.contains(":by-f"),
-                availability: word(":availability")
-                    .filter(|_| is_of_maelstrom)
-                    .and_then(|share| if share == "total" { Some(1.0) } else { share.parse().ok() }),
+                availability,
             },
         }
     }
@@ -119,7 +124,7 @@ fn words<'a>(map: &'a str, key: &str) -> Vec<&'a str> {
 mod tests {
     use super::*;
 
-    fn of_map(map: &str) -> Settings {
+    fn parse_map(map: &str) -> Settings {
         let log =
             format!("12:00 INFO jepsen.core: Running test:\n{map}\n\n12:01 INFO results\n :total-amount 7\n");
         Settings::parse(&log, "", "bank")
@@ -128,13 +133,13 @@ mod tests {
     #[test]
     fn only_keys_of_the_test_itself_count() {
         assert_eq!(
-            of_map("{:check []\n :db\n {:kind 1\n  :total-amount 5}\n :total-amounts 3}"),
+            parse_map("{:check []\n :db\n {:kind 1\n  :total-amount 5}\n :total-amounts 3}"),
             Settings::default()
         );
-        assert_eq!(of_map("{:total-amount 100\n :rate 5}").total, Some(100));
-        assert_eq!(of_map(" {:rate 5,\n :model {:value 0}}").initial, Some(0.into()));
-        assert_eq!(of_map("{:model #knossos.model.CASRegister{:value 3}}").initial, Some(3.into()));
-        assert_eq!(of_map("{:model {:value nil}}").initial, Some(Value::Null));
+        assert_eq!(parse_map("{:total-amount 100\n :rate 5}").total, Some(100));
+        assert_eq!(parse_map(" {:rate 5,\n :model {:value 0}}").initial, Some(0.into()));
+        assert_eq!(parse_map("{:model #knossos.model.CASRegister{:value 3}}").initial, Some(3.into()));
+        assert_eq!(parse_map("{:model {:value nil}}").initial, Some(Value::Null));
     }
 
     #[test]
@@ -142,13 +147,16 @@ mod tests {
         let names = |settings: Settings| settings.levels.map(|(names, _)| names.join(" "));
         let map =
             "{:expected-consistency-model nil\n :consistency-models\n (:causal\n  :read-atomic)\n :rate 5}";
-        assert_eq!(names(of_map(map)).unwrap(), "causal read-atomic");
-        let of_name = |name| names(Settings::parse("", "", name));
+        assert_eq!(names(parse_map(map)).unwrap(), "causal read-atomic");
+        let levels_from_name = |name| names(Settings::parse("", "", name));
         assert_eq!(
-            of_name("db 1.2 append strong-session-serializable kill").unwrap(),
+            levels_from_name("db 1.2 append strong-session-serializable kill").unwrap(),
             "strong-session-serializable"
         );
-        assert_eq!(of_name("db Read_Committed").unwrap(), "read-committed");
-        assert_eq!((of_name("prefixes"), of_name("serializable (read-committed)")), (None, None));
+        assert_eq!(levels_from_name("db Read_Committed").unwrap(), "read-committed");
+        assert_eq!(
+            (levels_from_name("prefixes"), levels_from_name("serializable (read-committed)")),
+            (None, None)
+        );
     }
 }

@@ -40,6 +40,8 @@ impl<S: Scheduler> Follower<'_, S> {
         while !missing.is_empty() {
             match activity {
                 _ if *self.interrupted.borrow() => return self.scheduler.cancel().map(|()| false),
+
+                // The last job ended without completing any shard, so another submission would not help.
                 Activity::Idle if submitted == missing => {
                     self.explain(&missing);
                     return Ok(false);
@@ -57,15 +59,17 @@ impl<S: Scheduler> Follower<'_, S> {
                 Activity::Active(states) => {
                     let states: Vec<String> =
                         states.iter().map(|(state, count)| format!("{count} {state}")).collect();
-                    let all = u64::from(self.shards);
+                    let total = u64::from(self.shards);
                     let left = missing.len() as u64;
-                    view.count(Tally { now: states.join(", "), ..Tally::new(all - left, all, "shard") });
+                    view.count(Tally { now: states.join(", "), ..Tally::new(total - left, total, "shard") });
                 }
                 Activity::Stuck(why) => {
                     self.scheduler.cancel()?;
                     bail!("the workers cannot start, so the job is cancelled: {why}");
                 }
             }
+
+            // Poll less often the longer the job has been running.
             self.pause((begun.elapsed() / 30).clamp(PAUSES[0], PAUSES[1]));
             (activity, missing) = self.poll_patiently()?;
         }

@@ -154,7 +154,7 @@ impl Scheduler for Kubernetes<'_> {
         let spec = json!({
             "completionMode": "Indexed",
             "completions": shards.len(),
-            "parallelism": workers.parallel.map_or(shards.len(), |most| shards.len().min(most as usize)),
+            "parallelism": workers.parallel.map_or(shards.len(), |max_parallel| shards.len().min(max_parallel as usize)),
             "backoffLimitPerIndex": RETRIES,
             "ttlSecondsAfterFinished": KEPT_S,
             "template": { "spec": pod },

@@ -120,8 +120,8 @@ impl<'a> Submitter<'a> {
         let definition = (self.define)(workers.shards)?;
         if self.batch.print {
             let scheduler = new_scheduler(self.job(&definition, workers, &definition.submission())?)?;
-            let all: Vec<u32> = (1..=workers.shards).collect();
-            write!(stdout(), "{}", scheduler.describe(&all))?;
+            let shard_numbers: Vec<u32> = (1..=workers.shards).collect();
+            write!(stdout(), "{}", scheduler.describe(&shard_numbers))?;
             return Ok(None);
         }
 

@@ -40,24 +40,25 @@ impl State {
         (scheduler, results): (&str, &str),
         fresh: bool,
     ) -> Result<Self, Failure> {
-        let all = ConfinedPath::new(local).join(SHARDS);
+        let shards_directory = ConfinedPath::new(local).join(SHARDS);
         // The same directory of results has many paths, but its state is found only in it.
         let results = if crate::storage::is_url(Path::new(results)) { results } else { "" };
         let unfinished = |name: &String| {
             let stored: Stored =
-                read_json(&all.join(name).join(SUBMITTER).join(FILE), "a submission").ok()?;
+                read_json(&shards_directory.join(name).join(SUBMITTER).join(FILE), "a submission").ok()?;
             let is_own = *name == definition.directory(Some(&stored.submission));
             (is_own && stored.scheduler == scheduler && stored.results == results && !stored.finished)
                 .then_some(stored)
         };
-        let found = if fresh { None } else { directories(&all)?.iter().rev().find_map(unfinished) };
+        let found =
+            if fresh { None } else { directories(&shards_directory)?.iter().rev().find_map(unfinished) };
         let is_resumed = found.is_some();
         let stored = found.unwrap_or_else(|| {
             let scheduler = scheduler.to_owned();
             let results = results.to_owned();
             Stored { submission: definition.submission(), scheduler, results, finished: false }
         });
-        let directory = all.join(definition.directory(Some(&stored.submission))).join(SUBMITTER);
+        let directory = shards_directory.join(definition.directory(Some(&stored.submission))).join(SUBMITTER);
         directory.create_dir_all().map_err(RecordError::at(&directory))?;
         let lock = DirectoryLock::new(directory.path())?;
         let file = directory.join(FILE);
