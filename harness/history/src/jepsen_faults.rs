@@ -117,8 +117,10 @@ impl<'a> Step<'a> {
         let result = &self.1.value;
         let effects = FaultEffect::of_unrecorded(kind).to_vec();
         // These operations return a result for each node that they have reached.
-        let nodes = result.as_object().filter(|_| ["kill", "pause", "clock"].contains(&kind));
-        let nodes: Vec<String> = nodes.into_iter().flatten().map(|(node, _)| node.clone()).collect();
+        let nodes: Vec<String> = match (kind, result) {
+            ("kill" | "pause" | "clock", Value::Object(by_node)) => by_node.keys().cloned().collect(),
+            _ => Vec::new(),
+        };
         let detail = match (&self.0.value, result) {
             _ if !nodes.is_empty() => nodes.join(", "),
             (Value::String(target), _) => target.clone(),

@@ -141,7 +141,10 @@ impl<const IS_EDN: bool> Parser<'_, IS_EDN> {
 
     #[inline]
     fn micro_op(&mut self) -> Option<()> {
-        self.take(b"[").then(|| self.blanks())?;
+        if !self.take(b"[") {
+            return None;
+        }
+        self.blanks();
         let names: [&[u8]; 3] =
             if IS_EDN { [b":r", b":w", b":append"] } else { [b"\"r\"", b"\"w\"", b"\"append\""] };
         let verb = match () {
@@ -149,9 +152,13 @@ impl<const IS_EDN: bool> Parser<'_, IS_EDN> {
             () if self.take(names[1]) => MicroVerb::Write,
             () => self.take(names[2]).then_some(MicroVerb::Append)?,
         };
-        (!self.closes()?).then_some(())?;
+        if self.closes()? {
+            return None;
+        }
         let key = self.integer()?;
-        (!self.closes()?).then_some(())?;
+        if self.closes()? {
+            return None;
+        }
         self.words.extend([verb as i64, key, NIL]);
         let at = self.words.len() - 1;
         self.words[at] = self.operand()?;

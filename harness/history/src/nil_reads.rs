@@ -101,10 +101,10 @@ impl Recorded {
                 open.insert(event.process, invocation);
                 continue;
             }
-            let Some(mut invocation) = open.remove(&event.process).filter(|_| event.kind == EventType::Ok)
-            else {
+            let Some(mut invocation) = open.remove(&event.process) else { continue };
+            if event.kind != EventType::Ok {
                 continue;
-            };
+            }
             invocation.key = invocation.key.or_else(|| event.key.clone());
             if let Value::Object(registers) = initial {
                 steps += written.add_steps(&invocation, event, registers);

@@ -45,8 +45,8 @@ pub fn open(path: &Path) -> Result<Box<dyn BufRead>, ReadError> {
 pub fn decompress(file: File) -> io::Result<Box<dyn BufRead>> {
     let meta = file.metadata()?;
     // The size of a pipe is unknown.
-    let most = if meta.is_file() { meta.len().saturating_mul(MAX_EXPANSION) } else { u64::MAX };
-    let left = most.max(EXPANDED_BYTES);
+    let max_bytes = if meta.is_file() { meta.len().saturating_mul(MAX_EXPANSION) } else { u64::MAX };
+    let left = max_bytes.max(EXPANDED_BYTES);
     let (magic, file) = with_head(BufReader::with_capacity(CHUNK_BYTES, file), ZSTD.len())?;
     let is_gzip = magic.starts_with(&GZIP);
     if !is_gzip && magic != ZSTD {

@@ -15,7 +15,9 @@ pub struct Absences {
 impl Absences {
     /// Adds the fault with this number.
     pub fn begin(&mut self, fault: u64, nodes: &[NodeId], one_by_one: bool) {
-        self.faults.extend((!nodes.is_empty()).then(|| (fault, (nodes.to_vec(), one_by_one))));
+        if !nodes.is_empty() {
+            self.faults.insert(fault, (nodes.to_vec(), one_by_one));
+        }
     }
 
     /// Ends the part of a fault for some of its nodes.
@@ -25,11 +27,11 @@ impl Absences {
     }
 
     /// The nodes that should not be members, but at most so many. Earlier faults come first.
-    pub fn absent(&self, most: usize) -> BTreeSet<NodeId> {
+    pub fn absent(&self, max_absent: usize) -> BTreeSet<NodeId> {
         let of_faults = self.faults.values();
         let mut absent = BTreeSet::new();
         for node in of_faults.flat_map(|(left, one_by_one)| if *one_by_one { &left[..1] } else { left }) {
-            if absent.len() < most {
+            if absent.len() < max_absent {
                 absent.insert(*node);
             }
         }

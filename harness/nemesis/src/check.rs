@@ -303,24 +303,27 @@ pub(crate) fn probability(found: f64) -> Result<(), String> {
     }
 }
 
-/// Checks that at most so many nodes are damaged, or else a minority. A role counts as a different node each time.
+/// Checks that at most `max_damaged` nodes are damaged, by default a minority. A role counts as a different node each time.
 pub(crate) fn check_damage(
     schedule: &Schedule,
-    most: Option<u16>,
+    max_damaged: Option<u16>,
 ) -> Result<(), (&TimedFault, TooMuchDamage)> {
     let nodes = schedule.nodes;
-    let most = most.unwrap_or(schedule.nodes.saturating_sub(1) / 2);
+    let max_damaged = max_damaged.unwrap_or(schedule.nodes.saturating_sub(1) / 2);
     let mut named = BTreeSet::<NodeId>::new();
     let mut roles = 0;
     for timed in &schedule.faults {
-        match timed.fault.targets().filter(|_| timed.fault.is_lasting()) {
+        if !timed.fault.is_lasting() {
+            continue;
+        }
+        match timed.fault.targets() {
             Some(Targets::Nodes(hit)) => named.extend(hit),
             Some(Targets::Role(_)) => roles += 1,
             None => continue,
         }
         let damaged = (named.len() + roles).min(nodes.into());
-        if damaged > most.into() {
-            return Err((timed, TooMuchDamage { damaged, nodes, most }));
+        if damaged > max_damaged.into() {
+            return Err((timed, TooMuchDamage { damaged, nodes, most: max_damaged }));
         }
     }
     Ok(())

@@ -51,7 +51,7 @@ impl Surroundings<'_> {
     }
 }
 
-fn of_links(links: &[Link], change: LinkChange, around: &Surroundings<'_>) -> String {
+fn describe_links(links: &[Link], change: LinkChange, around: &Surroundings<'_>) -> String {
     if let (LinkChange::Cut(_), Some(isolated)) = (change, isolated(links)) {
         return around.star(&isolated);
     }
@@ -94,7 +94,7 @@ impl Injection {
             Injection::Restart { nodes, to: Some(Version::Old) } => around.were(nodes, "downgraded"),
             Injection::Restart { nodes, to: None } => around.were(nodes, "stopped and started again"),
             Injection::Custom { name, nodes } => around.were(nodes, &format!("hit by the fault {name}")),
-            Injection::Links { links, change } => of_links(links, *change, around),
+            Injection::Links { links, change } => describe_links(links, *change, around),
         }
     }
 }

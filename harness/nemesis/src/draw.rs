@@ -167,9 +167,9 @@ impl Draw {
     /// The links from one node to another or to all others, or those back.
     pub(crate) fn links_one_way(&mut self) -> Vec<Link> {
         let order = self.rng.shuffled(&self.nodes);
-        let (one, others) = order.split_at(1);
+        let (single, others) = order.split_at(1);
         let others = if self.rng.one_in(2) { &others[..1] } else { others };
-        if self.rng.one_in(2) { one_way(one, others) } else { one_way(others, one) }
+        if self.rng.one_in(2) { one_way(single, others) } else { one_way(others, single) }
     }
 
     pub(crate) fn one_of(&mut self, choices: &[u64]) -> u64 {

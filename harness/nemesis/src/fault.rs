@@ -59,8 +59,10 @@ impl Fault {
     /// The number of steps in which the injection ends: one, or one for each node. The steps are spread evenly over
     /// the duration. The last is at its end.
     pub(crate) fn steps_to_end(&self, injection: &Injection) -> u32 {
-        let nodes = injection.nodes().filter(|_| self.definition().ends_in_turn());
-        nodes.map_or(1, |nodes| u32::try_from(nodes.len()).unwrap_or(u32::MAX).max(1))
+        if !self.definition().ends_in_turn() {
+            return 1;
+        }
+        injection.nodes().map_or(1, |nodes| u32::try_from(nodes.len()).unwrap_or(u32::MAX).max(1))
     }
 
     /// Whether it damages its nodes, which may then stay down permanently.

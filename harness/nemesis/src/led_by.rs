@@ -1,4 +1,4 @@
-//! MatchedAnswers a schedule to the node that leads.
+//! Adapts a schedule to the node that leads.
 //!
 //! Most faults name nodes, but matter because of the roles that these had. Another real run elects another leader, so the same
 //! names would be another test.

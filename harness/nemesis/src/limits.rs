@@ -19,7 +19,10 @@ impl Schedule {
         let mut byzantine = self.faults.iter().filter(|timed| timed.fault.kind() == FaultKind::Byzantine);
         let has_too_many =
             nodes_hit(byzantine.clone()) > usize::from(assumes.byzantine_nodes.count(self.nodes));
-        byzantine.next_back().filter(|_| has_too_many).or_else(|| self.first_over(assumes.crash_limit()?))
+        if has_too_many {
+            return byzantine.next_back();
+        }
+        self.first_over(assumes.crash_limit()?)
     }
 
     /// The same schedule without the faults that take a node down for good.
@@ -51,7 +54,7 @@ impl Schedule {
 /// Whether a fault exceeds the limit, together with those that began before it.
 fn is_over(earlier: &[TimedFault], fault: &TimedFault, limit: CrashLimit) -> bool {
     let is_recent = |other: &&TimedFault| other.end_ms().saturating_add(limit.repair_ms) > fault.at_ms;
-    let recent = earlier.iter().filter(is_recent).chain([fault]).filter(|one| one.fault.kind().crashes());
+    let recent = earlier.iter().filter(is_recent).chain([fault]).filter(|timed| timed.fault.kind().crashes());
     fault.fault.kind().crashes() && nodes_hit(recent) > usize::from(limit.nodes)
 }
 
@@ -59,7 +62,7 @@ fn is_over(earlier: &[TimedFault], fault: &TimedFault, limit: CrashLimit) -> boo
 fn nodes_hit<'a>(faults: impl Iterator<Item = &'a TimedFault>) -> usize {
     let mut named = BTreeSet::<NodeId>::new();
     let mut roles = 0;
-    for targets in faults.filter_map(|one| one.fault.targets()) {
+    for targets in faults.filter_map(|timed| timed.fault.targets()) {
         match targets {
             Targets::Nodes(nodes) => named.extend(nodes),
             Targets::Role(_) => roles += 1,

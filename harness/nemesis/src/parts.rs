@@ -21,10 +21,10 @@ pub struct Link {
 impl Link {
     /// The links to cut so that `leader` reaches no node and only `hub` reaches all others. Then `hub` is the likely successor.
     pub fn for_succession(nodes: &[NodeId], leader: NodeId, hub: NodeId) -> Vec<Link> {
-        let all = nodes.iter().flat_map(|from| nodes.iter().map(|to| Link { from: *from, to: *to }));
+        let links = nodes.iter().flat_map(|from| nodes.iter().map(|to| Link { from: *from, to: *to }));
         let stays_open =
             |ends: [NodeId; 2]| ends[0] == ends[1] || ends.contains(&hub) && !ends.contains(&leader);
-        all.filter(|link| !stays_open([link.from, link.to])).collect()
+        links.filter(|link| !stays_open([link.from, link.to])).collect()
     }
 }
 
@@ -227,12 +227,12 @@ impl Injection {
     /// Splits off the part for the first of several nodes. `None` if there is only one, or it affects links.
     pub(crate) fn split_first(&mut self) -> Option<Self> {
         let mut first = self.clone();
-        let one = first.nodes_mut()?;
+        let first_nodes = first.nodes_mut()?;
         let rest = self.nodes_mut()?;
         if rest.len() < 2 {
             return None;
         }
-        one.truncate(1);
+        first_nodes.truncate(1);
         rest.remove(0);
         Some(first)
     }
@@ -289,10 +289,10 @@ pub(crate) fn is_zero(number: &u64) -> bool {
 
 /// The sorted union of two lists.
 pub(crate) fn union<T: Copy + Ord>(a: &[T], b: &[T]) -> Vec<T> {
-    let mut all = [a, b].concat();
-    all.sort_unstable();
-    all.dedup();
-    all
+    let mut merged = [a, b].concat();
+    merged.sort_unstable();
+    merged.dedup();
+    merged
 }
 
 #[cfg(test)]

@@ -162,8 +162,8 @@ impl Script<'_> {
 
     /// Kills one node, or sometimes a minority, for a few milliseconds.
     fn pulse(&mut self, at_ms: u64) {
-        let most = (self.nodes.len() - 1) / 2;
-        let count = if self.rng.one_in(4) { most } else { 1 };
+        let max_count = (self.nodes.len() - 1) / 2;
+        let count = if self.rng.one_in(4) { max_count } else { 1 };
         let mut nodes = self.rng.shuffled(self.nodes);
         nodes.truncate(count);
         nodes.sort_unstable();

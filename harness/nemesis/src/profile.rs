@@ -84,11 +84,16 @@ impl Profile {
     pub fn usual(scope: &Scope) -> String {
         let claimed =
             |kinds: [FaultKind; 2]| Self::new(kinds.into_iter().filter(|kind| scope.claimed.contains(kind)));
-        let mut usual = claimed([FaultKind::Kill, FaultKind::Partition]);
-        usual.kinds.extend(scope.tolerates_byzantine().then(|| (FaultKind::Byzantine, BTreeSet::new())));
+        let mut profile = claimed([FaultKind::Kill, FaultKind::Partition]);
+        if scope.tolerates_byzantine() {
+            profile.kinds.insert(FaultKind::Byzantine, BTreeSet::new());
+        }
         let declared = scope.support.declared.iter().filter(|kind| scope.claimed.contains(kind));
-        usual.kinds.extend(declared.map(|kind| (*kind, BTreeSet::new())));
-        if usual.is_none() { claimed([FaultKind::Pause, FaultKind::Delay]) } else { usual }.to_string()
+        profile.kinds.extend(declared.map(|kind| (*kind, BTreeSet::new())));
+        if profile.is_none() {
+            profile = claimed([FaultKind::Pause, FaultKind::Delay]);
+        }
+        profile.to_string()
     }
 
     /// Creates a profile without faults.
@@ -155,7 +160,9 @@ impl Profile {
                 let custom = scope.support.custom.iter().map(|custom| custom.name.clone());
                 let mut known: Vec<String> = Self::known().into_iter().chain(custom).collect();
                 let kind = FaultKind::ALL.iter().find(|kind| name.split(':').next() == Some(kind.name()));
-                if let Some(kind) = kind.filter(|_| scope.groups.len() > 1) {
+                if scope.groups.len() > 1
+                    && let Some(kind) = kind
+                {
                     known.extend(Aim::known(*kind, &scope.groups));
                 }
                 return Err(ProfileError::Unknown { name: (*name).to_owned(), known });
@@ -227,7 +234,9 @@ impl Profile {
         }
         if let Some(custom) = scope.support.custom.iter().find(|custom| custom.name == name) {
             self.kinds.entry(FaultKind::Custom).or_default();
-            self.custom.extend((!self.custom.contains(custom)).then(|| custom.clone()));
+            if !self.custom.contains(custom) {
+                self.custom.push(custom.clone());
+            }
             return true;
         }
         let (kind, variant) =
@@ -281,8 +290,12 @@ impl fmt::Display for Profile {
         }
         names.extend(self.aims.iter().map(Aim::to_string));
         names.extend(self.presets.iter().map(|preset| preset.name().to_owned()));
-        names.extend(self.at_triggers.then(|| TRIGGERS.to_owned()));
-        names.extend(self.in_bursts.then(|| BURSTS.to_owned()));
+        if self.at_triggers {
+            names.push(TRIGGERS.to_owned());
+        }
+        if self.in_bursts {
+            names.push(BURSTS.to_owned());
+        }
         f.write_str(if names.is_empty() { "none".to_owned() } else { names.join(",") }.as_str())
     }
 }

@@ -45,7 +45,7 @@ impl FaultRecord {
     pub fn event(&self) -> Event {
         let mut value = fault_event_value(self.fault, self.phase, &self.label);
         let is_resolved = !self.resolved.is_null() && self.resolved.get("links").is_none();
-        let injection = is_resolved.then(|| Injection::deserialize(&self.resolved).ok()).flatten();
+        let injection = if is_resolved { Injection::deserialize(&self.resolved).ok() } else { None };
         if let Some(nodes) = injection.as_ref().and_then(Injection::nodes) {
             value["nodes"] = json!(nodes);
         }

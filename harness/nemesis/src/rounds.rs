@@ -71,26 +71,26 @@ struct Style {
 }
 
 impl Style {
-    fn draw(rng: &mut Rng) -> Self {
+    fn sample(rng: &mut Rng) -> Self {
         let mut moves = rng.shuffled(&MOVES);
         moves.truncate(rng.between(1, 5) as usize);
         let delays_ms = [0, 0, 0, 5, 10, 20, 40, 60];
         let restarts_ms = [60, 150, 300, 600];
-        Self {
-            moves,
-            length_ms: LENGTHS_MS[rng.index(LENGTHS_MS.len())],
-            resets: rng.between(0, 2),
-            delay_ms: delays_ms[rng.index(delays_ms.len())],
-            deposes: rng.between(1, 5) <= 2,
-            restart_every_ms: Some(restarts_ms[rng.index(restarts_ms.len())]).filter(|_| rng.one_in(3)),
-        }
+        let length_ms = LENGTHS_MS[rng.index(LENGTHS_MS.len())];
+        let resets = rng.between(0, 2);
+        let delay_ms = delays_ms[rng.index(delays_ms.len())];
+        let deposes = rng.between(1, 5) <= 2;
+        // The interval is sampled even if it is not used. Skipping it would change the schedule of each seed.
+        let restart_ms = restarts_ms[rng.index(restarts_ms.len())];
+        let restart_every_ms = if rng.one_in(3) { Some(restart_ms) } else { None };
+        Self { moves, length_ms, resets, delay_ms, deposes, restart_every_ms }
     }
 }
 
 impl Script<'_> {
     /// Adds scenarios until the end of the load, and returns that time.
     pub(crate) fn rounds(&mut self, mut at_ms: u64) -> u64 {
-        let style = Style::draw(self.rng);
+        let style = Style::sample(self.rng);
         while at_ms.saturating_add(4 * ELECTION_MS) < self.duration_ms {
             at_ms = self.scenario(at_ms, &style) + self.rng.between(CALM_MS.0, CALM_MS.1);
         }
@@ -123,7 +123,7 @@ impl Script<'_> {
         let order = self.rng.shuffled(self.nodes);
         let for_ms = self.rng.between(style.length_ms.0, style.length_ms.1);
         let (majority, minority) = order.split_at(order.len() / 2 + 1);
-        let (one, others) = order.split_at(1);
+        let (single, others) = order.split_at(1);
         let (shape, links) = match style.moves[self.rng.index(style.moves.len())] {
             Move::Split => (PartitionShape::Minority, both_ways(majority, minority)),
             Move::Star => {
@@ -131,11 +131,12 @@ impl Script<'_> {
                 (PartitionShape::Minority, both_ways(majority, minority))
             }
             Move::Links => (PartitionShape::OneWay, self.some_links()),
-            Move::Peers => (PartitionShape::Bridge, both_ways(one, minority)),
-            Move::OneWay if self.rng.one_in(2) => (PartitionShape::OneWay, one_way(one, others)),
-            Move::OneWay => (PartitionShape::OneWay, one_way(others, one)),
+            Move::Peers => (PartitionShape::Bridge, both_ways(single, minority)),
+            Move::OneWay if self.rng.one_in(2) => (PartitionShape::OneWay, one_way(single, others)),
+            Move::OneWay => (PartitionShape::OneWay, one_way(others, single)),
             Move::Lag => {
-                let links = if self.rng.one_in(3) { one_way(one, others) } else { one_way(others, one) };
+                let links =
+                    if self.rng.one_in(3) { one_way(single, others) } else { one_way(others, single) };
                 let delay_ms = LAGS_MS[self.rng.index(LAGS_MS.len())];
                 self.add(at_ms, for_ms, Delay { links, delay_ms, jitter_ms: 0 });
                 return for_ms;

@@ -154,7 +154,7 @@ impl Scope {
             common.groups.clone_from(&first.groups);
         }
         let supports = scopes.iter().map(|scope| scope.support.clone());
-        common.supporting(supports.reduce(|one, other| one.common(&other)).unwrap_or_default())
+        common.supporting(supports.reduce(|left, right| left.common(&right)).unwrap_or_default())
     }
 
     /// The usual number of Byzantine nodes in a cluster: as many as are tolerated, or one more beyond the assumptions.
@@ -202,20 +202,24 @@ impl Scope {
         }
         let damaged = check_damage(schedule, self.support.damaged_nodes);
         damaged.map_err(|(timed, why)| (timed, ScopeError::Damage(why.to_string())))?;
-        let over = schedule.exceeds(&self.assumes).filter(|_| !self.is_beyond);
-        over.map_or(Ok(()), |timed| Err((timed, self.too_many())))
+        if !self.is_beyond
+            && let Some(timed) = schedule.exceeds(&self.assumes)
+        {
+            return Err((timed, self.too_many()));
+        }
+        Ok(())
     }
 
     /// Checks whether a variant may be requested by name.
     pub(crate) fn check_variant(&self, kind: FaultKind, variant: &str) -> Result<(), ScopeError> {
         if self.support.is_simulated
-            && kind.info().variants.iter().any(|it| it.name == variant && it.needs_files)
+            && kind.info().variants.iter().any(|known| known.name == variant && known.needs_files)
         {
             return Err(ScopeError::NoFiles);
         }
         self.support.variants.check_name(kind, variant)?;
         if kind == FaultKind::Upgrade {
-            self.check_versions(Versions::of_variant(variant))?;
+            self.check_versions(Versions::from_variant(variant))?;
         }
         let of_many = kind == FaultKind::PowerLoss && !["one", "leader"].contains(&variant);
         let is_over = self.crash_limit.is_some()
@@ -252,7 +256,8 @@ impl Scope {
             return Err(ScopeError::NoLeader);
         }
         // Without a leader, the name of a group only labels the nodes that the fault names.
-        if let Some(name) = timed.group.as_ref().filter(|_| timed.fault.role() == Some(Role::Leader))
+        if timed.fault.role() == Some(Role::Leader)
+            && let Some(name) = &timed.group
             && !self.groups.iter().any(|group| group.name == *name && group.has_own_leader())
         {
             return Err(ScopeError::Aim {

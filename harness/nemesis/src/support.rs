@@ -44,7 +44,7 @@ pub enum Versions {
 
 impl Versions {
     /// What a variant of `upgrade` needs.
-    pub(crate) fn of_variant(variant: &str) -> Self {
+    pub(crate) fn from_variant(variant: &str) -> Self {
         match variant {
             "up" => Self::Up,
             "down" => Self::UpAndDown,

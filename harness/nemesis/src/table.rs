@@ -12,24 +12,26 @@ use crate::{Aim, FaultKind, Profile};
 /// Items that are drawn in random order, without replacement until all were drawn.
 #[derive(Clone, Debug)]
 struct Shuffled<T> {
-    all: Vec<T>,
+    items: Vec<T>,
+    /// The items that were not drawn yet. They are taken from the end.
     left: Vec<T>,
 }
 
 impl<T: Copy> Shuffled<T> {
-    fn new(all: Vec<T>) -> Self {
-        Self { all, left: Vec::new() }
+    fn new(items: Vec<T>) -> Self {
+        Self { items, left: Vec::new() }
     }
 
     fn retain(&mut self, keep: impl Fn(&T) -> bool) {
-        self.all.retain(&keep);
+        self.items.retain(&keep);
         self.left.retain(&keep);
     }
 
     /// Draws the next acceptable item. The others stay in the list.
-    fn draw(&mut self, rng: &mut Rng, accept: impl Fn(&T) -> bool) -> Option<T> {
+    fn sample(&mut self, rng: &mut Rng, accept: impl Fn(&T) -> bool) -> Option<T> {
         if !self.left.iter().any(&accept) {
-            let mut fresh = rng.shuffled(&self.all);
+            // Begin a new round. The items that are left of the old round stay at the end, so they are drawn first.
+            let mut fresh = rng.shuffled(&self.items);
             fresh.append(&mut self.left);
             self.left = fresh;
         }
@@ -48,40 +50,44 @@ pub(crate) struct FaultTable {
 impl FaultTable {
     /// The table of a profile for a cluster of this size. Kinds that are not possible in it are left out.
     pub(crate) fn new(profile: &Profile, nodes: u16, has_leader: bool, groups: &[Group]) -> Self {
-        let fits = |variant: &Variant| match profile.damaged_nodes.filter(|_| variant.lasting) {
-            Some(damaged_nodes) => damaged_nodes > 0,
-            None => nodes >= variant.min_nodes && (has_leader || !variant.leader),
+        let fits = |variant: &Variant| match profile.damaged_nodes {
+            Some(damaged_nodes) if variant.lasting => damaged_nodes > 0,
+            _ => nodes >= variant.min_nodes && (has_leader || !variant.leader),
         };
         // Only nodes that elect a leader are taken to work without a minority that never comes back. If the members
         // change, those nodes may become a majority, and they could never join again.
         let spares_minority = has_leader && !profile.all_kinds().contains(&FaultKind::Membership);
-        let of_kind = |kind: FaultKind| -> Vec<Weighted> {
+        let rows_for = |kind: FaultKind| -> Vec<Weighted> {
             let info = kind.info();
             let is_tolerated =
                 |variant: &Variant| spares_minority || !variant.lasting || profile.names(kind, variant.name);
-            let makes_sense = |row: &&Weighted| match info.variants.iter().find(|it| it.name == row.variant) {
-                Some(variant) => {
-                    fits(variant) && is_tolerated(variant) && profile.includes(kind, variant.name)
-                }
-                None if kind == FaultKind::Custom => !profile.custom.is_empty(),
-                None => nodes >= 2 || !kind.is_of_links(),
-            };
+            let makes_sense =
+                |row: &&Weighted| match info.variants.iter().find(|variant| variant.name == row.variant) {
+                    Some(variant) => {
+                        fits(variant) && is_tolerated(variant) && profile.includes(kind, variant.name)
+                    }
+                    None if kind == FaultKind::Custom => !profile.custom.is_empty(),
+                    None => nodes >= 2 || !kind.is_of_links(),
+                };
             // A variant with weight 0 gets weight 1 if it was requested by name.
             let weight = |row: &Weighted| {
-                let usual = if profile.is_swept { row.swept_weight } else { row.weight };
-                usual.max(usize::from(profile.names(kind, row.variant)))
+                let default_weight = if profile.is_swept { row.swept_weight } else { row.weight };
+                default_weight.max(usize::from(profile.names(kind, row.variant)))
             };
+
+            // A row is listed as many times as its weight says.
             let rows = info.table.iter().filter(makes_sense);
             rows.flat_map(|row| std::iter::repeat_n(*row, weight(row))).collect()
         };
+
         let mut rows = Vec::new();
         for &kind in FaultKind::ALL {
-            let mut own = if profile.kinds.contains_key(&kind) { of_kind(kind) } else { Vec::new() };
+            let mut kind_rows = if profile.kinds.contains_key(&kind) { rows_for(kind) } else { Vec::new() };
             for aim in profile.aims.iter().filter(|aim| aim.kind == kind) {
-                own.extend(aimed_rows(aim, groups, nodes));
+                kind_rows.extend(aimed_rows(aim, groups, nodes));
             }
-            if !own.is_empty() {
-                rows.push((kind, Shuffled::new(own)));
+            if !kind_rows.is_empty() {
+                rows.push((kind, Shuffled::new(kind_rows)));
             }
         }
         Self { kinds: Shuffled::new(rows.iter().map(|(kind, _)| *kind).collect()), rows }
@@ -89,10 +95,10 @@ impl FaultTable {
 
     /// Removes a variant from the table.
     pub(crate) fn exhaust(&mut self, kind: FaultKind, variant: &str) {
-        for (_, rows) in self.rows.iter_mut().filter(|(of, _)| *of == kind) {
+        for (_, rows) in self.rows.iter_mut().filter(|(row_kind, _)| *row_kind == kind) {
             rows.retain(|row| row.variant != variant);
         }
-        self.rows.retain(|(_, rows)| !rows.all.is_empty());
+        self.rows.retain(|(_, rows)| !rows.items.is_empty());
         let left: Vec<FaultKind> = self.rows.iter().map(|(kind, _)| *kind).collect();
         self.kinds.retain(|kind| left.contains(kind));
     }
@@ -108,19 +114,19 @@ impl FaultTable {
             let sum: u64 = rows.iter().map(|row| (row.min_ms + row.max_ms) / 2).sum();
             sum / (rows.len() as u64).max(1)
         };
-        let sum: u64 = self.rows.iter().map(|(_, rows)| mean(&rows.all)).sum();
+        let sum: u64 = self.rows.iter().map(|(_, rows)| mean(&rows.items)).sum();
         sum / (self.rows.len() as u64).max(1)
     }
 
     /// Draws the next fault of an acceptable kind.
-    pub(crate) fn draw(
+    pub(crate) fn sample(
         &mut self,
         rng: &mut Rng,
         accept: impl Fn(FaultKind) -> bool,
     ) -> Option<(FaultKind, Weighted)> {
-        let kind = self.kinds.draw(rng, |kind| accept(*kind))?;
-        let (_, rows) = self.rows.iter_mut().find(|(of, _)| *of == kind)?;
-        Some((kind, rows.draw(rng, |_| true)?))
+        let kind = self.kinds.sample(rng, |kind| accept(*kind))?;
+        let (_, rows) = self.rows.iter_mut().find(|(row_kind, _)| *row_kind == kind)?;
+        Some((kind, rows.sample(rng, |_| true)?))
     }
 }
 
@@ -162,7 +168,7 @@ mod tests {
         let round: usize = rows.iter().map(|row| row.weight).sum();
         for _ in 0..5 {
             let drawn: Vec<Weighted> =
-                (0..round).map(|_| table.draw(&mut rng, |_| true).unwrap().1).collect();
+                (0..round).map(|_| table.sample(&mut rng, |_| true).unwrap().1).collect();
             for row in rows {
                 assert_eq!(drawn.iter().filter(|it| *it == row).count(), row.weight, "{row:?}");
             }
@@ -174,7 +180,7 @@ mod tests {
         for (names, drawn) in [("partition", false), ("partition:star", true)] {
             let mut table = table(names, 5);
             let mut rng = Rng::new(1, 0);
-            let mut variants = (0..30).map(|_| table.draw(&mut rng, |_| true).unwrap().1.variant);
+            let mut variants = (0..30).map(|_| table.sample(&mut rng, |_| true).unwrap().1.variant);
             assert_eq!(variants.any(|variant| variant == "star"), drawn);
         }
     }
@@ -186,8 +192,8 @@ mod tests {
         assert_eq!(table("kill,pause,loss,clock,disk,partition", 1).kinds(), 4);
         assert_eq!(table("all", 2).kinds(), FaultKind::ALL.len() - 5, "without those that must be named");
         assert_eq!(table("disk:flip", 2).kinds(), 0);
-        assert!(table("all", 1).draw(&mut Rng::new(1, 0), |_| true).is_some());
-        assert!(table("none", 5).draw(&mut Rng::new(1, 0), |_| true).is_none());
+        assert!(table("all", 1).sample(&mut Rng::new(1, 0), |_| true).is_some());
+        assert!(table("none", 5).sample(&mut Rng::new(1, 0), |_| true).is_none());
     }
 
     #[test]
@@ -196,7 +202,7 @@ mod tests {
         assert_eq!(equals("kill:leader,partition:leader").kinds(), 0);
         let mut table = equals("kill,partition");
         let mut rng = Rng::new(1, 0);
-        assert!((0..50).all(|_| table.draw(&mut rng, |_| true).unwrap().1.variant != "leader"));
+        assert!((0..50).all(|_| table.sample(&mut rng, |_| true).unwrap().1.variant != "leader"));
     }
 
     #[test]
@@ -204,8 +210,8 @@ mod tests {
         let mut table = table("kill,partition", 5);
         let mut rng = Rng::new(1, 0);
         for _ in 0..9 {
-            assert_eq!(table.draw(&mut rng, |kind| kind == FaultKind::Kill).unwrap().0, FaultKind::Kill);
+            assert_eq!(table.sample(&mut rng, |kind| kind == FaultKind::Kill).unwrap().0, FaultKind::Kill);
         }
-        assert!(table.draw(&mut rng, |kind| kind == FaultKind::Loss).is_none());
+        assert!(table.sample(&mut rng, |kind| kind == FaultKind::Loss).is_none());
     }
 }

@@ -35,7 +35,7 @@ impl Until {
 
     /// Whether the trigger counts if this node fires it.
     pub(crate) fn accepts(&self, node: NodeId) -> bool {
-        self.node.is_none_or(|meant| meant == node)
+        self.node.is_none_or(|expected| expected == node)
     }
 
     /// The same end after two nodes have changed places.

@@ -119,6 +119,8 @@ impl<M: Clone> Network<M> {
         if !connection.is_faulty {
             return self.forward(link, now_ns, message);
         }
+
+        // A cut that drops packets holds the message, because TCP would send it again. A cut that rejects them loses it.
         let state = connection.state;
         match state.cut {
             Some(CutMode::Drop) => return connection.hold(number, message),
@@ -128,19 +130,26 @@ impl<M: Clone> Network<M> {
             }
             None => {}
         }
+
+        // Faults that select single messages may keep this one for later.
         if connection.offer_to_late(number, &message, &json, rng) == Kept::Original {
             return Delivery::NotSent;
         }
         if state.held_types != 0 && connection.types.is_selected(&json(&message), state.held_types) {
             return connection.hold(number, message);
         }
+
         if rng.chance(state.loss) {
             connection.affected += 1;
             return Delivery::NotSent;
         }
+
+        // A replay keeps a copy, and the original travels on.
         if connection.held.len() < REPLAYED && rng.chance(state.replay) {
             connection.hold(number, message.clone());
         }
+
+        // On a link of limited bandwidth, the message waits in a queue.
         match state.bandwidth {
             Some(rate) => {
                 let bytes = ENVELOPE + json(&message).len() as u64;
@@ -185,7 +194,7 @@ impl<M: Clone> Network<M> {
         let due: Vec<(u64, M)> =
             queued.drain(..count).map(|(_, number, message)| (number, message)).collect();
         // If nothing is due, this event belongs to a queue that was cleared. The current queue has its own event.
-        let next_ns = queued.front().filter(|_| count > 0).map(|(due_ns, ..)| *due_ns);
+        let next_ns = if count > 0 { queued.front().map(|(due_ns, ..)| *due_ns) } else { None };
         (due, next_ns)
     }
 

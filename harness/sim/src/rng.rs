@@ -53,21 +53,21 @@ impl Rng {
         probability > 0.0 && self.0.random::<f64>() < probability
     }
 
-    /// A number from 0 to `most`, inclusive.
-    pub fn up_to(&mut self, most: u64) -> u64 {
-        if most == 0 { 0 } else { self.0.random_range(0..=most) }
+    /// A number from 0 to `max`, inclusive.
+    pub fn up_to(&mut self, max: u64) -> u64 {
+        if max == 0 { 0 } else { self.0.random_range(0..=max) }
     }
 
-    /// A number from `least` to `most`, inclusive.
-    pub(crate) fn between(&mut self, least: u64, most: u64) -> u64 {
-        least + self.up_to(most.saturating_sub(least))
+    /// A number from `min` to `max`, inclusive.
+    pub(crate) fn between(&mut self, min: u64, max: u64) -> u64 {
+        min + self.up_to(max.saturating_sub(min))
     }
 
-    /// A number from `least` to `most`, inclusive, both at least 1. Each power of two is as likely as the others.
-    pub(crate) fn log_between(&mut self, least: u64, most: u64) -> u64 {
-        let power = self.between(least.ilog2().into(), most.ilog2().into());
+    /// A number from `min` to `max`, inclusive, both at least 1. Each power of two is as likely as the others.
+    pub(crate) fn log_between(&mut self, min: u64, max: u64) -> u64 {
+        let power = self.between(min.ilog2().into(), max.ilog2().into());
         let from = 1_u64 << power;
-        self.between(least.max(from), most.min(from + (from - 1)))
+        self.between(min.max(from), max.min(from + (from - 1)))
     }
 
     /// An element of a list, which must not be empty.

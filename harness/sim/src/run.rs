@@ -52,8 +52,10 @@ pub struct Effort {
 /// event.
 pub fn first_difference(first: &SimRun, second: &SimRun) -> Option<String> {
     let events = first.trace.iter().zip(&second.trace).enumerate();
-    if let Some((at, (one, other))) = events.into_iter().find(|(_, (one, other))| one != other) {
-        return Some(format!("event {at} differs: {one:?} in the first run, {other:?} in the second"));
+    if let Some((at, (in_first, in_second))) = events.into_iter().find(|(_, (left, right))| left != right) {
+        return Some(format!(
+            "event {at} differs: {in_first:?} in the first run, {in_second:?} in the second"
+        ));
     }
     if first.trace.len() != second.trace.len() {
         return Some(format!(

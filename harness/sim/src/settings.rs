@@ -25,9 +25,9 @@ pub struct Latency {
 }
 
 impl Latency {
-    /// A latency that is uniformly distributed from `least` to `most` microseconds, without long delays.
-    pub const fn micros(least: u64, most: u64) -> Self {
-        Self { least_ns: least * 1_000, spread_ns: (most - least) * 1_000, tail: 0.0, tail_ns: 0 }
+    /// A latency that is uniformly distributed from `min` to `max` microseconds, without long delays.
+    pub const fn micros(min: u64, max: u64) -> Self {
+        Self { least_ns: min * 1_000, spread_ns: (max - min) * 1_000, tail: 0.0, tail_ns: 0 }
     }
 
     /// The largest part of a latency: an hour.

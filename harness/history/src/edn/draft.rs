@@ -30,7 +30,10 @@ impl Parser<'_> {
         if self.peek(0) == Some(b'#') {
             self.tag().ok()?;
         }
-        (self.next_form().ok()?? == b'{').then(|| self.at += 1)?;
+        if self.next_form().ok()?? != b'{' {
+            return None;
+        }
+        self.at += 1;
         loop {
             match self.next_form().ok()?? {
                 b':' => {}
@@ -71,7 +74,9 @@ impl Parser<'_> {
     #[inline]
     fn member(&mut self, field: Field, draft: &mut Draft) -> Option<()> {
         let Draft { event, fields, error, names, takes_micro_ops, micro_ops, .. } = draft;
-        fields.insert(field).then_some(())?;
+        if !fields.insert(field) {
+            return None;
+        }
         self.next_form().ok()?;
         match field {
             Field::Index => event.index = self.integer()?,
@@ -88,16 +93,21 @@ impl Parser<'_> {
                 });
             }
             Field::Value if self.peek(0) != Some(b'#') => {
-                match takes_micro_ops.then(|| MicroOps::from_edn(self.rest())) {
-                    Some(Some((steps, length))) => (*micro_ops, self.at) = (Some(steps), self.at + length),
-                    _ => event.value = self.value().ok()?,
+                if *takes_micro_ops && let Some((steps, length)) = MicroOps::from_edn(self.rest()) {
+                    *micro_ops = Some(steps);
+                    self.at += length;
+                } else {
+                    event.value = self.value().ok()?;
                 }
             }
             Field::Value => {
                 let key;
                 (key, event.value) = self.keyed().ok()?;
                 if let Some(key) = key {
-                    fields.insert(Field::Key).then(|| event.key = Some(key).filter(|key| !key.is_null()))?;
+                    if !fields.insert(Field::Key) {
+                        return None;
+                    }
+                    event.key = if key.is_null() { None } else { Some(key) };
                 }
             }
             Field::Key => event.key = Some(self.value().ok()?).filter(|key| !key.is_null()),

@@ -10,7 +10,10 @@ pub(super) fn number(word: &str) -> Option<Value> {
     // The suffix N only says that Clojure used a wider type.
     let digits = word.strip_suffix('N').unwrap_or(word);
     let is_octal = matches!(digits.trim_start_matches(['+', '-']).as_bytes(), [b'0', _, ..]);
-    Number::from_i128(digits.parse().ok()?).filter(|_| !is_octal).map(Value::Number)
+    if is_octal {
+        return None;
+    }
+    Number::from_i128(digits.parse().ok()?).map(Value::Number)
 }
 
 #[cfg(test)]

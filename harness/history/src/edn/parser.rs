@@ -145,7 +145,10 @@ impl<'a> Parser<'a> {
     #[inline]
     pub(super) fn integer(&mut self) -> Option<u64> {
         let (number, length) = leading_integer(self.rest())?;
-        self.peek(length).is_none_or(ends_word).then(|| self.at += length)?;
+        if !self.peek(length).is_none_or(ends_word) {
+            return None;
+        }
+        self.at += length;
         Some(number)
     }
 

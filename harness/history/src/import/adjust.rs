@@ -74,8 +74,11 @@ impl<'a> Effects<'a> {
 
     /// The outcome that the user has given to a word.
     pub fn outcome(&self, word: &Value) -> Option<EventType> {
-        let (kind, is_applied) =
-            &self.renames[self.has_outcomes().then(|| self.rename(&text(word), true))??];
+        if !self.has_outcomes() {
+            return None;
+        }
+        let position = self.rename(&text(word), true)?;
+        let (kind, is_applied) = &self.renames[position];
         is_applied.set(true);
         *kind
     }
@@ -140,13 +143,24 @@ impl<'a> Effects<'a> {
 
     /// The settings that have changed nothing.
     pub fn idle(&self) -> impl Iterator<Item = Setting> {
-        let renames =
-            self.import.renames.iter().zip(&self.renames).filter(|(_, (_, is_applied))| !is_applied.get());
-        renames
-            .map(|((old, new), _)| Setting::Rename(old.clone(), new.clone()))
-            .chain((self.import.keys == Keys::Plain && !self.has_split.get()).then_some(Setting::PlainKeys))
-            .chain((self.import.coerce && !self.has_coerced.get()).then_some(Setting::Coerce))
-            .chain(self.import.nil.clone().filter(|_| !self.has_nil.get()).map(Setting::Nil))
+        let mut idle = Vec::new();
+        for ((old, new), (_, is_applied)) in self.import.renames.iter().zip(&self.renames) {
+            if !is_applied.get() {
+                idle.push(Setting::Rename(old.clone(), new.clone()));
+            }
+        }
+        if self.import.keys == Keys::Plain && !self.has_split.get() {
+            idle.push(Setting::PlainKeys);
+        }
+        if self.import.coerce && !self.has_coerced.get() {
+            idle.push(Setting::Coerce);
+        }
+        if !self.has_nil.get()
+            && let Some(nil) = &self.import.nil
+        {
+            idle.push(Setting::Nil(nil.clone()));
+        }
+        idle.into_iter()
     }
 }
 

@@ -117,7 +117,7 @@ impl<'a> Columns<'a> {
         self.by_name.insert(name.to_owned(), self.all.len());
         self.all.push(Column {
             name: name.to_owned(),
-            role: self.import.role(name).filter(|_| !is_dismissed),
+            role: if is_dismissed { None } else { self.import.role(name) },
             is_mapped: mapped.is_some(),
             is_in_first_record: self.is_first_record,
             suggests: Suggests::new(name),
@@ -188,12 +188,16 @@ impl<'a> Columns<'a> {
         has_objects: bool,
         reading: &mut Reading,
     ) -> Result<(), ParseError> {
+        // An ignored field that matters would change the verdict. Refuse the history if a field looks like the
+        // outcome or the value.
         if let Some(column) = self.all.iter().find(|column| column.has_mixed_signals(self.assumed_ok)) {
             return Err(column.outcome_error(column.ignored.signal_line, "is not the same in all operations"));
         }
         if let Some(column) = self.all.iter().find(|column| judges_values && self.has_the_values(column)) {
             return Err(column.value_error(self.with_values.is_empty()));
         }
+
+        // Refuse it too if a field looks like the time or the key.
         let is_used = |field| self.all.iter().any(|column| column.used_as == Some(field));
         let has_times = is_used(Field::Time) || is_used(Field::Call);
         if let Some(column) = self.all.iter().find(|column| !has_times && column.is_unsorted_time()) {
@@ -205,10 +209,12 @@ impl<'a> Columns<'a> {
             Suggests::Key => !is_used(Field::Key) && column.varies(),
             _ => !is_used(Field::Key) && (has_groups(column) || judges_values && column.has_inner_keys()),
         };
-        if let Some(column) = self.all.iter().find(is_key).filter(|_| has_objects) {
+        if has_objects && let Some(column) = self.all.iter().find(is_key) {
             return Err(column.key_error(self.all.iter().find(|column| column.used_as == Some(Field::Key))));
         }
         self.require_used_data(judges_values && has_objects)?;
+
+        // The history is accepted. Record how its fields were read.
         let is_session = |column: &&Column| match column.suggests {
             Suggests::Session => column.ignored.count > 0,
             Suggests::Process => !is_used(Field::Process) && column.ignored.count > 0,

@@ -60,8 +60,15 @@ fn value(cell: String, is_time: bool) -> Value {
     let json = serde_json::from_str::<Value>(&cell)
         .ok()
         .filter(|json| !json.is_f64() || cell.contains('.') && !is_time);
-    json.or_else(|| cell.starts_with('[').then(|| Parser::new(cell.as_bytes(), 0).value().ok())?)
-        .unwrap_or(Value::String(cell))
+    if let Some(json) = json {
+        return json;
+    }
+    if cell.starts_with('[')
+        && let Ok(edn) = Parser::new(cell.as_bytes(), 0).value()
+    {
+        return edn;
+    }
+    Value::String(cell)
 }
 
 pub(super) fn read(mut input: impl BufRead, import: &Import, entries: Entries<'_>) -> Result<(), ParseError> {

@@ -186,13 +186,19 @@ impl<'a, 'i> Fields<'a, 'i> {
     }
 
     fn place(&mut self, at: usize, value: Value) {
-        let all = &self.columns.all;
+        let columns = &self.columns.all;
         // Jepsen's records may have further fields of any name. So there a short name counts only if the first record has it.
-        let Column { name, is_mapped, is_in_first_record, role, .. } = &all[at];
+        let Column { name, is_mapped, is_in_first_record, role, .. } = &columns[at];
         let counts = !self.is_of_jepsen || name.len() > 2 || name == "f" || *is_mapped || *is_in_first_record;
-        let Some((field, _)) = role.filter(|_| counts) else { return self.others.push((at, value)) };
+        if !counts {
+            return self.others.push((at, value));
+        }
+        let Some((field, _)) = *role else { return self.others.push((at, value)) };
         let rank = |at: usize, value: &Value| {
-            (value.is_null() && matches!(field, Field::Type | Field::Error), all[at].role.map(|role| role.1))
+            (
+                value.is_null() && matches!(field, Field::Type | Field::Error),
+                columns[at].role.map(|role| role.1),
+            )
         };
         let best = &mut self.best[field as usize];
         match best {

@@ -67,7 +67,9 @@ pub(super) fn read(mut input: impl BufRead, entries: Entries<'_>) -> Result<(u64
         let is_log = *is_log.get_or_insert_with(|| operation(&text).is_none());
         let Some([process, kind, rest]) = (if is_log { logged(&text) } else { operation(&text) }) else {
             // An error may have several lines.
-            skipped.extend(Some(line).filter(|_| !is_log && skipped.len() < 5));
+            if !is_log && skipped.len() < 5 {
+                skipped.push(line);
+            }
             count += u64::from(!is_log);
             continue;
         };
@@ -87,12 +89,13 @@ pub(super) fn read(mut input: impl BufRead, entries: Entries<'_>) -> Result<(u64
         let value = words.map_or(value, |words| Ok(words.into()));
         let value =
             if kind == ":info" { value.unwrap_or_else(|_| excerpt(rest.as_bytes()).into()) } else { value? };
+        let error = if words.is_none() { form(&mut parser).unwrap_or_default() } else { Value::Null };
         let fields = [
             ("process", process.into()),
             ("type", kind.into()),
             ("f", f),
             ("value", value),
-            ("error", form(&mut parser).ok().filter(|_| words.is_none()).unwrap_or_default()),
+            ("error", error),
         ];
         entries(
             Entry::Record(fields.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()),

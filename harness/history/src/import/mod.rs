@@ -203,15 +203,21 @@ impl Import {
         let effects = Effects::new(self);
         let mut recorded = Recorded { format, ..Recorded::default() };
         let mut records = Records::new(self, format, &effects);
+
+        // The settings of the user are applied to each event before it is passed on.
         let events: Events<'_> = &mut |event, micro_ops, time, line| {
             effects.adjust(event);
             events(event, micro_ops, time, line)
         };
+
+        // A reader may parse records directly into a draft only if no setting changes what our own field names mean.
         let is_own = |name: &String| Field::named(name).is_some();
         let has_own_names =
             self.fields.is_empty() && !self.ignored.iter().any(is_own) && !effects.has_outcomes();
         let takes_micro_ops = takes_micro_ops && !effects.renames_micro_ops();
         let draft = has_own_names.then(|| Draft::default().taking_micro_ops(takes_micro_ops));
+
+        // The reader of each format yields entries, which `records` turns into events.
         let entries: Entries<'_> = &mut |entry, line| records.take(entry, line, events);
         match format {
             Format::Jsonl => recorded.torn_tail = jsonl::objects::read(input, self, draft, entries)?,
@@ -219,10 +225,11 @@ impl Import {
             Format::Jepsen => {
                 let (count, first) = jepsen::read(input, entries)?;
                 recorded.reading.drop_records(Dropped::NoOperation, count);
-                recorded.notices.extend(
-                    (count > 0)
-                        .then(|| format!("lines that are no operations are skipped, at first {first:?}")),
-                );
+                if count > 0 {
+                    recorded
+                        .notices
+                        .push(format!("lines that are no operations are skipped, at first {first:?}"));
+                }
             }
             Format::Csv => csv::read(input, self, entries)?,
             Format::Porcupine => porcupine::read(input, self, draft, entries)?,
@@ -232,6 +239,7 @@ impl Import {
                 })?
             }
         }
+
         records.flush(events)?;
         records.finish(&mut recorded)?;
         recorded.reading.idle.extend(effects.idle());

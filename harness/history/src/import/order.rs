@@ -40,20 +40,27 @@ impl Collector {
         let index = self.events.len() as u64;
         let time = time.unwrap_or(self.last);
         let follows = time >= self.last && (self.last != NO_TIME || index == 0);
-        let nanoseconds =
-            if time == NO_TIME { Some(index) } else { time.nanoseconds_like(event.time).filter(|_| follows) };
-        match nanoseconds.filter(|_| self.times.is_empty()) {
+        let nanoseconds = if !self.times.is_empty() {
+            None
+        } else if time == NO_TIME {
+            Some(index)
+        } else if follows {
+            time.nanoseconds_like(event.time)
+        } else {
+            None
+        };
+        match nanoseconds {
             Some(nanoseconds) => event.time = nanoseconds,
             None => self.times().push(time),
         }
         self.last = time;
         self.lines.note(index, line);
         self.events.push(event);
-        let (bytes, most) = self.limit;
-        if bytes(&self.events) + SORTING_BYTES * self.times.len() as u64 > most
+        let (bytes, max_bytes) = self.limit;
+        if bytes(&self.events) + SORTING_BYTES * self.times.len() as u64 > max_bytes
             || self.events.len() > PackedHistory::MAX_EVENTS
         {
-            return Err(ParseError::Refused { line, why: crate::too_large(most) });
+            return Err(ParseError::Refused { line, why: crate::too_large(max_bytes) });
         }
         Ok(())
     }
@@ -128,14 +135,14 @@ impl Scale {
 fn describe_disorder(times: &[Time], order: &[u64], scale: &Scale) -> String {
     let mut latest = i128::MIN;
     let mut late = 0;
-    let mut most = 0;
+    let mut max_disorder = 0;
     for Time(time) in times.iter().filter(|time| **time != NO_TIME) {
         latest = latest.max(*time);
         late += u64::from(*time < latest);
-        most = most.max(latest - time);
+        max_disorder = max_disorder.max(latest - time);
     }
     let positions = (0..).zip(order).map(|(now, before)| before.abs_diff(now)).max().unwrap_or(0);
-    let span = std::time::Duration::from_nanos(scale.nanoseconds(most));
+    let span = std::time::Duration::from_nanos(scale.nanoseconds(max_disorder));
     format!(
         "the times are not in the order of the file, so the events are sorted: {late} moved forward, by up to {positions} positions and {span:?}"
     )
@@ -148,7 +155,7 @@ fn sort(order: &mut [u64], heads: &[Head], times: &[Time]) {
     // The number of open operations of each process before the current time.
     let mut open = HashMap::<_, i64>::default();
     let mut turns: Vec<(i64, u64)> = Vec::new();
-    for instant in order.chunk_by_mut(|one, next| times[*one as usize] == times[*next as usize]) {
+    for instant in order.chunk_by_mut(|earlier, next| times[*earlier as usize] == times[*next as usize]) {
         let event = |at: u64| (heads[at as usize].process, heads[at as usize].kind != EventType::Invoke);
         if let [alone] = *instant {
             let (process, is_completion) = event(alone);

@@ -49,7 +49,7 @@ impl Outcome {
         let error = error.filter(|error| !is_no_error(error));
         let is_in_object = fields.is(WRITES)
             && fields.peek(Field::Output).is_some_and(|result| result.is_object() && is_failure(result));
-        let error = error.or_else(|| is_in_object.then(|| fields.peek(Field::Output).cloned())?);
+        let error = if error.is_none() && is_in_object { fields.peek(Field::Output).cloned() } else { error };
         let field = if fields.peek(Field::Type).is_none() && is_in_result(fields, effects) {
             fields.take(Field::Type);
             Field::Output
@@ -62,7 +62,7 @@ impl Outcome {
                 Self { error, ..stated }
             }
             // An empty field that stands for ok does not hide an error.
-            _ if error.is_some() => Self::of_error(error, effects),
+            _ if error.is_some() => Self::from_error(error, effects),
             _ if is_whole && !has_returned => Self::certain(EventType::Info, None),
             _ => Self { success: Success::Assumed, ..Self::certain(EventType::Ok, None) },
         };
@@ -81,7 +81,7 @@ impl Outcome {
     }
 
     /// The outcome after an error. It is unknown, unless the user has said what the error means.
-    fn of_error(error: Option<Value>, effects: &Effects<'_>) -> Self {
+    fn from_error(error: Option<Value>, effects: &Effects<'_>) -> Self {
         match error.as_ref().and_then(|error| effects.outcome(error)) {
             Some(EventType::Ok) => Self::certain(EventType::Ok, None),
             Some(EventType::Fail) => Self::certain(EventType::Fail, error),
@@ -121,9 +121,9 @@ fn stated(
         return Ok(effects.outcome(&Value::Null).map(|kind| Outcome::certain(kind, None)));
     };
     let word = fields.peek(field).filter(|word| **word != "").unwrap_or(&Value::Null);
-    let usual = kind_in(&column.name, column.suggests, word);
-    let kind = effects.outcome(word).or(usual);
-    let is_false = field == Field::Type && *word == false && usual == Some(EventType::Info);
+    let default_kind = kind_in(&column.name, column.suggests, word);
+    let kind = effects.outcome(word).or(default_kind);
+    let is_false = field == Field::Type && *word == false && default_kind == Some(EventType::Info);
     let is_plain = column.name == "type";
     let word = fields.take_as(field, Field::Type);
     match kind {

@@ -50,7 +50,7 @@ impl Processes {
                 Err(ParseError::form(line, "all operations with a process or all without", "both"))
             }
             Some(found) => {
-                let own = found.as_str().filter(|_| origin.is_own).and_then(Process::named);
+                let own = if origin.is_own { found.as_str().and_then(Process::named) } else { None };
                 Ok(own.unwrap_or_else(|| self.client(found)))
             }
             None if origin.kind != EventType::Invoke => {
@@ -94,10 +94,11 @@ impl Processes {
     }
 
     fn client(&mut self, found: &Value) -> Process {
-        let number = found
-            .as_u64()
-            .or_else(|| found.as_str()?.parse().ok())
-            .filter(|_| self.has_numbers || self.named.is_empty());
+        let number = if self.has_numbers || self.named.is_empty() {
+            found.as_u64().or_else(|| found.as_str()?.parse().ok())
+        } else {
+            None
+        };
         self.has_numbers |= number.is_some();
         let next = self.named.len() as u64 + if self.has_numbers { FIRST_NAMED } else { 0 };
         Process::Client(number.unwrap_or_else(|| *self.named.entry(text(found)).or_insert(next)))

@@ -68,7 +68,8 @@ impl Times {
             let wrong = |found: &Value| wrong(line, "a time: a number or a date", Some(found), "time");
             fields.take(field).map(|time| Time::new(&time).ok_or_else(|| wrong(&time))).transpose()
         };
-        Ok(match is_whole.then(|| take(Field::Call)).transpose()?.flatten() {
+        let call = if is_whole { take(Field::Call)? } else { None };
+        Ok(match call {
             Some(call) => Self::Whole { call, end: take(Field::Return)? },
             None => Self::Event(take(Field::Time)?),
         })
@@ -327,7 +328,8 @@ fn values(
         && outcome.success == Success::Assumed
         && let (Some(value), Some(result @ Value::String(word))) =
             (fields.peek(Field::Value), fields.peek(Field::Output))
-        && let Some((_, column)) = fields.column(Field::Output).filter(|_| value != result)
+        && value != result
+        && let Some((_, column)) = fields.column(Field::Output)
     {
         let name = &column.name;
         let word = excerpt(word.as_bytes());
@@ -344,9 +346,18 @@ fn values(
     let input = fields.take(Field::Input);
     let value = fields.take(Field::Value);
     let output = fields.take(Field::Output);
-    let argument = input.or_else(|| value.clone().filter(|_| is_whole)).filter(|_| !is_read);
+    let argument = if is_read {
+        None
+    } else if is_whole {
+        input.or_else(|| value.clone())
+    } else {
+        input
+    };
+    if returns_null {
+        return Ok((argument, Value::Null));
+    }
     let value = if is_whole { output.or(value) } else { value.or(output) }.or_else(|| argument.clone());
-    Ok((argument, value.filter(|_| !returns_null).unwrap_or_default()))
+    Ok((argument, value.unwrap_or_default()))
 }
 
 fn name(

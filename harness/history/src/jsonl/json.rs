@@ -370,7 +370,7 @@ impl<'a> Reader<'a> {
             self.at += usize::from(matches!(self.text.get(self.at), Some(b'+' | b'-')));
             well_formed &= self.skip_digits();
         }
-        let number = std::str::from_utf8(&self.text[begun..self.at]).ok().filter(|_| well_formed);
+        let number = if well_formed { std::str::from_utf8(&self.text[begun..self.at]).ok() } else { None };
         number
             .and_then(|number| number.parse().ok())
             .and_then(Number::from_f64)

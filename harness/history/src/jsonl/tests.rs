@@ -157,7 +157,10 @@ proptest! {
     #[test]
     fn values_agree_with_serde_json(text in nearly_json()) {
         let mut reader = json::Reader::new(text.as_bytes());
-        let own = reader.value().ok().filter(|_| reader.peek().is_none());
+        let own = match reader.value() {
+            Ok(value) if reader.peek().is_none() => Some(value),
+            _ => None,
+        };
         let usual = serde_json::from_str::<Value>(&text).ok();
         if !rounds(&text) || own.is_some() {
             prop_assert_eq!(own, usual);

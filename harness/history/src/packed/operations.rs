@@ -73,11 +73,11 @@ impl<'a> Operations<'a> {
         if matches!(self, Self::Packed(history) if names.iter().all(|name| history.echoes(name))) {
             return None;
         }
-        self.find(&mut |_, one| {
-            one.outcome == Outcome::Ok
-                && names.contains(&one.f.as_str())
-                && one.output != one.input
-                && test(one)
+        self.find(&mut |_, operation| {
+            operation.outcome == Outcome::Ok
+                && names.contains(&operation.f.as_str())
+                && operation.output != operation.input
+                && test(operation)
         })
     }
 
@@ -92,9 +92,11 @@ impl<'a> Operations<'a> {
     /// The distinct names of the clients' operations.
     pub fn names(self) -> BTreeSet<&'a str> {
         match self {
-            Self::Listed(operations) => {
-                operations.iter().filter(|one| one.is_client()).map(|one| one.f.as_str()).collect()
-            }
+            Self::Listed(operations) => operations
+                .iter()
+                .filter(|operation| operation.is_client())
+                .map(|operation| operation.f.as_str())
+                .collect(),
             Self::Packed(history) => history.events().names_of_clients().collect(),
         }
     }

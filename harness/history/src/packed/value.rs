@@ -154,7 +154,7 @@ impl<'a> Cursor<'a> {
 
     /// Skips a value, and returns its bytes. Values with the same bytes are equal.
     pub fn skip_value(&mut self) -> &'a [u8] {
-        let all = self.0;
+        let before = self.0;
         match self.byte() {
             UNSIGNED | NEGATIVE | FLOAT => _ = self.number(),
             STRING => _ = self.bytes(),
@@ -170,7 +170,7 @@ impl<'a> Cursor<'a> {
             }
             _ => {}
         }
-        &all[..all.len() - self.0.len()]
+        &before[..before.len() - self.0.len()]
     }
 }
 

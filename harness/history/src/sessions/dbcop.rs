@@ -72,7 +72,7 @@ impl Parts {
 }
 
 fn json(input: impl Read, txns: Txns<'_>) -> Result<(), ParseError> {
-    let all: Value = serde_json::from_reader(input.take(MAX_JSON)).map_err(|error| {
+    let document: Value = serde_json::from_reader(input.take(MAX_JSON)).map_err(|error| {
         ParseError::form(
             error.line() as u64,
             format!("JSON of at most {} MiB", MAX_JSON >> 20),
@@ -84,7 +84,7 @@ fn json(input: impl Read, txns: Txns<'_>) -> Result<(), ParseError> {
     let list = |value| {
         Value::as_array(value).ok_or_else(|| wrong("lists of sessions, transactions and events", value))
     };
-    for (session, transactions) in (0..).zip(list(all.get("data").unwrap_or(&all))?) {
+    for (session, transactions) in (0..).zip(list(document.get("data").unwrap_or(&document))?) {
         for txn in list(transactions)? {
             let mut parts = Parts::new(session);
             for event in list(&txn["events"])? {

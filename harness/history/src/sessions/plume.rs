@@ -24,7 +24,9 @@ fn operation(text: &[u8]) -> Option<(bool, [i64; 4], usize)> {
             value = value.checked_mul(10)?.checked_add((digit - b'0').into())?;
             at += 1;
         }
-        (at > start && text[at] == end).then_some(())?;
+        if at == start || text[at] != end {
+            return None;
+        }
         *number = if is_negative { value.wrapping_neg() } else { value } as i64;
         at += 1;
     }

@@ -61,27 +61,27 @@ impl Checker for Availability {
 
 impl Availability {
     fn judge_source(&self, source: &dyn OperationSource) -> Judgement {
-        let mut all = 0;
+        let mut total = 0;
         let mut answered = 0;
         let mut ok = 0;
         let mut gaps = Gaps::new(self.min_gap);
-        source.each_of_clients(&mut |one| {
-            all += 1;
-            answered += usize::from(one.is_answered());
-            ok += usize::from(one.outcome == Outcome::Ok);
-            gaps.add(one);
+        source.each_of_clients(&mut |operation| {
+            total += 1;
+            answered += usize::from(operation.is_answered());
+            ok += usize::from(operation.outcome == Outcome::Ok);
+            gaps.add(operation);
         });
         let mut judgement = Judgement::new(Verdict::Valid);
         if answered == 0 {
-            judgement.unknown("nothing-answered", format!("none of {all} operations was answered"));
+            judgement.unknown("nothing-answered", format!("none of {total} operations was answered"));
         }
 
         let gaps = gaps.finish(&source.faults());
         let min_gap_ns = nanos(self.min_gap);
         let length = Gap::length_ns;
         let calm = gaps.iter().filter(|gap| gap.during_faults.is_empty());
-        judgement.detail("ok_fraction", fraction(ok, all));
-        judgement.detail("answered_fraction", fraction(answered, all));
+        judgement.detail("ok_fraction", fraction(ok, total));
+        judgement.detail("answered_fraction", fraction(answered, total));
         judgement.detail("min_gap_ns", min_gap_ns);
         judgement.detail("longest_gap_ns", gaps.iter().map(length).max().unwrap_or(0));
         judgement.detail("unavailable_ns", gaps.iter().map(length).sum::<u64>());
@@ -136,16 +136,18 @@ impl Gaps {
     }
 
     /// Adds the next operation of a client, in order of invocation.
-    pub fn add(&mut self, one: &Operation) {
-        self.end_until(one.invoked_ns);
+    pub fn add(&mut self, operation: &Operation) {
+        self.end_until(operation.invoked_ns);
         self.waiting += 1;
-        self.now_ns = one.invoked_ns;
-        self.since_ns.get_or_insert(one.invoked_ns);
-        if let Some(completed_ns) = one.completed_ns {
+        self.now_ns = operation.invoked_ns;
+        self.since_ns.get_or_insert(operation.invoked_ns);
+        if let Some(completed_ns) = operation.completed_ns {
             // An answer at the same time as its request comes after it.
-            let at_ns = completed_ns.max(one.invoked_ns.saturating_add(1));
-            self.endings
-                .push(Reverse((at_ns, if one.is_answered() { Ending::Answered } else { Ending::GaveUp })));
+            let at_ns = completed_ns.max(operation.invoked_ns.saturating_add(1));
+            self.endings.push(Reverse((
+                at_ns,
+                if operation.is_answered() { Ending::Answered } else { Ending::GaveUp },
+            )));
         }
     }
 

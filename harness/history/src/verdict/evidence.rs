@@ -61,7 +61,8 @@ fn show(
     }
     // The indices of a whole history have no gaps.
     if history.events.last().is_some_and(|last| last.index >= history.events.len() as u64) {
-        visualization.invocations = history.operations.iter().map(|one| one.invoke_index).collect();
+        visualization.invocations =
+            history.operations.iter().map(|operation| operation.invoke_index).collect();
     }
     let minimal = shrunk.and_then(|shrunk| {
         let mut lines = Vec::new();

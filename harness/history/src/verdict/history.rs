@@ -29,7 +29,7 @@ impl History {
         let operations = if is_whole {
             Cow::Borrowed(self.operations.as_slice())
         } else {
-            Cow::Owned(self.operations.iter().filter(|one| one.is_client()).cloned().collect())
+            Cow::Owned(self.operations.iter().filter(|operation| operation.is_client()).cloned().collect())
         };
         View { events: &self.events, operations }
     }
@@ -37,7 +37,7 @@ impl History {
 
 /// The operations of clients, each with its position.
 pub fn clients(operations: &[Operation]) -> impl Iterator<Item = (usize, &Operation)> {
-    operations.iter().enumerate().filter(|(_, one)| one.is_client())
+    operations.iter().enumerate().filter(|(_, operation)| operation.is_client())
 }
 
 /// Whose operations a checker sees.

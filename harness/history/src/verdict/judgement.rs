@@ -82,11 +82,11 @@ impl Judgement {
     /// The [reasons](Self::reasons) without the sentence of a finding that is shown elsewhere.
     pub fn reasons_without(&self, shown: Option<&Finding>) -> Vec<String> {
         let mut reasons = Vec::new();
-        let mut said = BTreeSet::from_iter(shown.map(Finding::sentence));
+        let mut sentences_seen = BTreeSet::from_iter(shown.map(Finding::sentence));
         for finding in &self.findings {
-            let is_first = said.is_empty();
+            let is_first = sentences_seen.is_empty();
             let sentence = finding.sentence();
-            if said.insert(sentence.clone()) {
+            if sentences_seen.insert(sentence.clone()) {
                 reasons.push(if is_first { finding.to_string() } else { sentence });
             }
             if finding.omitted > 0 {

@@ -11,7 +11,10 @@ pub const READ_ONLY_TXN: &str = "read-only txn";
 /// The kind of an operation with this name and these arguments. It is the name, except that transactions have two kinds,
 /// because a system can serve those that read and abort all others.
 pub fn operation_kind<'a>(f: &'a str, input: &Value) -> &'a str {
-    match input.as_array().filter(|_| f == "txn") {
+    if f != "txn" {
+        return f;
+    }
+    match input.as_array() {
         Some(steps) if steps.iter().all(|step| step[0] == "r") => READ_ONLY_TXN,
         Some(_) => WRITING_TXN,
         None => f,

@@ -72,7 +72,10 @@ pub struct Measured<'a> {
 impl Measured<'_> {
     /// The operations with this name that were invoked during the load.
     pub fn load<'a>(&'a self, f: &'a str) -> impl Iterator<Item = &'a crate::Operation> {
-        self.history.operations.iter().filter(move |one| one.f == f && one.invoked_ns < self.load_ns)
+        self.history
+            .operations
+            .iter()
+            .filter(move |operation| operation.f == f && operation.invoked_ns < self.load_ns)
     }
 
     /// Some of the messages, divided by a number. Not finite if they were not counted.

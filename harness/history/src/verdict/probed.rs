@@ -36,8 +36,8 @@ impl Attempts {
         self.ok == 0 && (self.unanswered >= ENOUGH_UNANSWERED || self.failed() >= ENOUGH_FAILED)
     }
 
-    fn sum<'a>(all: impl Iterator<Item = &'a Self>) -> Self {
-        all.fold(Self::default(), |sum, more| Self {
+    fn sum<'a>(parts: impl Iterator<Item = &'a Self>) -> Self {
+        parts.fold(Self::default(), |sum, more| Self {
             ok: sum.ok.saturating_add(more.ok),
             refused: sum.refused.saturating_add(more.refused),
             unanswered: sum.unanswered.saturating_add(more.unanswered),

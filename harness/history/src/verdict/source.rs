@@ -19,9 +19,9 @@ pub trait OperationSource {
 
     /// Visits the operations of clients in order of invocation.
     fn each_of_clients(&self, visit: &mut dyn FnMut(&Operation)) {
-        self.each(&mut |one| {
-            if one.is_client() {
-                visit(one);
+        self.each(&mut |operation| {
+            if operation.is_client() {
+                visit(operation);
             }
         });
     }

@@ -133,24 +133,24 @@ pub fn one_line(text: &str) -> String {
 }
 
 /// The text on one line of at most so many characters, without control characters, which XML forbids.
-pub fn shorten(text: &str, most: usize) -> String {
-    if text.chars().count() <= most {
+pub fn shorten(text: &str, max_chars: usize) -> String {
+    if text.chars().count() <= max_chars {
         return one_line(text);
     }
-    one_line(&text.chars().take(most.saturating_sub(1)).chain(['…']).collect::<String>())
+    one_line(&text.chars().take(max_chars.saturating_sub(1)).chain(['…']).collect::<String>())
 }
 
 /// The text on one line of at most so many characters, with what is too much left out of the middle: long values
 /// differ at their ends as often as at their beginnings.
-pub fn abridge(text: &str, most: usize) -> String {
+pub fn abridge(text: &str, max_chars: usize) -> String {
     let length = text.chars().count();
-    if length <= most {
-        return shorten(text, most);
+    if length <= max_chars {
+        return shorten(text, max_chars);
     }
-    let head = most - most / 3;
-    let tail = (most / 3).saturating_sub(1);
+    let head = max_chars - max_chars / 3;
+    let tail = (max_chars / 3).saturating_sub(1);
     let ends = text.chars().take(head).chain(['…']).chain(text.chars().skip(length - tail));
-    shorten(&ends.collect::<String>(), most)
+    shorten(&ends.collect::<String>(), max_chars)
 }
 
 #[cfg(test)]

@@ -120,7 +120,7 @@ pub struct OfKey<'a> {
 pub fn by_key(operations: &[Operation]) -> Vec<OfKey<'_>> {
     let mut at_key: HashMap<Option<&Value>, usize> = HashMap::new();
     let mut keys: Vec<OfKey<'_>> = Vec::new();
-    for operation in operations.iter().filter(|one| one.is_client()) {
+    for operation in operations.iter().filter(|operation| operation.is_client()) {
         let key = operation.key.as_ref();
         let at = *at_key.entry(key).or_insert(keys.len());
         if at == keys.len() {

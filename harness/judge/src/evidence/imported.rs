@@ -22,7 +22,9 @@ pub fn require_observation(
     invented: usize,
     mut verdict: TestVerdict,
 ) -> TestVerdict {
-    if let Some(why) = (verdict.valid == Verdict::Valid).then(|| unobserved(operations, invented)).flatten() {
+    if verdict.valid == Verdict::Valid
+        && let Some(why) = unobserved(operations, invented)
+    {
         for (name, mut judgement) in std::mem::take(&mut verdict.checkers) {
             judgement.unknown("nothing-observed", why.clone());
             verdict.add(&name, judgement);
@@ -33,14 +35,18 @@ pub fn require_observation(
 
 fn unobserved(operations: Operations<'_>, invented: usize) -> Option<String> {
     let mut seen = Seen::default();
-    let observation = operations.find(&mut |at, one| at >= invented && one.is_client() && seen.add(one));
+    let observation =
+        operations.find(&mut |at, operation| at >= invented && operation.is_client() && seen.add(operation));
     // Without any update, the objects may have had any value at first.
     let is_observed = observation.is_some() || seen.committed == 0 && seen.results_vary;
-    (!is_observed && seen.updates >= MANY_UPDATES).then(|| {
-        let committed = count(seen.committed);
-        let all = many(seen.updates, "update");
-        format!("nothing was observed: {committed} of {all} succeeded, and no read shows the effect of any")
-    })
+    if is_observed || seen.updates < MANY_UPDATES {
+        return None;
+    }
+    let committed = count(seen.committed);
+    let updates = many(seen.updates, "update");
+    Some(format!(
+        "nothing was observed: {committed} of {updates} succeeded, and no read shows the effect of any"
+    ))
 }
 
 /// What the operations of clients have shown so far.
@@ -58,16 +64,16 @@ struct Seen {
 
 impl Seen {
     /// Adds an operation. Returns whether an update is certainly observed by now.
-    fn add(&mut self, one: &Operation) -> bool {
-        let is_update = !READS.contains(&one.f.as_str());
+    fn add(&mut self, operation: &Operation) -> bool {
+        let is_update = !READS.contains(&operation.f.as_str());
         self.updates += usize::from(is_update);
-        if one.outcome != Outcome::Ok {
+        if operation.outcome != Outcome::Ok {
             return false;
         }
-        let value = if is_update { &one.input } else { &one.output };
+        let value = if is_update { &operation.input } else { &operation.output };
         if is_update {
             self.committed += 1;
-            self.shows_state |= !BLIND_UPDATES.contains(&one.f.as_str());
+            self.shows_state |= !BLIND_UPDATES.contains(&operation.f.as_str());
         } else {
             self.results_vary |= self.first_result.get_or_insert_with(|| value.clone()) != value;
             self.shows_state |= !is_blank(value);

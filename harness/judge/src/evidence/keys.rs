@@ -40,9 +40,9 @@ struct Key {
 
 impl Key {
     /// `commits` is the number of earlier operations that wrote any key and committed.
-    fn write(&mut self, one: &Operation, commits: u64, is_rejected: impl FnOnce() -> bool) {
-        if one.outcome == Outcome::Ok {
-            self.committed = self.committed.into_iter().chain(one.complete_index).min();
+    fn write(&mut self, operation: &Operation, commits: u64, is_rejected: impl FnOnce() -> bool) {
+        if operation.outcome == Outcome::Ok {
+            self.committed = self.committed.into_iter().chain(operation.complete_index).min();
         } else if self.committed.is_none() && is_rejected() {
             if self.rejected == 0 {
                 self.commits_before = commits;
@@ -52,8 +52,8 @@ impl Key {
         }
     }
 
-    fn read(&mut self, one: &Operation, shows_write: bool) {
-        self.is_read_later |= self.committed.is_some_and(|at| at < one.invoke_index);
+    fn read(&mut self, operation: &Operation, shows_write: bool) {
+        self.is_read_later |= self.committed.is_some_and(|at| at < operation.invoke_index);
         self.is_seen |= shows_write;
     }
 
@@ -78,45 +78,47 @@ impl KeyEvidence {
     }
 
     /// Adds the next operation of a client, in order of invocation.
-    pub fn add(&mut self, one: &Operation) {
-        let writes = match &one.key {
-            _ if one.f == "txn" => self.add_transaction(one),
-            Some(name) => self.add_single(one, name),
+    pub fn add(&mut self, operation: &Operation) {
+        let writes = match &operation.key {
+            _ if operation.f == "txn" => self.add_transaction(operation),
+            Some(name) => self.add_single(operation, name),
             None => false,
         };
-        self.commits += u64::from(writes && one.outcome == Outcome::Ok);
+        self.commits += u64::from(writes && operation.outcome == Outcome::Ok);
     }
 
     /// Returns whether the transaction writes.
-    fn add_transaction(&mut self, one: &Operation) -> bool {
+    fn add_transaction(&mut self, operation: &Operation) -> bool {
         let mut own: Vec<&Value> = Vec::new();
-        for step in one.steps() {
+        for step in operation.steps() {
             let name = &step[1];
             let is_own = own.contains(&&step[1]);
             if step[0] != "r" && !is_own {
                 own.push(name);
                 update(&mut self.keys, name, |key| {
-                    key.write(one, self.commits, || is_calm(one, &self.faults))
+                    key.write(operation, self.commits, || is_calm(operation, &self.faults))
                 });
-            } else if one.outcome == Outcome::Ok && !is_own {
+            } else if operation.outcome == Outcome::Ok && !is_own {
                 let is_blank = step[2].is_null() || step[2].as_array().is_some_and(Vec::is_empty);
-                update(&mut self.keys, name, |key| key.read(one, !is_blank));
+                update(&mut self.keys, name, |key| key.read(operation, !is_blank));
             }
         }
         !own.is_empty()
     }
 
     /// Returns whether the operation writes.
-    fn add_single(&mut self, one: &Operation, name: &Value) -> bool {
-        let is_ok = one.outcome == Outcome::Ok;
-        let shows_write = is_ok && (self.accesses.shows_write)(one);
-        let writes = self.accesses.writes.contains(&one.f.as_str());
+    fn add_single(&mut self, operation: &Operation, name: &Value) -> bool {
+        let is_ok = operation.outcome == Outcome::Ok;
+        let shows_write = is_ok && (self.accesses.shows_write)(operation);
+        let writes = self.accesses.writes.contains(&operation.f.as_str());
         update(&mut self.keys, name, |key| {
             if writes {
-                key.write(one, self.commits, || !one.is_answered() && is_calm(one, &self.faults));
+                key.write(operation, self.commits, || {
+                    !operation.is_answered() && is_calm(operation, &self.faults)
+                });
             }
-            if shows_write || is_ok && one.f == "read" {
-                key.read(one, shows_write);
+            if shows_write || is_ok && operation.f == "read" {
+                key.read(operation, shows_write);
             }
         });
         writes
@@ -169,8 +171,10 @@ pub(super) fn update<T: Default>(keys: &mut HashMap<Value, T>, name: &Value, cha
 }
 
 /// Whether no fault was active during the operation.
-pub(super) fn is_calm(one: &Operation, faults: &[FaultWindow]) -> bool {
-    !faults.iter().any(|fault| fault.overlaps(one.invoked_ns, one.completed_ns.unwrap_or(u64::MAX)))
+pub(super) fn is_calm(operation: &Operation, faults: &[FaultWindow]) -> bool {
+    !faults
+        .iter()
+        .any(|fault| fault.overlaps(operation.invoked_ns, operation.completed_ns.unwrap_or(u64::MAX)))
 }
 
 #[cfg(test)]

@@ -25,11 +25,14 @@ struct Attempts {
 pub fn judge_opaque_keys(seen: &View<'_>, is_required: &dyn Fn(&str) -> bool, judgement: &mut Judgement) {
     let faults = seen.faults();
     let mut by_kind: BTreeMap<&str, HashMap<&Value, Attempts>> = BTreeMap::new();
-    for one in seen.operations.iter() {
-        let Some(key) = one.key.as_ref().filter(|_| is_required(&one.f)) else { continue };
-        let attempts = by_kind.entry(&one.f).or_default().entry(key).or_default();
-        attempts.is_answered |= one.is_answered();
-        attempts.rejected += usize::from(!one.is_answered() && is_calm(one, &faults));
+    for operation in seen.operations.iter() {
+        let Some(key) = &operation.key else { continue };
+        if !is_required(&operation.f) {
+            continue;
+        }
+        let attempts = by_kind.entry(&operation.f).or_default().entry(key).or_default();
+        attempts.is_answered |= operation.is_answered();
+        attempts.rejected += usize::from(!operation.is_answered() && is_calm(operation, &faults));
     }
     for (f, keys) in &by_kind {
         judge_kind(f, keys, judgement);
@@ -62,12 +65,12 @@ fn judge_revisits(operations: &[Operation], faults: &[FaultWindow], judgement: &
     let Some(restart_ns) = restarts.map(|fault| fault.start_ns).max() else { return };
     let mut before = HashSet::default();
     let mut after = HashSet::default();
-    for one in operations.iter().filter(|one| one.is_answered()) {
-        match &one.key {
-            Some(key) if one.invoked_ns < restart_ns => _ = before.insert(key),
+    for operation in operations.iter().filter(|operation| operation.is_answered()) {
+        match &operation.key {
+            Some(key) if operation.invoked_ns < restart_ns => _ = before.insert(key),
             Some(key) => _ = after.insert(key),
             // Such an operation may show all keys.
-            None if one.invoked_ns >= restart_ns => return,
+            None if operation.invoked_ns >= restart_ns => return,
             None => {}
         }
     }

@@ -53,22 +53,22 @@ pub(crate) struct ShapeEvidence([SinceCommit; SHAPES.len()]);
 
 impl ShapeEvidence {
     /// Adds the next operation of a client, in order of invocation.
-    pub fn add(&mut self, one: &Operation) {
+    pub fn add(&mut self, operation: &Operation) {
         // A node that is down has not seen the shape of a transaction.
-        if one.f != "txn" || one.error.as_ref().is_some_and(OpError::is_unreachable) {
+        if operation.f != "txn" || operation.error.as_ref().is_some_and(OpError::is_unreachable) {
             return;
         }
         for (since, (_, has_shape)) in self.0.iter_mut().zip(SHAPES) {
-            let is_shaped = one.input.as_array().is_some_and(|steps| has_shape(steps));
+            let is_shaped = operation.input.as_array().is_some_and(|steps| has_shape(steps));
             if !is_shaped {
-                since.is_serving = one.is_answered();
-            } else if since.has_committed && !since.is_serving && !one.is_answered() {
+                since.is_serving = operation.is_answered();
+            } else if since.has_committed && !since.is_serving && !operation.is_answered() {
                 // A load may end in an outage. That the final reads commit afterwards says nothing about the shape.
                 continue;
             }
             let tally = if is_shaped { &mut since.shaped } else { &mut since.others };
             tally.invoked += 1;
-            tally.committed += u64::from(one.outcome == Outcome::Ok);
+            tally.committed += u64::from(operation.outcome == Outcome::Ok);
             if since.shaped.committed > 0 {
                 *since = SinceCommit { has_committed: true, ..SinceCommit::default() };
             }
@@ -128,7 +128,7 @@ mod tests {
             input: round[at as usize % 4].clone(),
             output: Value::Null,
             outcome: if commits(at) { Outcome::Ok } else { Outcome::Fail },
-            error: error.filter(|_| !commits(at)).map(OpError::new),
+            error: if commits(at) { None } else { error.map(OpError::new) },
             node: None,
             invoked_ns: at,
             intended_ns: None,

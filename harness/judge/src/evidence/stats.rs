@@ -148,15 +148,15 @@ impl WriteEvidence {
     }
 
     /// Adds the next operation of a client.
-    fn add(&mut self, one: &Operation) {
-        let writes = self.accesses.writes.contains(&operation_kind(&one.f, &one.input));
-        let is_ok = one.outcome == Outcome::Ok;
+    fn add(&mut self, operation: &Operation) {
+        let writes = self.accesses.writes.contains(&operation_kind(&operation.f, &operation.input));
+        let is_ok = operation.outcome == Outcome::Ok;
         self.counts.invoked += u64::from(writes);
         self.counts.committed += u64::from(writes && is_ok);
-        self.counts.seen_by += u64::from(is_ok && (self.accesses.shows_write)(one));
-        self.keys.add(one);
-        self.shapes.add(one);
-        self.late.add(one);
+        self.counts.seen_by += u64::from(is_ok && (self.accesses.shows_write)(operation));
+        self.keys.add(operation);
+        self.shapes.add(operation);
+        self.late.add(operation);
     }
 
     /// Applies the rules from the most general one on, as long as the verdict is valid.
@@ -196,11 +196,13 @@ impl Stats {
         let mut evidence = self
             .writes
             .map(|(writes, shows_write)| WriteEvidence::new(Accesses { writes, shows_write }, source));
-        source.each(&mut |one| {
-            by_kind.entry(one.f.clone()).or_default().add(one);
-            total.add(one);
-            if let Some(evidence) = evidence.as_mut().filter(|_| one.is_client()) {
-                evidence.add(one);
+        source.each(&mut |operation| {
+            by_kind.entry(operation.f.clone()).or_default().add(operation);
+            total.add(operation);
+            if operation.is_client()
+                && let Some(evidence) = &mut evidence
+            {
+                evidence.add(operation);
             }
         });
 

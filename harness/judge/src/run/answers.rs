@@ -23,7 +23,7 @@ impl Malformed {
         }
     }
 
-    /// Judges them by the other answers of the history; `None` if no answer was malformed.
+    /// Judges the malformed answers by the other answers of the history. Returns `None` if no answer was malformed.
     pub fn judge(&self, history: &dyn OperationSource) -> Option<Judgement> {
         let first = self.first.as_ref()?;
         let mut judgement = Judgement::new(Verdict::Valid);
@@ -32,10 +32,10 @@ impl Malformed {
             Some(op) => {
                 let mut fitted = 0_u64;
                 history.each(&mut |other| fitted += u64::from(other.f == op.f && other.is_answered()));
-                let all = many(self.count, "malformed answer");
+                let malformed = many(self.count, "malformed answer");
                 let f = &op.f;
                 let counts =
-                    format!("the run has {all}, and {} to a {f} that fitted", many(fitted, "answer"));
+                    format!("the run has {malformed}, and {} to a {f} that fitted", many(fitted, "answer"));
                 judgement.broken(MALFORMED_ANSWER, message!("{}; {counts}", describe(&op)));
             }
             None => judgement.unknown(
@@ -52,10 +52,10 @@ impl Malformed {
 
 /// The first malformed answer for which the system is to blame.
 fn first_without_doubt(history: &dyn OperationSource) -> Option<Operation> {
-    let fits = fits(history);
+    let matched = matched_answers(history);
     let mut first = None;
     history.each(&mut |op| {
-        let is_proven = || fits.doubt(&op.f, op.key.as_ref(), op.invoked_ns).is_none();
+        let is_proven = || matched.doubt(&op.f, op.key.as_ref(), op.invoked_ns).is_none();
         if first.is_none() && op.has_error(MALFORMED_ANSWER) && is_proven() {
             first = Some(op.clone());
         }
@@ -63,15 +63,16 @@ fn first_without_doubt(history: &dyn OperationSource) -> Option<Operation> {
     first
 }
 
-fn fits(history: &dyn OperationSource) -> MatchedAnswers {
-    let mut fits = MatchedAnswers::default();
+/// Collects the forms of the answers that the clients have understood.
+fn matched_answers(history: &dyn OperationSource) -> MatchedAnswers {
+    let mut matched = MatchedAnswers::default();
     history.each_of_clients(&mut |op| {
         if op.is_answered() {
             let result = if op.outcome == Outcome::Ok { &op.output } else { &Value::Null };
-            fits.note(&op.f, op.key.as_ref(), result, op.completed_ns.unwrap_or(u64::MAX));
+            matched.note(&op.f, op.key.as_ref(), result, op.completed_ns.unwrap_or(u64::MAX));
         }
     });
-    fits
+    matched
 }
 
 fn describe(op: &Operation) -> Message {

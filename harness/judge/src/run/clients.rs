@@ -16,10 +16,11 @@ use ordalia_store::record::{CLIENT_ASSERTION, CLIENT_CONNECTION, CLIENT_EXCEPTIO
 /// The detail that counts the exceptions by their type.
 pub const EXCEPTIONS: &str = "exceptions";
 
-/// So many exceptions may lack an explanation. A cluster can change its leader once more after a fault has ended.
+/// The maximum number of exceptions that may lack an explanation. A cluster can change its leader once more after a
+/// fault has ended.
 const MAX_UNEXPLAINED: usize = 2;
 
-/// The most types of exceptions that are counted apart.
+/// The maximum number of exception types that are counted separately.
 const MAX_TYPES: usize = 20;
 
 /// The errors that the client programs of a run have reported.
@@ -63,14 +64,17 @@ impl ClientErrors {
 /// A failed assertion is a violation, unless no operation of its kind has ever passed it. Then the assertion may be wrong.
 fn judge_assertions(history: &dyn OperationSource, judgement: &mut Judgement) {
     let mut answered: BTreeSet<Name> = BTreeSet::new();
+    // For each kind of operation, the first failure and the number of failures.
     let mut failures: BTreeMap<Name, (Operation, usize)> = BTreeMap::new();
     history.each_of_clients(&mut |op| {
         if op.is_answered() {
             answered.insert(op.f.clone());
         } else if op.has_error(CLIENT_ASSERTION) {
-            failures.entry(op.f.clone()).or_insert_with(|| (op.clone(), 0)).1 += 1;
+            let (_, count) = failures.entry(op.f.clone()).or_insert_with(|| (op.clone(), 0));
+            *count += 1;
         }
     });
+
     for (f, (first, count)) in failures {
         let why = error_text(&first);
         let times = many(count, "time");
@@ -113,7 +117,11 @@ fn judge_exceptions(history: &dyn OperationSource, concurrency: u64, judgement: 
             count += 1;
         }
     });
-    let Some(first) = first.filter(|_| count > MAX_UNEXPLAINED) else { return };
+
+    if count <= MAX_UNEXPLAINED {
+        return;
+    }
+    let Some(first) = first else { return };
     let exceptions = many(count, "exception");
     let why = error_text(&first);
     judgement.unknown(

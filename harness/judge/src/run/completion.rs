@@ -20,17 +20,16 @@ pub(super) fn judge_start(info: &RunInfo) -> Judgement {
     judgement
 }
 
-/// Judges the run itself. `is_torn`: the last line of its history is cut off.
+/// Judges whether the run went as planned. `is_torn` is true if the last line of its history is cut off.
 pub(super) fn judge_run(info: &RunInfo, is_torn: bool) -> Judgement {
     let mut judgement = judge_start(info);
     // A second instance of a server that has outlived its kill must be expected to end.
     for death in info.deaths.iter().filter(|death| !info.survivors.contains(&death.node)) {
         let reason = message!("{} ended by itself: {}", node(&death.node), &death.how).with([at(death.time)]);
-        match info.damaged.contains(&death.node) {
-            true => {
-                judgement.unknown("damaged-data", message!("{}; its damaged data may be the cause", reason))
-            }
-            false => judgement.broken(&death.how.kind(), reason),
+        if info.damaged.contains(&death.node) {
+            judgement.unknown("damaged-data", message!("{}; its damaged data may be the cause", reason));
+        } else {
+            judgement.broken(&death.how.kind(), reason);
         }
     }
     if !info.restarts.is_empty() {
@@ -42,6 +41,8 @@ pub(super) fn judge_run(info: &RunInfo, is_torn: bool) -> Judgement {
     if is_torn {
         judgement.unknown("torn-history", "the last line of the history is torn: its writer was killed");
     }
+
+    // A complete run has a record of its heal. If that is missing and no reason is recorded, the controller was killed.
     match &info.heal {
         Some(heal) => {
             // Problems of the cluster are findings of the judgement of liveness.

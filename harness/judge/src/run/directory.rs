@@ -57,9 +57,10 @@ pub fn judge_directory(
         each_json_line(&directory.status(), "the status of a node", |sample| judge.add(sample))?;
         judgements.insert(STATUS.to_owned(), judge.finish().of_property(STATUS));
     }
+
     let verdict = conclude(&run, history.in_memory(), checkers, judgements);
     history.confirm_passes()?;
-    keep(directory, evidence)?;
+    write_evidence(directory, evidence)?;
     write_json(&directory.verdict(), &verdict)?;
     Ok(verdict)
 }
@@ -79,16 +80,20 @@ fn check(checker: &dyn Checker, history: &StoredHistory, budget: &Budget) -> (Ju
 
 /// Writes the evidence of the checkers, and removes the evidence of an earlier verdict. If two checkers write a file of the
 /// same name, the last one that has content is kept.
-fn keep(directory: &RunDirectory, files: Vec<EvidenceFile>) -> Result<(), RecordError> {
+fn write_evidence(directory: &RunDirectory, files: Vec<EvidenceFile>) -> Result<(), RecordError> {
     let mut by_name: BTreeMap<&str, Option<Vec<u8>>> = BTreeMap::new();
     for file in files {
         let kept = by_name.entry(file.name).or_default();
         *kept = file.content.or(kept.take());
     }
-    by_name.into_iter().try_for_each(|(name, content)| match content {
-        Some(content) => write_whole(&directory.file(name), |writer| writer.write_all(&content)),
-        None => directory.file(name).remove().map_err(RecordError::at(&directory.file(name))),
-    })
+    for (name, content) in by_name {
+        let file = directory.file(name);
+        match content {
+            Some(content) => write_whole(&file, |writer| writer.write_all(&content))?,
+            None => file.remove().map_err(RecordError::at(&file))?,
+        }
+    }
+    Ok(())
 }
 
 #[cfg(test)]

@@ -13,26 +13,36 @@ pub(super) fn account_for_live_check(
     verdict: &mut TestVerdict,
 ) {
     let Some(violation) = &info.live_violation else { return };
+
+    // Take out the judgement of the violated property, so that it is not removed below.
     let judged = verdict.checkers.remove(&violation.property);
     let mut judgement = judged.unwrap_or_else(|| Judgement::new(Verdict::Valid));
     judgement.reconcile(violation);
+
     let mut not_judged = Vec::new();
     if info.has_failed_fast() {
         verdict.checkers.retain(|name, judgement| {
-            let needs_the_end = |one: &dyn Checker| one.name() == name && !one.judges_prefixes();
-            let is_doubtful = checkers.iter().any(|one| needs_the_end(one.as_ref()));
+            // A checker that needs the whole history may see false violations in a part of it. Its verdict is kept only if
+            // the run itself has recorded a finding of that property.
+            let is_doubtful =
+                checkers.iter().any(|checker| checker.name() == name && !checker.judges_prefixes());
             let was_seen = info.findings.iter().any(|finding| finding.property == *name);
             let stays = match judgement.valid {
                 Verdict::Valid => true,
                 Verdict::Unknown => false,
                 Verdict::Invalid => was_seen || !is_doubtful,
             };
-            not_judged.extend((!stays).then(|| name.clone()));
+            if !stays {
+                not_judged.push(name.clone());
+            }
             stays
         });
-        verdict.valid = verdict.checkers.values().map(|one| one.valid).max().unwrap_or(Verdict::Valid);
+        verdict.valid =
+            verdict.checkers.values().map(|judgement| judgement.valid).max().unwrap_or(Verdict::Valid);
     }
-    if let Some(run) = verdict.checkers.get_mut("run").filter(|_| !not_judged.is_empty()) {
+    if !not_judged.is_empty()
+        && let Some(run) = verdict.checkers.get_mut("run")
+    {
         run.detail("not_judged", not_judged);
     }
     verdict.add(&violation.property, judgement);

@@ -33,6 +33,8 @@ const NAMED: usize = 10;
 /// If the run did not come to its end, the faults after that are not missed. Such a run is not valid anyway.
 pub fn judge_faults(info: &RunInfo, schedule: &Schedule, records: &[FaultRecord]) -> Judgement {
     let mut judgement = Judgement::new(Verdict::Valid);
+
+    // For each fault with evidence, whether it took effect. A single record without an effect refutes the fault.
     let mut shown: BTreeMap<u64, bool> = BTreeMap::new();
     for record in records {
         let Some(effective) = record.effective else { continue };
@@ -41,36 +43,42 @@ pub fn judge_faults(info: &RunInfo, schedule: &Schedule, records: &[FaultRecord]
             judgement.unknown("no-effect", describe(record));
         }
     }
+
+    // Count the effective faults of each kind.
     let mut effective: BTreeMap<Kind<'_>, u64> = BTreeMap::new();
     for fault in &schedule.faults {
         *effective.entry(kind_of(fault)).or_default() += u64::from(shown.get(&fault.id) == Some(&true));
     }
+
+    // In a complete run, each fault that the user has written needs evidence.
     if info.heal.is_some() && info.ended_early.is_none() {
         let may_miss = |fault: &TimedFault| schedule.seed.is_some() && fault.at_ms < info.time_limit_ms();
         let missed = |fault: &&TimedFault| !shown.contains_key(&fault.id) && !may_miss(fault);
         name_missed(schedule.faults.iter().filter(missed), records, &mut judgement);
     }
+
+    // Drawn faults may miss, so they are judged by kind.
     if schedule.seed.is_some() {
         // A fault that is shown to have had no effect has a better reason already.
         let is_refuted = |kind| {
-            schedule.faults.iter().any(|one| kind_of(one) == kind && shown.get(&one.id) == Some(&false))
+            schedule.faults.iter().any(|timed| kind_of(timed) == kind && shown.get(&timed.id) == Some(&false))
         };
         // What is only a part of another fault is shown by that fault too.
         let is_implied = |kind| {
-            let whole = |one: &TimedFault| {
-                effective.get(&(one.fault.kind(), one.fault.name())).is_some_and(|count| *count > 0)
+            let has_effective_whole = |timed: &TimedFault| {
+                effective.get(&(timed.fault.kind(), timed.fault.name())).is_some_and(|count| *count > 0)
             };
-            schedule.faults.iter().any(|one| kind_of(one) == kind && whole(one))
+            schedule.faults.iter().any(|timed| kind_of(timed) == kind && has_effective_whole(timed))
         };
-        let open = effective
-            .iter()
-            .filter(|(kind, count)| **count > 0 || !is_refuted(**kind) && !is_implied(**kind));
-        judge_kinds(
-            (info, schedule, records),
-            &open.map(|(kind, count)| (*kind, *count)).collect(),
-            &mut judgement,
-        );
+        let mut to_judge = BTreeMap::new();
+        for (&kind, &count) in &effective {
+            if count > 0 || (!is_refuted(kind) && !is_implied(kind)) {
+                to_judge.insert(kind, count);
+            }
+        }
+        judge_kinds(info, schedule, records, &to_judge, &mut judgement);
     }
+
     let never_fired = never_fired(info, schedule, records);
     if !never_fired.is_empty() {
         judgement.detail(NEVER_FIRED, never_fired);
@@ -85,7 +93,8 @@ pub fn judge_faults(info: &RunInfo, schedule: &Schedule, records: &[FaultRecord]
     judgement
 }
 
-/// What the power losses of a run could not take, in words. The run does not show that the system survives its loss.
+/// Describes the unsynced changes that the power losses of a run could not discard. The run does not show that the system
+/// survives the loss of these changes.
 fn spared(schedule: &Schedule, records: &[FaultRecord]) -> BTreeSet<String> {
     let customs = schedule.faults.iter().filter(|timed| timed.fault.kind() == FaultKind::Custom);
     let customs = BTreeSet::from_iter(customs.map(|timed| timed.id));
@@ -93,8 +102,8 @@ fn spared(schedule: &Schedule, records: &[FaultRecord]) -> BTreeSet<String> {
     let mut has_run_command = false;
     for record in records {
         has_run_command |= customs.contains(&record.fault);
-        for of_node in record.evidence.as_array().into_iter().flatten() {
-            let lost = &of_node["lost"];
+        for node_evidence in record.evidence.as_array().into_iter().flatten() {
+            let lost = &node_evidence["lost"];
             if has_run_command && lost.is_object() {
                 spared.insert("what a node wrote before the command of a custom fault ran on it".to_owned());
             }
@@ -111,20 +120,34 @@ fn spared(schedule: &Schedule, records: &[FaultRecord]) -> BTreeSet<String> {
 /// The triggers for which faults have waited in vain throughout a run, to begin or to end. The drawn faults of the simulator wait
 /// for all triggers in turn, so they are left out.
 fn never_fired<'a>(info: &RunInfo, schedule: &'a Schedule, records: &[FaultRecord]) -> BTreeSet<&'a str> {
+    if (info.simulated && schedule.seed.is_some()) || info.heal.is_none() {
+        return BTreeSet::new();
+    }
+
     let begun = records.iter().filter(|record| record.phase == FaultPhase::Start);
     let begun = BTreeSet::from_iter(begun.map(|record| record.fault));
     let ended = records.iter().filter(|record| record.evidence[Until::FIRED] == true);
     let ended = BTreeSet::from_iter(ended.map(|record| record.fault));
-    let triggers = |has_fired: bool| -> BTreeSet<&str> {
-        let faults = |fired: &BTreeSet<u64>| {
-            Vec::from_iter(schedule.faults.iter().filter(|timed| fired.contains(&timed.id) == has_fired))
-        };
-        let at_start = faults(&begun).into_iter().filter_map(|timed| timed.trigger.as_deref());
-        let in_force = faults(&ended).into_iter().filter(|timed| begun.contains(&timed.id));
-        at_start.chain(in_force.filter_map(|timed| Some(timed.until.as_ref()?.trigger.as_str()))).collect()
-    };
-    let is_left_out = info.simulated && schedule.seed.is_some() || info.heal.is_none();
-    if is_left_out { BTreeSet::new() } else { &triggers(false) - &triggers(true) }
+
+    let mut awaited = BTreeSet::new();
+    let mut fired = BTreeSet::new();
+    for timed in &schedule.faults {
+        let has_begun = begun.contains(&timed.id);
+        if let Some(trigger) = timed.trigger.as_deref() {
+            awaited.insert(trigger);
+            if has_begun {
+                fired.insert(trigger);
+            }
+        }
+        // A fault waits for the trigger that ends it only after it has begun.
+        if has_begun && let Some(until) = &timed.until {
+            awaited.insert(until.trigger.as_str());
+            if ended.contains(&timed.id) {
+                fired.insert(until.trigger.as_str());
+            }
+        }
+    }
+    &awaited - &fired
 }
 
 /// A kind with its name. Each custom fault is a kind of its own, because one says nothing about another.
@@ -141,10 +164,11 @@ fn name_missed<'a>(
     judgement: &mut Judgement,
 ) {
     for fault in missed.by_ref().take(NAMED) {
-        let of_fault: Vec<&FaultRecord> = records.iter().filter(|record| record.fault == fault.id).collect();
-        let why = match of_fault.iter().find_map(|record| record.error.as_ref()) {
+        let own_records: Vec<&FaultRecord> =
+            records.iter().filter(|record| record.fault == fault.id).collect();
+        let why = match own_records.iter().find_map(|record| record.error.as_ref()) {
             Some(error) => format!(": {error}"),
-            None if of_fault.is_empty() => ": the load ended before it could begin".to_owned(),
+            None if own_records.is_empty() => ": the load ended before it could begin".to_owned(),
             None => format!("; missing: {}", fault.fault.kind().evidence()),
         };
         let reason = format!("fault {} ({}) had no effect{why}", fault.id, fault.label(None));
@@ -156,20 +180,26 @@ fn name_missed<'a>(
     }
 }
 
-/// Judges drawn faults, of which some may miss. `effective` has the number of faults that did not, by kind.
+/// Judges drawn faults, of which some may miss. `effective` has the number of effective faults of each kind.
 fn judge_kinds(
-    (info, schedule, records): (&RunInfo, &Schedule, &[FaultRecord]),
+    info: &RunInfo,
+    schedule: &Schedule,
+    records: &[FaultRecord],
     effective: &BTreeMap<Kind<'_>, u64>,
     judgement: &mut Judgement,
 ) {
-    let none = effective.values().all(|count| *count == 0);
+    let nothing_took_effect = effective.values().all(|count| *count == 0);
     let is_certain = |fault: &TimedFault| fault.target_trigger().is_none();
     for (&(kind, name), _) in effective.iter().filter(|(_, count)| **count == 0) {
-        let of_kind = Vec::from_iter(schedule.faults.iter().filter(|fault| kind_of(fault) == (kind, name)));
-        if none || !info.simulated && !info.has_drawn_kinds && of_kind.iter().copied().any(is_certain) {
-            let ids = BTreeSet::from_iter(of_kind.iter().map(|fault| fault.id));
-            let mut own = records.iter().filter(|record| ids.contains(&record.fault));
-            let error = own.find_map(|record| record.error.as_ref());
+        let faults = Vec::from_iter(schedule.faults.iter().filter(|fault| kind_of(fault) == (kind, name)));
+        // A kind needs an effect of its own only in a real run with given kinds, and only if one of its faults does not
+        // depend on a trigger of the target.
+        let needs_own_effect =
+            !info.simulated && !info.has_drawn_kinds && faults.iter().copied().any(is_certain);
+        if nothing_took_effect || needs_own_effect {
+            let ids = BTreeSet::from_iter(faults.iter().map(|fault| fault.id));
+            let mut own_records = records.iter().filter(|record| ids.contains(&record.fault));
+            let error = own_records.find_map(|record| record.error.as_ref());
             let error = error.map(|error| format!(" ({error})")).unwrap_or_default();
             let why =
                 format!("no {name} fault is shown to have taken effect; missing: {}{error}", kind.evidence());

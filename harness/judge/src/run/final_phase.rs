@@ -12,7 +12,7 @@ use ordalia_store::record::{Phase, Programs, RunInfo};
 pub(super) struct FinalPhase {
     /// The start of the phase; `None` if the run has none.
     start_ns: Option<u64>,
-    /// Whether each operation counts as a read, because nothing is known about those of this workload.
+    /// True if every operation counts as a read, because the meaning of the workload's operations is unknown.
     are_all_reads: bool,
     /// The first invocation.
     pub asked_ns: Option<u64>,
@@ -33,25 +33,41 @@ impl FinalPhase {
     }
 
     /// Adds the next operation of the history, in order of invocation.
-    pub fn add(&mut self, one: &Operation) {
-        if !one.is_client() || self.start_ns.is_none_or(|start_ns| one.invoked_ns < start_ns) {
+    pub fn add(&mut self, operation: &Operation) {
+        if !operation.is_client() || self.start_ns.is_none_or(|start_ns| operation.invoked_ns < start_ns) {
             return;
         }
-        self.asked_ns.get_or_insert(one.invoked_ns);
-        let answer_ns = one.completed_ns.filter(|_| one.is_answered());
-        self.answered_ns = self.answered_ns.into_iter().chain(answer_ns).min();
-        self.last_unanswered = self.answered_ns.is_none().then(|| one.clone());
-        if let Some(keys) = objects_shown(&one.f, one.key.as_ref(), &one.input, self.are_all_reads) {
-            self.add_read(keys, one);
+        self.asked_ns.get_or_insert(operation.invoked_ns);
+        if operation.is_answered()
+            && let Some(completed_ns) = operation.completed_ns
+        {
+            self.answered_ns =
+                Some(self.answered_ns.map_or(completed_ns, |first_ns| first_ns.min(completed_ns)));
+        }
+        self.last_unanswered = if self.answered_ns.is_none() { Some(operation.clone()) } else { None };
+        if let Some(keys) =
+            objects_shown(&operation.f, operation.key.as_ref(), &operation.input, self.are_all_reads)
+        {
+            self.add_read(keys, operation);
         }
     }
 
-    fn add_read(&mut self, keys: Vec<Value>, one: &Operation) {
+    fn add_read(&mut self, keys: Vec<Value>, operation: &Operation) {
         // A refusal says that a key is absent, but an aborted transaction shows nothing.
-        let shows_state = one.is_answered() && (one.f != "txn" || one.outcome == Outcome::Ok);
-        let earlier = self.reads.get(&keys).map_or(Some(0), |failed| failed.as_ref().map(|failed| failed.1));
-        let failed = earlier.filter(|_| !shows_state).map(|times| Box::new((one.clone(), times + 1)));
-        self.reads.insert(keys, failed);
+        let shows_state =
+            operation.is_answered() && (operation.f != "txn" || operation.outcome == Outcome::Ok);
+        if shows_state {
+            self.reads.insert(keys, None);
+            return;
+        }
+
+        let earlier_attempts = match self.reads.get(&keys) {
+            None => 0,
+            Some(Some(failed)) => failed.1,
+            // An earlier read has shown the state, so this failure does not matter.
+            Some(None) => return,
+        };
+        self.reads.insert(keys, Some(Box::new((operation.clone(), earlier_attempts + 1))));
     }
 
     /// A read that failed every time: its last attempt, and the number of attempts. Of several, the one that was given up first.

@@ -33,6 +33,8 @@ pub(super) fn judge_liveness(
         judgement.unknown("ended-early", "the run ended before the faults were healed");
         return judgement;
     };
+
+    // First the cluster must settle. The answers of the final phase are judged only if it did.
     judgement.detail("settled_ms", heal.took_ms);
     judge_heal(heal, limit_ms, &mut judgement);
     if heal.problems.is_empty() {
@@ -44,6 +46,8 @@ pub(super) fn judge_liveness(
     if let Some(probed) = &info.probe {
         judge_probe(probed, history, &mut judgement);
     }
+
+    // If the client may be at fault, missing answers prove nothing. Settling late does not depend on the client.
     if heal.problems.is_empty() && may_be_mistake_of_client(info, final_phase) {
         let missing = judgement.findings.iter_mut().filter(|finding| finding.kind != SETTLED_LATE);
         for finding in missing {
@@ -63,9 +67,9 @@ fn may_be_mistake_of_client(info: &RunInfo, final_phase: &FinalPhase) -> bool {
     let attempts = info.probe.iter().flat_map(|probed| &probed.nodes).flat_map(|node| node.attempts.values());
     let mut errors =
         attempts.filter(|attempts| attempts.ok == 0).filter_map(|attempts| attempts.last_error.as_ref());
-    let of_client = [ErrorCode::Crash.name(), CLIENT_ASSERTION, CLIENT_EXCEPTION];
+    let client_errors = [ErrorCode::Crash.name(), CLIENT_ASSERTION, CLIENT_EXCEPTION];
     info.workload == Programs::WORKLOAD
-        && (is_final_reported || errors.any(|error| of_client.contains(&error.kind.as_str())))
+        && (is_final_reported || errors.any(|error| client_errors.contains(&error.kind.as_str())))
 }
 
 /// Checks that the nodes were up in time, and agreed on a leader if they have one.
@@ -127,7 +131,7 @@ fn judge_answers(info: &RunInfo, limit_ms: u64, final_phase: &FinalPhase, judgem
             judgement.unknown("too-short", format!("{why}; the limit is {limit_ms} ms"));
         }
         None => {
-            let last = final_phase.last_unanswered.as_ref().filter(|_| !info.simulated);
+            let last = if info.simulated { None } else { final_phase.last_unanswered.as_ref() };
             judgement.broken("not-answered", not_answered(waited_ms, last));
         }
     }
@@ -137,7 +141,9 @@ fn not_answered(waited_ms: u64, last: Option<&Operation>) -> Message {
     let mut why =
         message!("with all nodes up and no fault in force, no operation was answered for {waited_ms} ms");
     // The error of another program often has the cause, such as a status of HTTP.
-    if let Some((last, error)) = last.and_then(|last| Some((last, last.error.as_ref()?))) {
+    if let Some(last) = last
+        && let Some(error) = &last.error
+    {
         let error = shorten(&one_line(&error.to_string()), ERROR_LENGTH);
         why.push(message!("; the last was {} ({error})", describe(last)));
     }

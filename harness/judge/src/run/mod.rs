@@ -40,32 +40,36 @@ use ordalia_store::record::RunInfo;
 /// Judges a run: its history with the checkers of the workload, and whether the run itself went as planned.
 pub fn judge(run: &Recorded<'_>, checkers: &[Box<dyn Checker>], budget: &Budget) -> TestVerdict {
     let Recorded { info, schedule, faults, history, is_torn } = *run;
-    let check = |one: &dyn Checker| (one.name().to_owned(), one.check(history, budget));
+    let mut judgements = BTreeMap::new();
+    for checker in checkers {
+        judgements.insert(checker.name().to_owned(), checker.check(history, budget));
+    }
     let run = Replayed { info, schedule, faults, history, is_torn };
-    conclude(&run, Some(history), checkers, checkers.iter().map(|one| check(one.as_ref())).collect())
+    conclude(&run, Some(history), checkers, judgements)
 }
 
-/// Adds what the record says of the run itself to what the checkers found. `whole` is its history, if that is in memory.
+/// Combines the judgements of the checkers with those of the run itself. `loaded_history` is the history, if it is in memory.
 fn conclude(
     run: &Replayed<'_>,
-    whole: Option<&History>,
+    loaded_history: Option<&History>,
     checkers: &[Box<dyn Checker>],
     judgements: BTreeMap<String, Judgement>,
 ) -> TestVerdict {
     if run.info.phases.is_empty() && !run.info.unresponsive.is_empty() {
         // There was no load, so all other judgements could only say that they have nothing to judge.
-        return TestVerdict::compose(
-            [("run".to_owned(), completion::judge_start(run.info).of_property("run"))].into(),
-        );
+        let judgement = completion::judge_start(run.info).of_property("run");
+        return TestVerdict::compose([("run".to_owned(), judgement)].into());
     }
     let mut verdict = TestVerdict::compose(judgements);
+
+    // A long history is read from its file for each pass, so one pass collects what three judgements need.
     let mut malformed = answers::Malformed::default();
     let mut final_phase = FinalPhase::new(run.info);
     let mut client_errors = clients::ClientErrors::default();
-    run.history.each(&mut |one| {
-        client_errors.add(one);
-        malformed.add(one);
-        final_phase.add(one);
+    run.history.each(&mut |operation| {
+        client_errors.add(operation);
+        malformed.add(operation);
+        final_phase.add(operation);
     });
     if let Some(judgement) = malformed.judge(run.history) {
         verdict.add(ANSWERS, judgement);
@@ -73,12 +77,17 @@ fn conclude(
     if let Some(judgement) = client_errors.judge(run.history, run.info.concurrency() as u64) {
         verdict.add(CLIENTS, judgement);
     }
-    verdict.metrics = metrics(run.info, whole, checkers);
+
+    verdict.metrics = metrics(run.info, loaded_history, checkers);
+
+    // Judge the run itself: whether its faults took effect, it came to its end, and the cluster recovered.
     let mut faults = judge_faults(run.info, run.schedule, run.faults);
     judge_traffic(run, &verdict, &mut faults);
     verdict.add("faults", faults);
     verdict.add("run", completion::judge_run(run.info, run.is_torn));
     verdict.add(LIVENESS, liveness::judge_liveness(run.info, &final_phase, run.history));
+
+    // Invariants and assertions were checked during the run. They are valid unless the run has recorded a violation.
     for invariant in &run.info.invariants {
         verdict.add(invariant, Judgement::new(Verdict::Valid));
     }
@@ -86,6 +95,8 @@ fn conclude(
         verdict.add(ASSERTIONS, judge_assertions(&run.info.assertions));
     }
     add_findings(run.info, &mut verdict);
+
+    // All findings are known now. Revise those that the circumstances of the run explain, and add their context.
     blame::withdraw_explained(run, checkers, &mut verdict);
     early::account_for_live_check(run.info, checkers, &mut verdict);
     interference::doubt_violations(run.info, &mut verdict);
@@ -99,26 +110,33 @@ fn conclude(
 fn judge_traffic(run: &Replayed<'_>, verdict: &TestVerdict, faults: &mut Judgement) {
     let is_silent = run.info.traffic.is_some_and(|sent| sent.between_nodes == 0 && sent.with_services == 0);
     let has_state = verdict.checkers.get("stats").is_some_and(|stats| stats.details.contains_key("writes"));
-    let hits_links = run.schedule.faults.iter().any(|one| one.fault.kind().is_of_links());
+    let hits_links = run.schedule.faults.iter().any(|timed| timed.fault.kind().is_of_links());
     if is_silent && has_state && hits_links {
         let why = "the nodes never sent a message, so the faults of their links had no effect; they may share their data in another way";
         faults.unknown("no-traffic", why);
     }
 }
 
-/// What the checkers measure.
-fn metrics(info: &RunInfo, whole: Option<&History>, checkers: &[Box<dyn Checker>]) -> Vec<Metric> {
+/// Returns the metrics of the traffic, and those of the checkers if the history is in memory.
+fn metrics(info: &RunInfo, loaded_history: Option<&History>, checkers: &[Box<dyn Checker>]) -> Vec<Metric> {
     let RunInfo { nodes, messages, traffic, phases, .. } = info;
     let Some(load) = phases.iter().find(|phase| phase.name == "load") else { return Vec::new() };
-    let measured =
-        whole.map(|history| Measured { history, nodes: *nodes, load_ns: load.end_ns, messages: *messages });
-    let of_checkers =
-        measured.iter().flat_map(|run| checkers.iter().flat_map(|checker| checker.metrics(run)));
-    let all = traffic.iter().flat_map(ordalia_store::record::Traffic::metrics).chain(of_checkers);
-    all.filter(|metric| metric.value.is_finite()).collect()
+
+    let mut metrics: Vec<Metric> = Vec::new();
+    if let Some(traffic) = traffic {
+        metrics.extend(traffic.metrics());
+    }
+    if let Some(history) = loaded_history {
+        let measured = Measured { history, nodes: *nodes, load_ns: load.end_ns, messages: *messages };
+        for checker in checkers {
+            metrics.extend(checker.metrics(&measured));
+        }
+    }
+    metrics.retain(|metric| metric.value.is_finite());
+    metrics
 }
 
-/// How many assertions one run reached. One run need not reach them all; violations are findings.
+/// Counts the assertions that the run has reached. A single run need not reach them all. `add_findings` adds the violations.
 fn judge_assertions(assertions: &Assertions) -> Judgement {
     let mut judgement = Judgement::new(Verdict::Valid);
     let missing = assertions.missing().count();

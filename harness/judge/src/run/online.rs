@@ -13,14 +13,15 @@ pub(super) fn follow(
     scope: Scope,
     history: &StoredHistory,
 ) -> (Judgement, Vec<EvidenceFile>) {
-    let sees = |one: &Operation| scope == Scope::Everyone || one.is_client();
+    let is_in_scope = |operation: &Operation| scope == Scope::Everyone || operation.is_client();
     let open = history.replay(&mut |_, paired| match paired {
-        Paired::Invoked(_, one) if sees(one) => checker.invoked(one),
-        Paired::Completed(_, one) if sees(&one) => checker.completed(&one),
+        Paired::Invoked(_, operation) if is_in_scope(operation) => checker.invoked(operation),
+        Paired::Completed(_, operation) if is_in_scope(&operation) => checker.completed(&operation),
         _ => {}
     });
-    for (_, one) in open.iter().filter(|(_, one)| sees(one)) {
-        checker.completed(one);
+    // The checker must also learn of the operations that were still open at the end of the history.
+    for (_, operation) in open.iter().filter(|(_, operation)| is_in_scope(operation)) {
+        checker.completed(operation);
     }
     checker.finish(&|keys| excerpt(history, keys))
 }
@@ -31,11 +32,13 @@ fn excerpt(history: &StoredHistory, keys: &[Option<Value>]) -> Option<History> {
     let mut events = Vec::new();
     history.replay(&mut |event, paired| {
         let is_kept = match paired {
-            Paired::Invoked(_, one) => keys.contains(&one.key),
-            Paired::Completed(_, one) => keys.contains(&one.key),
+            Paired::Invoked(_, operation) => keys.contains(&operation.key),
+            Paired::Completed(_, operation) => keys.contains(&operation.key),
             Paired::Nemesis => true,
         };
-        events.extend(is_kept.then_some(event));
+        if is_kept {
+            events.push(event);
+        }
     });
     History::new(events).ok()
 }

@@ -12,7 +12,7 @@ use ordalia_history::verdict::{
 };
 use ordalia_history::{Operation, Outcome};
 
-/// The most characters of an error that are quoted.
+/// The maximum number of characters of an error that are quoted.
 pub(super) const ERROR_LENGTH: usize = 120;
 
 /// Adds the findings of the probe, and the detail `failing_kinds`: the kinds of operation that succeeded at no node.
@@ -23,6 +23,8 @@ pub(super) fn judge_probe(probed: &Probed, history: &dyn OperationSource, judgem
     for kind in proven {
         judge_kind(kind, probed, history, judgement);
     }
+
+    // Group the nodes by their shortfall, and report each group once.
     let mut groups: BTreeMap<Shortfall<'_>, Vec<&ProbedNode>> = BTreeMap::new();
     for node in &probed.nodes {
         if let Some(shortfall) = Shortfall::new(node, probed, &failing, history) {
@@ -49,7 +51,7 @@ pub(super) fn judge_probe(probed: &Probed, history: &dyn OperationSource, judgem
 /// Judges a kind of operation that always failed.
 fn judge_kind(kind: &str, probed: &Probed, history: &dyn OperationSource, judgement: &mut Judgement) {
     let tried = failures(&probed.of_kind(kind), probed);
-    let is_of_kind = |one: &Operation| operation_kind(&one.f, &one.input) == kind;
+    let is_of_kind = |operation: &Operation| operation_kind(&operation.f, &operation.input) == kind;
     match last_success(history, is_of_kind) {
         Some(last) => judgement.broken(
             "kind-not-recovered",
@@ -76,6 +78,8 @@ struct Shortfall<'a> {
 }
 
 impl<'a> Shortfall<'a> {
+    /// Returns the shortfall of a node, or `None` if the node serves as it should.
+    ///
     /// `failing` are the kinds that no node serves. They are not held against a single node.
     fn new(
         node: &ProbedNode,
@@ -84,10 +88,19 @@ impl<'a> Shortfall<'a> {
         history: &dyn OperationSource,
     ) -> Option<Self> {
         let kind = if probed.followers_refuse {
-            (!node.replied()).then_some(None)?
+            // A follower may refuse every request, but it must reply.
+            if node.replied() {
+                return None;
+            }
+            None
         } else if probed.kinds.is_empty() {
-            (node.total().ok == 0).then_some(None)?
+            // Without a list of kinds, any success is enough.
+            if node.total().ok > 0 {
+                return None;
+            }
+            None
         } else {
+            // Of the kinds that this node does not serve, name the one that failed most often, unless it serves nothing at all.
             let others = probed.kinds.iter().map(String::as_str).filter(|kind| !failing.contains(kind));
             let lacking = others.filter(|kind| !node.served(kind));
             let most_tried = lacking.max_by_key(|kind| attempts(node, Some(kind)).failed())?;
@@ -107,7 +120,7 @@ impl<'a> Shortfall<'a> {
     ) {
         let Some(first) = nodes.first() else { return };
         let what = self.kind.map_or("operation".to_owned(), |kind| format!("{kind} operation"));
-        let names = listed(nodes.iter().map(|one| node(&one.name)));
+        let names = listed(nodes.iter().map(|probed_node| node(&probed_node.name)));
         let example =
             if nodes.len() > 1 { message!("at {}, ", node(&first.name)) } else { Message::default() };
         let tried = failures(&attempts(first, self.kind), probed);
@@ -133,13 +146,13 @@ fn attempts(node: &ProbedNode, kind: Option<&str>) -> Attempts {
 }
 
 fn sent_to(node: &ProbedNode, kind: Option<&str>) -> impl Fn(&Operation) -> bool {
-    move |one| {
-        one.node.as_deref() == Some(node.name.as_str())
-            && kind.is_none_or(|kind| operation_kind(&one.f, &one.input) == kind)
+    move |operation| {
+        operation.node.as_deref() == Some(node.name.as_str())
+            && kind.is_none_or(|kind| operation_kind(&operation.f, &operation.input) == kind)
     }
 }
 
-/// `31 attempts in 30.0 s failed (timeout: no answer within 1s)`
+/// Describes failed attempts: `31 attempts in 30.0 s failed (timeout: no answer within 1s)`
 fn failures(attempts: &Attempts, probed: &Probed) -> Message {
     let error =
         attempts.last_error.as_ref().map(|error| shorten(&one_line(&error.to_string()), ERROR_LENGTH));
@@ -153,12 +166,12 @@ fn failures(attempts: &Attempts, probed: &Probed) -> Message {
 fn last_success(history: &dyn OperationSource, is_chosen: impl Fn(&Operation) -> bool) -> Option<Message> {
     let mut last = None;
     let mut next = None;
-    history.each_of_clients(&mut |one| {
-        if one.outcome == Outcome::Ok && is_chosen(one) {
-            last = Some(one.clone());
+    history.each_of_clients(&mut |operation| {
+        if operation.outcome == Outcome::Ok && is_chosen(operation) {
+            last = Some(operation.clone());
             next = None;
-        } else if next.is_none() && is_chosen(one) {
-            next = Some(one.clone());
+        } else if next.is_none() && is_chosen(operation) {
+            next = Some(operation.clone());
         }
     });
     let last = last?;

@@ -19,7 +19,7 @@ use ordalia_node::{NodeId, Status};
 
 use ordalia_store::record::{Reported, RunInfo, StateHash, StatusSample};
 
-/// A term that a node has reported for so long must be on its disk, in nanoseconds.
+/// A term that a node has reported for at least this long must be on its disk, in nanoseconds.
 const DURABLE_AFTER_NS: u64 = 2_000_000_000;
 
 /// The effects after which a node may have less data than before.
@@ -69,22 +69,23 @@ struct Seen {
     faults: usize,
     /// The process that gave its last answer.
     pid: Option<i32>,
-    /// The latest end of those that may have ended its process.
+    /// The latest end of the faults that may have ended its process.
     ends_until: Option<u64>,
-    /// The latest end of those that may have changed its data.
+    /// The latest end of the faults that may have changed its data.
     changes_until: Option<u64>,
-    /// The latest end of those that have paused it.
+    /// The latest end of the faults that have paused it.
     paused_until: Option<u64>,
     may_have_lost_data: bool,
-    /// It may have forgotten the terms up to this one, and lead in them.
+    /// The node may have forgotten the terms up to this one, and lead in them.
     forgotten_term: Option<u64>,
-    /// Whether it was seen to lead, and whether it has ever reported a term.
+    /// True if the node was seen to lead.
     has_led: bool,
+    /// True if the node has ever reported a term.
     has_term: bool,
     /// The highest numbers of the present process.
     term: Option<Since>,
     commit_index: Option<Since>,
-    /// The highest term that it must remember.
+    /// The highest term that the node must remember after a restart.
     durable_term: Option<Since>,
 }
 
@@ -103,37 +104,49 @@ impl<'a> StatusJudge<'a> {
         }
     }
 
-    pub(super) fn add(&mut self, StatusSample { time, node, status, pid }: StatusSample) {
+    /// Judges the next sample.
+    pub(super) fn add(&mut self, sample: StatusSample) {
+        let StatusSample { time, node, status, pid } = sample;
         let mut seen = self.nodes.remove(&node).unwrap_or_default();
         self.note_faults(node, &mut seen, time);
+
         // Unless a pause explains its silence, somebody else may be restarting it.
         let is_absent = status.is_none() && seen.paused_until.is_none_or(|end| end < seen.sampled);
         if is_absent || self.may_have_restarted(node, &seen, pid, time) {
+            // A new process may report lower numbers, so forget those of the old one.
             seen.term = None;
             seen.commit_index = None;
             let highest_term = self.highest_terms.get(self.info.replica_set_of(node)).copied().unwrap_or(0);
             seen.forgotten_term = seen.may_have_lost_data.then_some(highest_term);
         }
+
+        // The term must not fall, and each term has at most one leader.
         let is_leader = status.as_ref().is_some_and(Status::is_leader);
         seen.has_led |= is_leader;
-        seen.durable_term.take_if(|_| seen.may_have_lost_data);
+        if seen.may_have_lost_data {
+            seen.durable_term = None;
+        }
         if let Some(term) = status.as_ref().and_then(|status| status.term) {
             self.add_term(node, &mut seen, Since { value: term, time });
             if is_leader && Some(term) > seen.forgotten_term {
                 self.add_leader(node, term, time);
             }
         }
+
+        // The commit index of a process must not fall.
         let has_answered = status.is_some();
         if let Some(value) = status.and_then(|status| status.fields.get(Status::COMMIT_INDEX)?.as_u64()) {
             self.commit_indexes += 1;
             self.require_rise(
-                ("commit-index-fell", "commit index"),
+                "commit-index-fell",
+                "commit index",
                 node,
                 seen.commit_index,
                 Since { value, time },
             );
             seen.commit_index = Some(Since { value, time });
         }
+
         if has_answered {
             seen.answered = seen.sampled;
             seen.pid = pid;
@@ -148,14 +161,14 @@ impl<'a> StatusJudge<'a> {
         *highest_term = now.value.max(*highest_term);
         seen.has_term = true;
         // A node that has not read its disk yet may say 0.
-        let before = seen.term.or(seen.durable_term.filter(|_| now.value > 0));
-        self.require_rise(("term-fell", "term"), node, before, now);
+        let before = if now.value > 0 { seen.term.or(seen.durable_term) } else { seen.term };
+        self.require_rise("term-fell", "term", node, before, now);
         let since = seen.term.filter(|term| term.value == now.value).unwrap_or(now);
         // The node has given this answer after the previous sample.
         if seen.sampled.saturating_sub(since.time) >= DURABLE_AFTER_NS {
             seen.durable_term = Some(since);
         }
-        seen.term = Some(since).filter(|_| now.value > 0);
+        seen.term = if now.value > 0 { Some(since) } else { None };
     }
 
     fn add_leader(&mut self, leader: NodeId, term: u64, time: u64) {
@@ -164,30 +177,31 @@ impl<'a> StatusJudge<'a> {
         if first != leader {
             let term =
                 if replica_set.is_empty() { term.to_string() } else { format!("{term} of {replica_set}") };
-            let one = node(&first.to_string());
-            let other = node(&leader.to_string());
+            let first_leader = node(&first.to_string());
+            let second_leader = node(&leader.to_string());
             self.broken(
                 "two-leaders",
                 message!(
                     "term {term} has two leaders: {} said so at {}, and {} at {}",
-                    one,
+                    first_leader,
                     at(then),
-                    other,
+                    second_leader,
                     at(time)
                 ),
             );
         }
     }
 
-    fn require_rise(&mut self, (kind, what): (&str, &str), own: NodeId, before: Option<Since>, now: Since) {
+    /// Reports a violation of this kind if a number of a node has fallen. `what` names the number.
+    fn require_rise(&mut self, kind: &str, what: &str, id: NodeId, before: Option<Since>, now: Since) {
         if let Some(Since { value, time }) = before.filter(|before| before.value > now.value) {
-            let own = node(&own.to_string());
+            let name = node(&id.to_string());
             let lower = now.value;
             self.broken(
                 kind,
                 message!(
                     "the {what} of {} fell from {value} at {} to {lower} at {}",
-                    own,
+                    name,
                     at(time),
                     at(now.time)
                 ),
@@ -206,7 +220,8 @@ impl<'a> StatusJudge<'a> {
     fn may_have_restarted(&self, node: NodeId, seen: &Seen, pid: Option<i32>, now_ns: u64) -> bool {
         let mut exits = self.info.deaths.iter().chain(&self.info.restarts);
         // A rolling restart lasts long, and leaves each of its nodes alone for most of that time.
-        let ends_until = seen.ends_until.filter(|_| pid.is_none() || pid != seen.pid);
+        let is_same_process = pid.is_some() && pid == seen.pid;
+        let ends_until = if is_same_process { None } else { seen.ends_until };
         ends_until.max(seen.changes_until).is_some_and(|end| end >= seen.answered)
             || exits
                 .any(|exit| (seen.answered..=now_ns).contains(&exit.time) && exit.node == node.to_string())
@@ -234,13 +249,11 @@ impl<'a> StatusJudge<'a> {
             (Reported::Term, "term", self.terms),
             (Reported::CommitIndex, "commit index", self.commit_indexes),
         ];
-        for (_, what, _) in
-            expected.iter().filter(|(part, _, count)| self.info.reported.contains(part) && *count == 0)
-        {
-            self.judgement.unknown(
-                "not-reported",
-                format!("no status of a node had its {what}, so that was not checked"),
-            );
+        for (part, what, count) in expected {
+            if self.info.reported.contains(&part) && count == 0 {
+                let why = format!("no status of a node had its {what}, so that was not checked");
+                self.judgement.unknown("not-reported", why);
+            }
         }
         let needs_term = self.info.reported.contains(&Reported::Term) && self.terms > 0;
         if let Some((node, _)) =
@@ -258,18 +271,22 @@ impl<'a> StatusJudge<'a> {
 
     fn compare_states(&mut self) {
         // The first state that a node of each replica set has given for each index.
-        let mut first = BTreeMap::<(&str, &str), &StateHash>::new();
+        let mut first_states = BTreeMap::<(&str, &str), &StateHash>::new();
         let mut compared = 0;
         for other in &self.info.states {
-            let one = *first.entry((self.info.replica_set_of(other.node), &other.index)).or_insert(other);
-            compared += u64::from(one.node != other.node);
-            if one.node != other.node && one.hash != other.hash {
-                let [a, b] = [one, other].map(|state| node(&state.node.to_string()));
-                let index = &one.index;
+            let replica_set = self.info.replica_set_of(other.node);
+            let first = *first_states.entry((replica_set, &other.index)).or_insert(other);
+            if first.node == other.node {
+                continue;
+            }
+            compared += 1;
+            if first.hash != other.hash {
+                let [a, b] = [first, other].map(|state| node(&state.node.to_string()));
+                let index = &first.index;
                 let why = message!(
                     "at index {index} the state of {} has the hash {}, but that of {} has {}",
                     a,
-                    &one.hash,
+                    &first.hash,
                     b,
                     &other.hash
                 );
@@ -277,7 +294,7 @@ impl<'a> StatusJudge<'a> {
             }
         }
         self.judgement.detail("states_compared", compared);
-        match (compared, first.len()) {
+        match (compared, first_states.len()) {
             (0, 0) => self.judgement.detail(NOT_COMPARED, "no node gave the hash of its state"),
             (0, _) => self
                 .judgement
@@ -293,13 +310,13 @@ impl<'a> StatusJudge<'a> {
     /// Why the state of some node was compared with no other.
     fn left_out(&self) -> Option<String> {
         let states = &self.info.states;
-        let has_partner = |one: &StateHash| {
+        let has_partner = |state: &StateHash| {
             let is_replica = |node| {
-                node != one.node && self.info.replica_set_of(node) == self.info.replica_set_of(one.node)
+                node != state.node && self.info.replica_set_of(node) == self.info.replica_set_of(state.node)
             };
-            states.iter().any(|other| is_replica(other.node) && other.index == one.index)
+            states.iter().any(|other| is_replica(other.node) && other.index == state.index)
         };
-        let is_compared = |node| states.iter().any(|own| own.node == node && has_partner(own));
+        let is_compared = |node| states.iter().any(|state| state.node == node && has_partner(state));
         let alone = states.iter().rfind(|state| !is_compared(state.node));
         let alone = alone.map(|StateHash { node, index, .. }| {
             format!("{node} was at index {index}, and no other node was")

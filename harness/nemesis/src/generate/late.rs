@@ -10,7 +10,7 @@ const HELD_TIMEOUTS: u64 = 10;
 /// How many election timeouts copies are kept at most.
 const COPIED_TIMEOUTS: u64 = 30;
 
-/// Lets half of the faults that keep messages do so for one receiver, until it fires a trigger.
+/// Changes about half of the hold and replay faults: each keeps the messages to one receiver, until that node fires a trigger.
 pub(super) fn await_receivers(faults: &mut [TimedFault], subject: &Subject, duration_ms: u64, rng: &mut Rng) {
     let election_ms = subject.election_timeout.map_or(ELECTION_MS, |timeout| timeout.as_millis() as u64);
     let declared = subject.triggers.iter().map(|trigger| trigger.name.as_str());
@@ -24,12 +24,16 @@ pub(super) fn await_receivers(faults: &mut [TimedFault], subject: &Subject, dura
         if links.is_empty() || rng.one_in(2) {
             continue;
         }
+
+        // Keep only the messages to a single receiver, until a random trigger fires at that node.
         let receiver = links[rng.index(links.len())].to;
         links.retain(|link| link.to == receiver);
         let until = Until::at(receiver, triggers[rng.index(triggers.len())]);
         // After a delay, the receiver has acted on its new state, and that can be undone too.
         let delay_ms = if rng.one_in(2) { 0 } else { rng.between(1, election_ms.max(1)) };
         timed.until = Some(Until { delay_ms, ..until });
+
+        // Extend the fault, so that the trigger has time to fire.
         let longest_ms = election_ms.saturating_mul(timeouts).min(duration_ms.saturating_sub(timed.at_ms));
         timed.for_ms = timed.for_ms.max(longest_ms);
     }

@@ -23,7 +23,7 @@ pub fn generate(seed: u64, nodes: u16, duration_ms: u64, profile: &Profile) -> S
     generate_for(seed, &Subject::new(nodes), duration_ms, profile)
 }
 
-/// The same for a cluster with known groups, triggers and election timeout.
+/// Like [`generate`], for a cluster with known groups, triggers and election timeout.
 ///
 /// With several groups, process, clock and disk faults first draw a group, each with the same probability, so that a
 /// small group is tested too. In a group of more than 5 nodes they target at most 3 nodes, or all. Half of the
@@ -31,16 +31,22 @@ pub fn generate(seed: u64, nodes: u16, duration_ms: u64, profile: &Profile) -> S
 /// affect only the first group, because they depend on a majority.
 pub fn generate_for(seed: u64, subject: &Subject, duration_ms: u64, profile: &Profile) -> Schedule {
     let groups = subject.members();
-    let first = groups.first().map_or(&[][..], Vec::as_slice);
+    let first_group = groups.first().map_or(&[][..], Vec::as_slice);
     let mut faults = Episodes::new(seed, subject, duration_ms, profile).generate();
-    if let Some(timeout) = subject.election_timeout.filter(|_| subject.has_leader()) {
+
+    // Late messages and presets are timed by elections. Each has its own stream of random numbers, which the
+    // episodes do not use.
+    if subject.has_leader()
+        && let Some(timeout) = subject.election_timeout
+    {
         if profile.is_swept {
             late::await_receivers(&mut faults, subject, duration_ms, &mut Rng::new(seed, LATE_STREAM));
         }
         for (stream, preset) in (2..).zip(&profile.presets) {
-            faults.extend(preset.faults(first, duration_ms, timeout, &mut Rng::new(seed, stream)));
+            faults.extend(preset.faults(first_group, duration_ms, timeout, &mut Rng::new(seed, stream)));
         }
     }
+
     let nodes = groups.iter().map(Vec::len).sum::<usize>();
     Schedule::new(u16::try_from(nodes).unwrap_or(u16::MAX), Some(seed), faults)
 }

@@ -53,9 +53,9 @@ impl Definition for Delay {
     }
 
     fn label(&self, _: Option<&Injection>) -> String {
-        let least = self.delay_ms;
-        let most = self.delay_ms.saturating_add(self.jitter_ms);
-        let span = if least == most { least.to_string() } else { format!("{least}–{most}") };
+        let min_ms = self.delay_ms;
+        let max_ms = self.delay_ms.saturating_add(self.jitter_ms);
+        let span = if min_ms == max_ms { min_ms.to_string() } else { format!("{min_ms}–{max_ms}") };
         format!("delay {span} ms {}", links_label(&self.links))
     }
 

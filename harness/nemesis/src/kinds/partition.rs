@@ -102,7 +102,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
         let links = shape.cut(&within, &mut draw.rng);
         let mode = if draw.rng.one_in(5) { CutMode::Reject } else { CutMode::Drop };
         let is_free = |node: &NodeId| links.iter().all(|link| link.from != *node);
-        let hub = within.iter().copied().find(is_free).filter(|_| shape == PartitionShape::Star);
+        let hub = if shape == PartitionShape::Star { within.iter().copied().find(is_free) } else { None };
         Partition { shape, links, mode, hub }.into()
     },
 };

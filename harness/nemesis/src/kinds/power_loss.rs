@@ -77,8 +77,8 @@ pub(crate) const INFO: KindInfo = KindInfo {
             "blocks" => (Selection::All, Unsynced::Blocks),
             "directories" => (Selection::All, Unsynced::Everything),
             _ => {
-                let usual = [Unsynced::Suffix, Unsynced::Torn];
-                (Selection::named(variant), usual.get(draw.rng.index(6)).copied().unwrap_or_default())
+                let common_losses = [Unsynced::Suffix, Unsynced::Torn];
+                (Selection::named(variant), common_losses.get(draw.rng.index(6)).copied().unwrap_or_default())
             }
         };
         // A write is lost only if all its copies are, in whichever group of nodes they are.

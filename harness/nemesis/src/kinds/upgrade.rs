@@ -59,12 +59,12 @@ pub(crate) const INFO: KindInfo = KindInfo {
             "up" | "down" if draw.upgraded.len() < draw.nodes.len() => Some(Version::New),
             _ => None,
         };
-        Upgrade { targets: Targets::Nodes(draw_nodes(to, draw)), to }.into()
+        Upgrade { targets: Targets::Nodes(sample_nodes(to, draw)), to }.into()
     },
 };
 
 /// Draws some of the nodes that do not have this version yet, or all nodes for a restart.
-fn draw_nodes(to: Option<Version>, draw: &mut Draw) -> Vec<NodeId> {
+fn sample_nodes(to: Option<Version>, draw: &mut Draw) -> Vec<NodeId> {
     let mut nodes = draw.rng.shuffled(&draw.nodes);
     let Some(to) = to else { return nodes };
     nodes.retain(|node| draw.upgraded.contains(node) == (to == Version::Old));

@@ -23,6 +23,7 @@ use crate::{ClusterView, Fault, FaultRecord, Injection, Link, Outcome, Schedule,
 pub struct Nemesis {
     /// The planned faults, and then those that were added.
     faults: Vec<Progress>,
+    /// The number of faults in the original schedule.
     planned: usize,
     /// The faults that wait for [`Input::Fired`].
     listening: BTreeSet<Handle>,
@@ -37,7 +38,7 @@ pub struct Nemesis {
 pub struct Polling {
     /// The time between two requests for a cluster view, in nanoseconds. It must not be 0.
     pub interval_ns: u64,
-    /// The triggers that it looks for in the status. The driver reports all others with [`Input::Fired`].
+    /// The triggers that the nemesis looks for in the status. The driver reports all others with [`Input::Fired`].
     pub triggers: Vec<Trigger>,
 }
 
@@ -139,12 +140,16 @@ impl Nemesis {
             let earlier = added.partition_point(|added| added.timed.at_ms < fault.timed.at_ms);
             fault.timed.id = (handle.0 + earlier) as u64;
         }
+
         let fault = &mut self.faults[handle.0];
         let step = fault.step(now_ns, input, self.nodes, &self.polling);
-        match fault.listens_for(&self.polling).is_some() {
-            true => self.listening.insert(handle),
-            false => self.listening.remove(&handle),
-        };
+
+        // Keep the set of listeners up to date, so that a trigger does not need a search through all faults.
+        if fault.listens_for(&self.polling).is_some() {
+            self.listening.insert(handle);
+        } else {
+            self.listening.remove(&handle);
+        }
         step
     }
 
@@ -165,7 +170,7 @@ impl Nemesis {
         self.listening.iter().copied().filter(waits).collect()
     }
 
-    /// The fault with the name of the trigger, if it waits for [`Input::Fired`].
+    /// Returns a fault and the name of its trigger, if the fault waits for [`Input::Fired`].
     pub fn listener(&self, handle: Handle) -> Option<(&TimedFault, &str)> {
         let fault = self.faults.get(handle.0)?;
         Some((&fault.timed, fault.listens_for(&self.polling)?))
@@ -178,9 +183,11 @@ impl Nemesis {
 
     /// Adds a fault that begins at `at_ms`, the present time, and lasts until `end_ms`.
     pub fn add(&mut self, at_ms: u64, end_ms: u64, fault: Fault) -> Handle {
+        // Faults are numbered in order of time, so the new fault comes before the planned faults that begin later.
         let later = self.faults[..self.planned].iter().filter(|planned| planned.timed.at_ms > at_ms).count();
         let timed = TimedFault::new(at_ms, end_ms.saturating_sub(at_ms).max(1), fault);
-        self.faults.push(Progress::due(TimedFault { id: (self.faults.len() - later) as u64, ..timed }));
+        let id = (self.faults.len() - later) as u64;
+        self.faults.push(Progress::due(TimedFault { id, ..timed }));
         Handle(self.faults.len() - 1)
     }
 

@@ -24,9 +24,10 @@ enum State {
     Ahead,
     /// The fault was added at its time, so it does not wait.
     Due,
-    /// The fault waits for a role, or a trigger in the status. `first` is the leader in the first view, once there was a view.
+    /// The fault waits for a role, or a trigger in the status. `first_leader` is the leader in the first view, once
+    /// there was a view.
     Polling {
-        first: Option<Option<Leader>>,
+        first_leader: Option<Option<Leader>>,
     },
     /// The fault waits until the driver reports its trigger.
     Listening,
@@ -34,13 +35,13 @@ enum State {
     Delayed(Injection),
     /// An injector is beginning the fault.
     Beginning(InForce),
-    /// The fault waits for the trigger that ends it. `last` is the latest leader that a view has shown, once
+    /// The fault waits for the trigger that ends it. `last_leader` is the latest leader that a view has shown, once
     /// there was a view.
     Awaiting {
-        it: InForce,
-        last: Option<Option<Leader>>,
+        in_force: InForce,
+        last_leader: Option<Option<Leader>>,
     },
-    /// That trigger has fired, and the fault waits for its delay.
+    /// The trigger that ends the fault has fired, and the fault waits for its delay.
     Released(InForce),
     /// The fault waits for its end, or for that of its next part.
     Active(InForce),
@@ -51,6 +52,7 @@ enum State {
     Over,
 }
 
+/// A fault that has begun and is not healed yet.
 #[derive(Debug)]
 struct InForce {
     label: String,
@@ -82,7 +84,8 @@ impl Progress {
         match &self.state {
             State::Listening => self.timed.trigger.as_deref(),
             State::Awaiting { .. } => {
-                Some(self.timed.until.as_ref()?.trigger.as_str()).filter(|name| polling.is_reported(name))
+                let name = self.timed.until.as_ref()?.trigger.as_str();
+                polling.is_reported(name).then_some(name)
             }
             _ => None,
         }
@@ -90,17 +93,18 @@ impl Progress {
 
     pub(super) fn in_force(&self) -> Option<(&str, &Injection)> {
         match &self.state {
-            State::Beginning(it)
-            | State::Awaiting { it, .. }
-            | State::Released(it)
-            | State::Active(it)
-            | State::EndingPart(it)
-            | State::Ending(it) => Some((&it.label, &it.left)),
+            State::Beginning(in_force)
+            | State::Awaiting { in_force, .. }
+            | State::Released(in_force)
+            | State::Active(in_force)
+            | State::EndingPart(in_force)
+            | State::Ending(in_force) => Some((&in_force.label, &in_force.left)),
             _ => None,
         }
     }
 
     pub(super) fn step(&mut self, now_ns: u64, input: Input, nodes: u16, polling: &Polling) -> Step {
+        // The transition takes the state by value. `Over` is only a placeholder.
         let state = std::mem::replace(&mut self.state, State::Over);
         if let (State::Polling { .. }, Input::View(view)) = (&state, &input) {
             self.leader_before = Some(view.leader());
@@ -124,67 +128,87 @@ struct Moment<'a> {
 impl Moment<'_> {
     fn step(&self, state: State, input: Input) -> Transition {
         match (state, input) {
+            // The fault waits for its time.
             (State::Ahead, Input::Start) => wait(State::Ahead, nanos(self.timed.at_ms)),
             (State::Ahead, Input::Alarm(Alarm::Due)) | (State::Due, Input::Start) => self.come_due(),
+
+            // It waits for its trigger and its role, and then for its delay.
             (State::Polling { .. }, Input::Alarm(Alarm::Due)) if self.now_ns >= self.end_ns() => self.skip(),
             (state @ State::Polling { .. }, Input::Alarm(Alarm::Due)) => (state, None, Next::Observe),
-            (State::Polling { first }, Input::View(view)) => {
-                self.observe(first.unwrap_or(view.leader()), &view)
+            (State::Polling { first_leader }, Input::View(view)) => {
+                self.observe(first_leader.unwrap_or(view.leader()), &view)
             }
             (State::Listening, Input::Fired { node, receiver, view }) => self.fire(node, receiver, &view),
             (State::Listening, Input::Alarm(Alarm::GiveUp)) => self.skip(),
             (State::Delayed(injection), Input::Alarm(Alarm::Due)) => self.begin(injection),
-            (State::Beginning(it), Input::Done(outcome)) => {
-                let record = Some(self.record(FaultPhase::Started, &it.label, outcome));
+
+            // The injection has begun. It ends at a trigger or at its time.
+            (State::Beginning(in_force), Input::Done(outcome)) => {
+                let record = Some(self.record(FaultPhase::Started, &in_force.label, outcome));
                 match &self.timed.until {
-                    Some(until) => self.await_trigger(record, it, until),
-                    None => self.wait_for_end(record, it),
+                    Some(until) => self.await_trigger(record, in_force, until),
+                    None => self.wait_for_end(record, in_force),
                 }
             }
-            (State::Awaiting { it, .. }, Input::Stop) => self.end_awaited(it, false),
-            (State::Awaiting { it, .. }, Input::Alarm(_)) if self.now_ns >= self.end_ns() => {
-                self.end_awaited(it, false)
+
+            // It waits for the trigger that ends it, but not beyond its own end.
+            (State::Awaiting { in_force, .. }, Input::Stop) => self.end_awaited(in_force, false),
+            (State::Awaiting { in_force, .. }, Input::Alarm(_)) if self.now_ns >= self.end_ns() => {
+                self.end_awaited(in_force, false)
             }
             (state @ State::Awaiting { .. }, Input::Alarm(Alarm::Due)) => (state, None, Next::Observe),
-            (State::Awaiting { it, last }, Input::View(view)) => {
-                self.look_for_end(it, last.unwrap_or(view.leader()), &view)
+            (State::Awaiting { in_force, last_leader }, Input::View(view)) => {
+                self.look_for_end(in_force, last_leader.unwrap_or(view.leader()), &view)
             }
-            (State::Awaiting { it, .. }, Input::Fired { node, .. }) if self.ends_at(node) => self.release(it),
-            (State::Released(it), Input::Alarm(_) | Input::Stop) => self.end_awaited(it, true),
-            (State::Active(it), Input::Alarm(Alarm::Due)) => self.end_part(it),
-            (State::Active(it), Input::Stop) => self.end(it),
-            (State::EndingPart(mut it), Input::Done(outcome)) => {
-                it.ended.push(outcome);
-                self.wait_for_end(None, it)
+            (State::Awaiting { in_force, .. }, Input::Fired { node, .. }) if self.ends_at(node) => {
+                self.release(in_force)
             }
-            (State::Ending(it), Input::Done(outcome)) => self.finish(it, outcome),
+            (State::Released(in_force), Input::Alarm(_) | Input::Stop) => self.end_awaited(in_force, true),
+
+            // It ends, in one step or for one node after the other.
+            (State::Active(in_force), Input::Alarm(Alarm::Due)) => self.end_part(in_force),
+            (State::Active(in_force), Input::Stop) => self.end(in_force),
+            (State::EndingPart(mut in_force), Input::Done(outcome)) => {
+                in_force.ended.push(outcome);
+                self.wait_for_end(None, in_force)
+            }
+            (State::Ending(in_force), Input::Done(outcome)) => self.finish(in_force, outcome),
+
+            // A fault that is stopped before it has begun leaves no record.
             (
                 State::Ahead | State::Due | State::Polling { .. } | State::Listening | State::Delayed(_),
                 Input::Stop,
             ) => (State::Over, None, Next::Idle),
+
+            // The fault does not wait for this input.
             (state, _) => (state, None, Next::Idle),
         }
     }
 
     /// Handles a fault whose time has come. If it waits for nothing else, it begins even if the driver is late.
     fn come_due(&self) -> Transition {
+        // The driver reports this trigger, so there is nothing to poll for.
         if self.timed.trigger.as_deref().is_some_and(|name| self.polling.is_reported(name)) {
             return (State::Listening, None, Next::Wait(self.end_ns(), Alarm::GiveUp));
         }
+
+        // To recognize a new leader later, the fault must know the present one.
         let needs_view =
             self.timed.trigger.is_some() || self.timed.triggers().any(|name| name == TimedFault::NEW_LEADER);
-        match self.resolve(Roles::default()).filter(|_| !needs_view) {
-            Some(injection) => self.begin(injection),
-            None => (State::Polling { first: None }, None, Next::Observe),
+        // A fault that names its nodes needs no roles, so it can be resolved without a view.
+        if !needs_view && let Some(injection) = self.resolve(Roles::default()) {
+            return self.begin(injection);
         }
+        (State::Polling { first_leader: None }, None, Next::Observe)
     }
 
-    /// Looks for the trigger and the role in a view. `first` is the leader when the fault began to wait.
-    fn observe(&self, first: Option<Leader>, view: &ClusterView) -> Transition {
+    /// Looks for the trigger and the role in a view. `first_leader` is the leader when the fault began to wait.
+    fn observe(&self, first_leader: Option<Leader>, view: &ClusterView) -> Transition {
+        // The roles are `None` as long as the trigger has not fired.
         let roles = match self.timed.trigger.as_deref() {
             None => Some(view.roles()),
             Some(TimedFault::NEW_LEADER) => {
-                let elected = view.leader().filter(|leader| is_new_leader(first, *leader));
+                let elected = view.leader().filter(|leader| is_new_leader(first_leader, *leader));
                 elected.map(|(node, _)| Roles { trigger: Some(node), ..view.roles() })
             }
             Some(name) => {
@@ -192,24 +216,28 @@ impl Moment<'_> {
                 node.map(|node| Roles { trigger: Some(node), ..view.roles() })
             }
         };
+
+        // Poll again if the trigger has not fired, or if no node has the role that the fault targets.
         match roles.and_then(|roles| self.resolve(roles)) {
             Some(injection) => self.delay(injection),
             None => wait(
-                State::Polling { first: Some(first) },
+                State::Polling { first_leader: Some(first_leader) },
                 self.now_ns.saturating_add(self.polling.interval_ns),
             ),
         }
     }
 
+    /// Handles a trigger that the driver has reported. A message that does not concern the injection is ignored.
     fn fire(&self, node: NodeId, receiver: Option<NodeId>, view: &ClusterView) -> Transition {
-        let is_meant =
+        let is_concerned =
             |injection: &Injection| receiver.is_none_or(|to| concerns(Link { from: node, to }, injection));
-        match self.resolve(Roles { trigger: Some(node), ..view.roles() }).filter(is_meant) {
+        match self.resolve(Roles { trigger: Some(node), ..view.roles() }).filter(is_concerned) {
             Some(injection) => self.delay(injection),
             None => (State::Listening, None, Next::Idle),
         }
     }
 
+    /// Begins the injection after the delay of the trigger. Skips the fault if the delay would last until its end.
     fn delay(&self, injection: Injection) -> Transition {
         let begin_ns = self.now_ns.saturating_add(nanos(self.timed.trigger_delay_ms));
         match self.timed.trigger_delay_ms {
@@ -223,78 +251,88 @@ impl Moment<'_> {
         let label = self.timed.label(Some(&injection));
         let resolved = serde_json::to_value(&injection).unwrap_or_default();
         let record = FaultRecord { resolved, ..self.first_record(FaultPhase::Start, &label) };
-        let it = InForce { label, left: injection.clone(), ended: Vec::new() };
-        (State::Beginning(it), Some(record), Next::Begin(self.timed.id, injection))
+        let in_force = InForce { label, left: injection.clone(), ended: Vec::new() };
+        (State::Beginning(in_force), Some(record), Next::Begin(self.timed.id, injection))
     }
 
     /// Begins to wait for the trigger that ends the fault.
-    fn await_trigger(&self, record: Option<FaultRecord>, it: InForce, until: &Until) -> Transition {
+    fn await_trigger(&self, record: Option<FaultRecord>, in_force: InForce, until: &Until) -> Transition {
         let next = match self.polling.is_reported(&until.trigger) {
             true => Next::Wait(self.end_ns(), Alarm::GiveUp),
             false => Next::Observe,
         };
-        (State::Awaiting { it, last: self.leader_before }, record, next)
+        (State::Awaiting { in_force, last_leader: self.leader_before }, record, next)
     }
 
-    /// Looks for that trigger in a view. `last` is the latest leader before it.
-    fn look_for_end(&self, it: InForce, last: Option<Leader>, view: &ClusterView) -> Transition {
-        let elected = view.leader().filter(|leader| is_new_leader(last, *leader));
+    /// Looks in a view for the trigger that ends the fault. `last_leader` is the latest leader that earlier views have shown.
+    fn look_for_end(&self, in_force: InForce, last_leader: Option<Leader>, view: &ClusterView) -> Transition {
+        let elected = view.leader().filter(|leader| is_new_leader(last_leader, *leader));
         let name = self.timed.until.as_ref().map(|until| until.trigger.as_str());
         let has_fired = match name.and_then(|name| self.polling.trigger(name)) {
             Some(trigger) => view.at(trigger).any(|node| self.ends_at(node)),
             None => elected.is_some_and(|(node, _)| self.ends_at(node)),
         };
         if has_fired {
-            return self.release(it);
+            return self.release(in_force);
         }
         let again_ns = self.now_ns.saturating_add(self.polling.interval_ns).min(self.end_ns());
-        wait(State::Awaiting { it, last: Some(elected.or(last)) }, again_ns)
+        wait(State::Awaiting { in_force, last_leader: Some(elected.or(last_leader)) }, again_ns)
     }
 
+    /// True if the ending trigger counts when this node fires it.
     fn ends_at(&self, node: NodeId) -> bool {
         self.timed.until.as_ref().is_some_and(|until| until.accepts(node))
     }
 
-    fn release(&self, it: InForce) -> Transition {
+    /// Ends the fault after the delay of its ending trigger, which has just fired.
+    fn release(&self, in_force: InForce) -> Transition {
         match self.timed.until.as_ref().map_or(0, |until| until.delay_ms) {
-            0 => self.end_awaited(it, true),
-            delay_ms => {
-                wait(State::Released(it), self.now_ns.saturating_add(nanos(delay_ms)).min(self.end_ns()))
-            }
+            0 => self.end_awaited(in_force, true),
+            delay_ms => wait(
+                State::Released(in_force),
+                self.now_ns.saturating_add(nanos(delay_ms)).min(self.end_ns()),
+            ),
         }
     }
 
-    fn end_awaited(&self, it: InForce, has_fired: bool) -> Transition {
-        let (state, record, next) = self.end(it);
+    /// Ends a fault that has waited for a trigger, and records whether the trigger fired.
+    fn end_awaited(&self, in_force: InForce, has_fired: bool) -> Transition {
+        let (state, record, next) = self.end(in_force);
         let evidence = json!({ Until::FIRED: has_fired });
         (state, record.map(|record| FaultRecord { evidence, ..record }), next)
     }
 
     /// The parts of a fault end at even intervals, and the last one at its end.
-    fn wait_for_end(&self, record: Option<FaultRecord>, it: InForce) -> Transition {
-        let steps = u64::from(self.timed.fault.steps_to_end(&it.left));
+    fn wait_for_end(&self, record: Option<FaultRecord>, in_force: InForce) -> Transition {
+        let steps = u64::from(self.timed.fault.steps_to_end(&in_force.left));
         let until_ns = self.now_ns + self.end_ns().saturating_sub(self.now_ns) / steps;
-        (State::Active(it), record, Next::Wait(until_ns, Alarm::Due))
+        (State::Active(in_force), record, Next::Wait(until_ns, Alarm::Due))
     }
 
-    fn end_part(&self, mut it: InForce) -> Transition {
-        let has_parts = self.timed.fault.steps_to_end(&it.left) > 1;
-        match has_parts.then(|| it.left.split_first()).flatten() {
-            Some(part) => (State::EndingPart(it), None, Next::End(self.timed.id, part)),
-            None => self.end(it),
+    /// Ends the fault for its next node, or completely if only one step is left.
+    fn end_part(&self, mut in_force: InForce) -> Transition {
+        let has_parts = self.timed.fault.steps_to_end(&in_force.left) > 1;
+        if has_parts && let Some(part) = in_force.left.split_first() {
+            return (State::EndingPart(in_force), None, Next::End(self.timed.id, part));
         }
+        self.end(in_force)
     }
 
-    fn end(&self, it: InForce) -> Transition {
-        let record = self.record(FaultPhase::Heal, &it.label, Outcome::default());
-        let next = Next::End(self.timed.id, it.left.clone());
-        (State::Ending(it), Some(record), next)
+    fn end(&self, in_force: InForce) -> Transition {
+        let record = self.record(FaultPhase::Heal, &in_force.label, Outcome::default());
+        let next = Next::End(self.timed.id, in_force.left.clone());
+        (State::Ending(in_force), Some(record), next)
     }
 
-    fn finish(&self, it: InForce, last: Outcome) -> Transition {
-        let outcome =
-            if it.ended.is_empty() { last } else { Outcome::gather([it.ended, vec![last]].concat()) };
-        (State::Over, Some(self.record(FaultPhase::Healed, &it.label, outcome)), Next::Idle)
+    /// Writes the last record of the fault, with the outcomes of all of its parts.
+    fn finish(&self, mut in_force: InForce, last_outcome: Outcome) -> Transition {
+        let outcome = if in_force.ended.is_empty() {
+            last_outcome
+        } else {
+            in_force.ended.push(last_outcome);
+            Outcome::gather(in_force.ended)
+        };
+        (State::Over, Some(self.record(FaultPhase::Healed, &in_force.label, outcome)), Next::Idle)
     }
 
     /// Skips the fault. Its record says neither that it was effective nor that it failed.

@@ -222,17 +222,21 @@ impl Shrinker<'_> {
             if !self.is_readable() {
                 candidates.extend([extended(a, b), extended(b, a)]);
             }
-            if candidates.into_iter().flatten().any(|one| self.replace_both(first, second, one)) {
+            if candidates
+                .into_iter()
+                .flatten()
+                .any(|replacement| self.replace_both(first, second, replacement))
+            {
                 return true;
             }
         }
         false
     }
 
-    fn replace_both(&mut self, first: usize, second: usize, one: TimedFault) -> bool {
+    fn replace_both(&mut self, first: usize, second: usize, replacement: TimedFault) -> bool {
         let mut faults = self.best.schedule.faults.clone();
         faults.remove(second);
-        faults[first] = one;
+        faults[first] = replacement;
         let schedule = renumbered(&self.best.schedule, faults);
         self.take(SimSettings { schedule, ..self.best.clone() })
     }

@@ -149,19 +149,19 @@ impl Swarm {
             election_timeout,
             byzantine_nodes: plan.byzantine_nodes.unwrap_or(scope.byzantine_nodes(nodes)),
         };
-        let drawn = self.draw_faults(seed, &subject, profile, &scope);
+        let drawn = self.sample_faults(seed, &subject, profile, &scope);
         if needs_all_disks && !plan.beyond_assumptions { drawn.without_lasting() } else { drawn }
     }
 
     /// A few faults may all miss, for example on links without messages, and then the run is unknown. So if the seed has
     /// chosen the kinds and drew only a few faults that can miss, they are drawn again, with one that cannot, and more often.
-    fn draw_faults(&self, seed: u64, subject: &Subject, mut profile: Profile, scope: &Scope) -> Schedule {
+    fn sample_faults(&self, seed: u64, subject: &Subject, mut profile: Profile, scope: &Scope) -> Schedule {
         const MANY: usize = 8;
         const SURE: [FaultKind; 3] = [FaultKind::Kill, FaultKind::Pause, FaultKind::Partition];
-        let draw = |profile: &Profile| {
+        let sample = |profile: &Profile| {
             scope.fit(generate_for(seed, subject, span::in_ms(self.plan.time_limit()), profile))
         };
-        let schedule = draw(&profile);
+        let schedule = sample(&profile);
         let mut at_once = schedule.faults.iter().filter(|timed| timed.trigger.is_none());
         let is_enough =
             at_once.clone().count() >= MANY || at_once.any(|timed| SURE.contains(&timed.fault.kind()));
@@ -172,7 +172,7 @@ impl Swarm {
             profile.kinds.entry(sure).or_default();
         }
         profile.interval_ms = self.plan.fault_interval.map_or(SHORTEST_INTERVAL_MS, span::in_ms);
-        draw(&profile)
+        sample(&profile)
     }
 
     /// Adjusts the clients of each node and their time-out, because a run with only a few answers proves nothing. Slow
@@ -199,11 +199,16 @@ impl Swarm {
 
     /// Each kind of fault with a probability of 0.4, and at least one.
     fn kinds(&self, rng: &mut Rng) -> BTreeSet<FaultKind> {
-        let all: Vec<FaultKind> =
+        let candidates: Vec<FaultKind> =
             self.scope.claimed.iter().copied().filter(|kind| self.scope.sweeps(*kind)).collect();
-        let mut drawn: BTreeSet<FaultKind> = all.iter().copied().filter(|_| rng.chance(0.4)).collect();
-        if drawn.is_empty() && !all.is_empty() {
-            drawn.insert(*rng.pick(&all));
+        let mut drawn = BTreeSet::new();
+        for &kind in &candidates {
+            if rng.chance(0.4) {
+                drawn.insert(kind);
+            }
+        }
+        if drawn.is_empty() && !candidates.is_empty() {
+            drawn.insert(*rng.pick(&candidates));
         }
         drawn
     }

@@ -89,8 +89,8 @@ impl Swarm {
 
 /// The same environment without slow links and disks. The faults add delays, and the cluster catches up in their calms.
 fn fast(drawn: Environment) -> Environment {
-    let at_most = |drawn: Latency, most: Latency| match drawn.least_ns > most.least_ns {
-        true => Latency { least_ns: most.least_ns, spread_ns: most.spread_ns, ..drawn },
+    let at_most = |drawn: Latency, limit: Latency| match drawn.least_ns > limit.least_ns {
+        true => Latency { least_ns: limit.least_ns, spread_ns: limit.spread_ns, ..drawn },
         false => drawn,
     };
     let link = at_most(drawn.link, Latency::micros(100, 1_000));

@@ -30,9 +30,16 @@ impl Swarm {
         let mut options = self.plan.options.clone();
         let mut drawn = BTreeSet::new();
         for option in self.options.iter().filter(|option| !self.plan.options.contains_key(option.name)) {
-            let usual =
-                || option.draw.zip(drawing(seed, option.name)).map(|(draw, mut rng)| value(draw, &mut rng));
-            let Some(value) = extreme(seed, option).filter(|_| has_extremes).or_else(usual) else { continue };
+            let mut sampled = if has_extremes { extreme(seed, option) } else { None };
+            if sampled.is_none()
+                && let Some(draw) = option.draw
+                && let Some(mut rng) = setting_rng(seed, option.name)
+            {
+                sampled = Some(value(draw, &mut rng));
+            }
+            let Some(value) = sampled else { continue };
+
+            // Try the value, and take it back if it does not fit the given settings.
             options.insert(option.name.to_owned(), value);
             if self.fits(nodes, &options) {
                 drawn.insert(option.name.to_owned());
@@ -55,13 +62,15 @@ impl Swarm {
 
     /// The shape of the load. A given rate, or that of a profile, is kept at all times.
     pub(super) fn load_shape(&self, seed: u64, draws: &Draws) -> LoadShape {
-        let number = |name, least, most| Some(drawing(seed, name)?.log_between(least, most));
-        let bursts = drawing(seed, "bursts")
-            .filter(|_| self.plan.rate.is_none() && draws.keys.is_none())
-            .map(|mut rng| {
-                let every_ms = rng.log_between(500, 10_000);
-                Bursts { every_ms, for_ms: every_ms * rng.between(5, 50) / 100 }
-            });
+        let number = |name, min, max| Some(setting_rng(seed, name)?.log_between(min, max));
+        let mut bursts = None;
+        if self.plan.rate.is_none()
+            && draws.keys.is_none()
+            && let Some(mut rng) = setting_rng(seed, "bursts")
+        {
+            let every_ms = rng.log_between(500, 10_000);
+            bursts = Some(Bursts { every_ms, for_ms: every_ms * rng.between(5, 50) / 100 });
+        }
         LoadShape {
             keys: self.plan.keys.or(draws.keys).or_else(|| number("keys", 4, 48)),
             value_bytes: self.plan.value_size.or_else(|| number("value-bytes", 16, 512)),
@@ -73,7 +82,7 @@ impl Swarm {
 }
 
 /// The random numbers of a setting, if the seed draws it.
-fn drawing(seed: u64, name: &str) -> Option<Rng> {
+fn setting_rng(seed: u64, name: &str) -> Option<Rng> {
     if Rng::of_setting(seed, "usual").chance(USUAL) {
         return None;
     }
@@ -89,8 +98,8 @@ fn extreme(seed: u64, option: &OptionInfo) -> Option<String> {
 fn value(draw: Draw, rng: &mut Rng) -> String {
     match draw {
         Draw::OneOf(values) => (*rng.pick(values)).to_owned(),
-        Draw::Uniform(least, most) => rng.between(least, most).to_string(),
-        Draw::LogUniform(least, most) => rng.log_between(least, most).to_string(),
+        Draw::Uniform(min, max) => rng.between(min, max).to_string(),
+        Draw::LogUniform(min, max) => rng.log_between(min, max).to_string(),
     }
 }
 

@@ -91,7 +91,7 @@ impl World<'_> {
         self.external.last_number += 1;
         let number = self.external.last_number;
         let path = url.strip_prefix(API_URL).filter(|path| path.is_empty() || path.starts_with('/'));
-        let path = path.filter(|_| self.external.service.is_some());
+        let path = if self.external.service.is_some() { path } else { None };
         let latency_ns = self.external.rng.latency(self.settings.environment.client);
         let path = path.map(|path| if path.is_empty() { "/" } else { path }.to_owned());
         self.digest.add([9, self.now_ns, u64::from(id.number()), number]);

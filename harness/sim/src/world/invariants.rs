@@ -75,7 +75,8 @@ impl Cluster<dyn Process> for Nodes<'_> {
             State::Up(running) => {
                 (!(self.only_durable && node.disk.needs_sync())).then_some(&*running.process)
             }
-            State::Down | State::Booting => node.after_crash.as_deref().filter(|_| !node.disk.is_damaged()),
+            State::Down | State::Booting if node.disk.is_damaged() => None,
+            State::Down | State::Booting => node.after_crash.as_deref(),
         }
     }
 }

@@ -66,11 +66,11 @@ enum WorldEvent {
     SampleStatus,
 }
 
-/// The most events within one millisecond of virtual time. More than that is a livelock.
+/// The maximum number of events within one millisecond of virtual time. More events are a livelock.
 const MAX_EVENTS_PER_MS: u64 = 2_000_000;
 
-/// The most events of a test, a hundred times those of a usual one. A test that needs more ends early, and its verdict
-/// is unknown.
+/// The maximum number of events in a test, a hundred times as many as a typical test has. A test that needs more ends
+/// early, and its verdict is unknown.
 const MAX_EVENTS: u64 = 20_000_000;
 
 /// The events of a usual history fit into this capacity, so they are never moved. Memory that stays unused costs nothing.
@@ -114,8 +114,10 @@ pub(crate) struct World<'a> {
     /// The number of messages when all faults were healed.
     healed_at_messages: u64,
     events: u64,
-    /// The current millisecond of virtual time, and the number of events in it.
-    livelock_guard: (u64, u64),
+    /// The millisecond of virtual time in which the last event happened.
+    current_ms: u64,
+    /// The number of events in `current_ms`, to detect a livelock.
+    events_in_current_ms: u64,
     /// Why the run stopped early.
     stop_reason: Option<String>,
 }
@@ -129,17 +131,23 @@ impl<'a> World<'a> {
     ) -> Self {
         let seed = settings.seed;
         let environment = &settings.environment;
+
+        // Each purpose has its own stream of random numbers, so more draws for one purpose do not change the others.
         let rng = |purpose| Rng::new(seed, purpose);
         let mut processes = rng(Purpose::Process);
-        let all = NodeId::all(settings.nodes);
+        let node_ids = NodeId::all(settings.nodes);
         let topology = program.topology();
         let groups = (topology.groups)(settings.nodes, &settings.target.options);
+
+        // If the target calls an external service, each node gets its URL as an option.
         let external = External::new(&topology, settings);
         let api_url = external.has_service().then_some(external::API_URL);
-        let node = |id: &NodeId| {
-            SimNode::new(config(*id, &all, settings, api_url), &topology, settings, &mut processes)
-        };
-        let nodes = all.iter().map(node).collect();
+        let mut nodes = Vec::with_capacity(node_ids.len());
+        for &id in &node_ids {
+            let config = config(id, &node_ids, settings, api_url);
+            nodes.push(SimNode::new(config, &topology, settings, &mut processes));
+        }
+
         Self {
             program,
             topology,
@@ -171,18 +179,22 @@ impl<'a> World<'a> {
             sent: MessageCounts::default(),
             healed_at_messages: 0,
             events: 0,
-            livelock_guard: (0, 0),
+            current_ms: 0,
+            events_in_current_ms: 0,
             stop_reason: None,
         }
     }
 
-    /// Handles the next event. False if there is none up to `until_ns`.
+    /// Handles the next event. Returns false if there is none up to `until_ns`, or if the run has stopped early.
     fn advance(&mut self, until_ns: u64) -> bool {
         if self.stop_reason.is_some() || self.queue.next_at().is_none_or(|at_ns| at_ns > until_ns) {
             return false;
         }
         let Some((at_ns, event)) = self.queue.take() else { return false };
+        // Virtual time jumps to the event.
         self.now_ns = at_ns;
+
+        // If a limit is exceeded, this event is still handled, and the next call stops the run.
         self.events += 1;
         self.check_livelock();
         if self.is_out_of_events() {
@@ -223,13 +235,15 @@ impl<'a> World<'a> {
         }
     }
 
+    /// Stops the run if events keep coming while virtual time hardly advances.
     fn check_livelock(&mut self) {
         let millisecond = self.now_ns / 1_000_000;
-        if self.livelock_guard.0 != millisecond {
-            self.livelock_guard = (millisecond, 0);
+        if self.current_ms != millisecond {
+            self.current_ms = millisecond;
+            self.events_in_current_ms = 0;
         }
-        self.livelock_guard.1 += 1;
-        if self.livelock_guard.1 > MAX_EVENTS_PER_MS {
+        self.events_in_current_ms += 1;
+        if self.events_in_current_ms > MAX_EVENTS_PER_MS {
             self.stop_reason = Some(format!(
                 "livelock: more than {MAX_EVENTS_PER_MS} events in millisecond {millisecond} of virtual time"
             ));
@@ -280,6 +294,7 @@ impl<'a> World<'a> {
         self.queue.put(self.now_ns + 200_000_000, WorldEvent::SampleStatus);
     }
 
+    /// Appends an event to the history, and sets its index and its time.
     fn record(&mut self, mut event: Event) {
         event.index = self.history.len() as u64;
         event.time = self.load_ns();
@@ -298,14 +313,16 @@ impl<'a> World<'a> {
     fn deliver_request(&mut self, node: NodeId, ticket: Ticket, request: Result<Request, Refusal>) {
         if let Some(running) = self.node(node).running() {
             running.unanswered.insert(ticket);
-            running.inbox.push_back(match request {
+            let arrival = match request {
                 Ok(request) => Arrival::Input(Input::Request { ticket, request }),
                 Err(refusal) => Arrival::Unreadable(ticket, refusal),
-            });
+            };
+            running.inbox.push_back(arrival);
             self.run_batch(node);
         }
     }
 
+    /// Delivers a message, unless the process to which it was sent has ended since.
     fn receive_message(&mut self, to: NodeId, incarnation: u32, from: NodeId, number: u64, message: Payload) {
         if self.node(to).runs_incarnation(incarnation) {
             self.messages += 1;
@@ -327,12 +344,12 @@ impl<'a> World<'a> {
 }
 
 /// The configuration with which a node is started.
-fn config(id: NodeId, all: &[NodeId], settings: &SimSettings, api_url: Option<&str>) -> NodeConfig {
+fn config(id: NodeId, node_ids: &[NodeId], settings: &SimSettings, api_url: Option<&str>) -> NodeConfig {
     let mut options = settings.target.options.clone();
     if let Some(url) = api_url {
         options.entry(NodeConfig::API_URL.to_owned()).or_insert_with(|| url.to_owned());
     }
-    NodeConfig { id, nodes: all.to_vec(), options, bugs: settings.target.bugs.iter().cloned().collect() }
+    NodeConfig { id, nodes: node_ids.to_vec(), options, bugs: settings.target.bugs.iter().cloned().collect() }
 }
 
 /// A running checksum, similar to FNV-1a over 64-bit words. It detects that two runs differ; it is not cryptographic.

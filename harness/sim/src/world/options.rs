@@ -19,9 +19,9 @@ pub fn check_options<N: Node>(target: TargetSettings, nodes: u16) -> Result<(), 
 
 fn check_program_options(program: &dyn Program, target: TargetSettings, nodes: u16) -> Result<(), String> {
     let settings = SimSettings { target, ..SimSettings::under(Schedule::empty(nodes)) };
-    let all = NodeId::all(nodes);
-    all.iter().try_for_each(|id| {
-        let config = super::config(*id, &all, &settings, Some(API_URL));
+    let node_ids = NodeId::all(nodes);
+    node_ids.iter().try_for_each(|id| {
+        let config = super::config(*id, &node_ids, &settings, Some(API_URL));
         match guarded(|| program.start(&config, &Recovered::default(), &mut Env::new(0), &mut Effects::new()))
         {
             Ok(Err(StartError::Config(why))) => Err(why),

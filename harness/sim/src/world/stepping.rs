@@ -25,9 +25,13 @@ impl World<'_> {
         if node.is_paused() {
             return;
         }
+
+        // Effects of an earlier batch that have waited for a write or for the end of a pause come first.
         if !self.execute_unsent(id) {
             return;
         }
+
+        // Step the process, and collect the effects that need not wait for the disk.
         let node = &mut self.nodes[id.index()];
         let mut ready = std::mem::take(&mut self.pending);
         let outcome = node.work(self.program, now_ns, &mut ready, |timer| {
@@ -63,7 +67,8 @@ impl World<'_> {
         }
     }
 
-    /// Executes the effects that were left when the process was paused. False if the process does not run after that.
+    /// Executes the effects that have waited for a write, or were left when the process was paused. Returns false if a fault
+    /// kills or pauses the process meanwhile.
     fn execute_unsent(&mut self, id: NodeId) -> bool {
         let Some(running) = self.nodes[id.index()].running() else { return true };
         if running.unsent.is_empty() {
@@ -71,8 +76,8 @@ impl World<'_> {
         }
         let mut unsent = std::mem::take(&mut running.unsent);
         let is_running = self.execute(id, &mut unsent);
-        if let Some(running) = self.nodes[id.index()].running().filter(|_| is_running) {
-            // It is empty now. Keep the allocation.
+        if is_running && let Some(running) = self.nodes[id.index()].running() {
+            // The list is empty now. Put it back to reuse its allocation.
             running.unsent = unsent;
         }
         is_running
@@ -86,10 +91,15 @@ impl World<'_> {
         let needs_sync = node.disk.needs_sync();
         let slow_ns = node.slow_ns.values().fold(0_u64, |sum, ns| sum.saturating_add(*ns));
         let is_full = !node.full_by.is_empty();
-        let Some(running) = node.running().filter(|running| needs_sync && !running.writing) else { return };
+        let Some(running) = node.running() else { return };
+        if !needs_sync || running.writing {
+            return;
+        }
         if is_full {
             return self.fail_full_disk(id);
         }
+
+        // The write takes the normal latency of the disk, plus the delays of all faults that slow it down.
         running.writing = true;
         node.slowed_writes += u64::from(slow_ns > 0);
         let takes_ns = self.disks.latency(sync_ns).saturating_add(slow_ns);
@@ -119,10 +129,16 @@ impl World<'_> {
         let node = &mut self.nodes[id.index()];
         let incarnation = node.incarnation;
         let clock = node.clock;
+        let Some(running) = node.running() else { return };
         // No timer fires during a write. They are checked when it is durable.
-        let Some(running) = node.running().filter(|running| !running.writing) else { return };
-        let Some((next, _)) = running.process.next_timer() else { return };
-        let at_ns = clock.when(next).max(now_ns);
+        if running.writing {
+            return;
+        }
+
+        // The deadline is a time of the node's own clock, so it is converted to virtual time.
+        let Some((deadline, _)) = running.process.next_timer() else { return };
+        let at_ns = clock.when(deadline).max(now_ns);
+        // A new event is needed only if the scheduled wake-up comes too late, or has passed already.
         if at_ns < running.wake_ns || running.wake_ns < now_ns {
             running.wake_ns = at_ns;
             self.queue.put(at_ns, WorldEvent::Wake { node: id, incarnation });
@@ -174,6 +190,8 @@ impl World<'_> {
                 // These were applied when the node returned them.
                 Effect::Persist(_) | Effect::WriteBehind(_) | Effect::Snapshot { .. } => {}
             }
+
+            // The effect may have fired the trigger of a fault that kills or pauses this node.
             if !may_strike {
                 continue;
             }
@@ -181,8 +199,9 @@ impl World<'_> {
             if !node.runs_incarnation(incarnation) {
                 return false;
             }
-            let is_paused = node.is_paused();
-            if let Some(running) = node.running().filter(|_| is_paused) {
+            if node.is_paused()
+                && let Some(running) = node.running()
+            {
                 running.unsent = pending.collect();
                 return false;
             }
@@ -210,6 +229,7 @@ impl World<'_> {
             Purpose::Election => self.sent.election += 1,
             Purpose::Maintenance => self.sent.maintenance += 1,
         }
+
         let number = self.clients.next_number();
         self.tracer.note(self.now_ns, || Happened::Sent {
             node: from,
@@ -221,6 +241,7 @@ impl World<'_> {
             // The peer is down.
             return self.tracer.note(self.now_ns, || Happened::Lost { node: from, to, message: number });
         }
+
         let link = Link { from, to };
         self.put_on_link(link, number, message);
         if self.injectors.may_strike_in_step() {
@@ -246,7 +267,9 @@ impl World<'_> {
         }
     }
 
+    /// Queues the events for what the network has decided to do with a message.
     fn schedule_delivery(&mut self, link: Link, number: u64, delivery: Delivery<Payload>) {
+        // The message is for the present process of the receiver. It is lost if that process ends before it arrives.
         let incarnation = self.nodes[link.to.index()].incarnation;
         let Link { from, to } = link;
         match delivery {
@@ -269,7 +292,7 @@ impl World<'_> {
 }
 
 impl SimNode {
-    /// Handles all waiting inputs and due timers. The error is a panic.
+    /// Handles all waiting inputs and due timers. Returns an error if the process panics.
     fn work(
         &mut self,
         program: &dyn Program,
@@ -280,9 +303,11 @@ impl SimNode {
         let now = self.clock.read(now_ns);
         let disk = &mut self.disk;
         let Some(running) = self.state.running() else { return Ok(()) };
+        // During a write, inputs stay in the inbox and timers wait.
         if running.writing {
             return Ok(());
         }
+
         running.env.set_now(now);
         while let Some(arrival) = running.inbox.pop_front() {
             match arrival {
@@ -297,7 +322,10 @@ impl SimNode {
         }
         // The loop is bounded, because a timer may be set again with no delay.
         for _ in 0..running.process.timers() {
-            let Some((_, timer)) = running.process.next_timer().filter(|(at, _)| *at <= now) else { break };
+            let Some((deadline, timer)) = running.process.next_timer() else { break };
+            if deadline > now {
+                break;
+            }
             on_timer(timer);
             running.step(program, Input::Timer, self.byzantine.as_mut(), disk, ready)?;
         }
@@ -316,6 +344,7 @@ fn outgoing<'a>(
 }
 
 impl Running {
+    /// Passes one input to the process, and applies the effects. A Byzantine node corrupts its effects first.
     fn step(
         &mut self,
         program: &dyn Program,

@@ -25,8 +25,10 @@ impl Elections {
 
     /// Adds the next sample, in order of time.
     pub fn add(&mut self, sample: &StatusSample) {
-        let term = sample.status.as_ref().and_then(|status| status.term);
-        let Some(term) = term.filter(|_| sample.time <= self.end_ns) else { return };
+        if sample.time > self.end_ns {
+            return;
+        }
+        let Some(term) = sample.status.as_ref().and_then(|status| status.term) else { return };
         self.at_last = self.at_last.max(term);
         if self.first_left > 0 {
             self.first_left -= 1;

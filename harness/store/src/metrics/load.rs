@@ -46,19 +46,19 @@ impl Load {
     }
 
     /// Adds the next operation of a client, in order of invocation, if it belongs to the load.
-    pub fn add(&mut self, one: &Operation) {
-        if self.end_ns.is_some_and(|end_ns| one.invoked_ns > end_ns) {
+    pub fn add(&mut self, operation: &Operation) {
+        if self.end_ns.is_some_and(|end_ns| operation.invoked_ns > end_ns) {
             return;
         }
-        let last_ns = one.completed_ns.unwrap_or(one.invoked_ns);
+        let last_ns = operation.completed_ns.unwrap_or(operation.invoked_ns);
         self.last_ns = self.last_ns.max(last_ns);
-        self.answered += u64::from(one.is_answered());
-        self.gaps.add(one);
-        match one.outcome {
+        self.answered += u64::from(operation.is_answered());
+        self.gaps.add(operation);
+        match operation.outcome {
             Outcome::Ok => {
                 self.ok += 1;
-                self.from_invocation.add(last_ns.saturating_sub(one.invoked_ns));
-                if let Some(at_ns) = one.intended_ns {
+                self.from_invocation.add(last_ns.saturating_sub(operation.invoked_ns));
+                if let Some(at_ns) = operation.intended_ns {
                     self.from_intended.add(last_ns.saturating_sub(at_ns));
                 }
             }

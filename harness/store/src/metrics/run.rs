@@ -96,10 +96,10 @@ pub fn metrics(run: &RunRecord<'_>) -> Metrics {
     // These are of the whole run: the last faults are healed after the load, and the final phase shows the recovery.
     let mut answers = Answers::after(&faults);
     let mut all_ok = 0_u64;
-    run.history.each_of_clients(&mut |one| {
-        load.add(one);
-        answers.add(one);
-        all_ok += u64::from(one.outcome == Outcome::Ok);
+    run.history.each_of_clients(&mut |operation| {
+        load.add(operation);
+        answers.add(operation);
+        all_ok += u64::from(operation.outcome == Outcome::Ok);
     });
     let mut elections = Elections::new(run.info);
     for sample in run.status {

@@ -143,8 +143,7 @@ pub fn paired_difference(pairs: &[(f64, f64)], seed: u64) -> Difference {
     let excludes_0 = interval.is_some_and(|interval| !interval.contains(0.0));
     let why_not = (pairs.len() < MIN_PAIRS).then(|| {
         let found = pairs.len();
-        let least = MIN_PAIRS;
-        format!("{found} pairs are too few for a significant difference; expected at least {least}")
+        format!("{found} pairs are too few for a significant difference; expected at least {MIN_PAIRS}")
     });
     Difference {
         pairs: pairs.len(),

@@ -45,7 +45,7 @@ impl TestPlan {
             let (name, address) = host.split_once('=').unwrap_or((host, "0.0.0.0"));
             let is_word = !name.is_empty()
                 && !name.starts_with('-')
-                && !name.contains(|it: char| it <= ' ' || it == ',');
+                && !name.contains(|letter: char| letter <= ' ' || letter == ',');
             if !is_word || address.parse::<std::net::Ipv4Addr>().is_err() {
                 return Err(format!("expected a host such as db1, user@db1 or db1=10.0.0.1, found {host:?}"));
             }

@@ -25,29 +25,33 @@ pub fn read_assertions(
     nodes: u16,
     now_ns: u64,
 ) -> Result<(Assertions, Vec<Finding>), RecordError> {
-    let mut all = Assertions::default();
+    let mut assertions = Assertions::default();
     let mut findings = Vec::new();
     for node in NodeId::all(nodes) {
         let path = directory.node(node);
         let asserted = read_directory(&path).map_err(RecordError::at(&path))?;
-        for AssertionLine { antithesis_assert: one, time } in asserted {
+        for AssertionLine { antithesis_assert: report, time } in asserted {
             let ago = time.map(|time| time.elapsed().unwrap_or_default());
             let when = ago.map(|ago| wording::at(now_ns.saturating_sub(ago.as_nanos() as u64)));
             let located =
                 |text: &str| Message::from(text).with([wording::node(&node.to_string())]).with(when);
-            if let Some((facts, rule)) = one.violation() {
-                let finding = Finding::violation(&one.message, "broken", located(facts));
+            if let Some((facts, rule)) = report.violation() {
+                let finding = Finding::violation(&report.message, "broken", located(facts));
                 findings.push(Finding { rule: rule.map(str::to_owned), ..finding });
                 continue;
             }
-            all.add(&one.message, one.assertion());
-            if one.assertion().is_violated() {
-                findings.push(Finding::violation(ASSERTIONS, &one.message, located(&one.describe(node))));
+            assertions.add(&report.message, report.assertion());
+            if report.assertion().is_violated() {
+                findings.push(Finding::violation(
+                    ASSERTIONS,
+                    &report.message,
+                    located(&report.describe(node)),
+                ));
             }
         }
     }
     findings.sort_by_key(|finding| finding.time_ns().unwrap_or(u64::MAX));
-    Ok((all, findings))
+    Ok((assertions, findings))
 }
 
 fn read_directory(directory: &ConfinedPath) -> io::Result<Vec<AssertionLine>> {

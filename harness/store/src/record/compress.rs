@@ -71,11 +71,11 @@ fn compress(path: &ConfinedPath) -> io::Result<(u64, u64)> {
 
 /// Whether a plain and a compressed file have the same content.
 fn same(plain: &ConfinedPath, packed: &ConfinedPath) -> io::Result<bool> {
-    let mut one = io::BufReader::new(plain.open()?);
-    let mut other = decompress(packed.open()?)?;
+    let mut original = io::BufReader::new(plain.open()?);
+    let mut unpacked = decompress(packed.open()?)?;
     loop {
-        let left = one.fill_buf()?;
-        let right = other.fill_buf()?;
+        let left = original.fill_buf()?;
+        let right = unpacked.fill_buf()?;
         let length = left.len().min(right.len());
         if length == 0 {
             return Ok(left.is_empty() && right.is_empty());
@@ -83,8 +83,8 @@ fn same(plain: &ConfinedPath, packed: &ConfinedPath) -> io::Result<bool> {
         if left[..length] != right[..length] {
             return Ok(false);
         }
-        one.consume(length);
-        other.consume(length);
+        original.consume(length);
+        unpacked.consume(length);
     }
 }
 

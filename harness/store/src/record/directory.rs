@@ -193,7 +193,8 @@ pub fn inside(results: &Path, name: &str) -> Result<PathBuf, RecordError> {
     let is_named_inside = Path::new(name).components().all(|part| matches!(part, Component::Normal(_)));
     // The nearest directory that exists shows where links lead.
     let existing = path.ancestors().find_map(|path| fs::canonicalize(path).ok());
-    let is_inside = existing.zip(fs::canonicalize(results).ok()).is_none_or(|(it, all)| it.starts_with(all));
+    let is_inside =
+        existing.zip(fs::canonicalize(results).ok()).is_none_or(|(inner, outer)| inner.starts_with(outer));
     match is_named_inside && is_inside {
         true => Ok(path),
         false => Err(RecordError::Outside { results: results.to_owned(), name: name.to_owned() }),

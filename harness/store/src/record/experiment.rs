@@ -143,8 +143,8 @@ impl fmt::Display for Experiment {
                 }
             }
         }
-        let all = self.faults.iter().map(|fault| fault.without).chain([self.repeats]);
-        match all.map(|repeats| u64::from(repeats.undecided)).sum() {
+        let series = self.faults.iter().map(|fault| fault.without).chain([self.repeats]);
+        match series.map(|repeats| u64::from(repeats.undecided)).sum() {
             0 => f.write_str("."),
             more => {
                 write!(f, ". Not counted: {} with an unknown verdict or another finding.", many(more, "run"))

@@ -40,8 +40,8 @@ impl fmt::Display for Placed {
             PlacementKind::Containers => "is the service",
             PlacementKind::Running => "is already running at",
         };
-        let each = self.places.iter().zip(1..).map(|(place, number)| format!("n{number} {is} {place}"));
-        f.write_str(&Vec::from_iter(each).join(", "))
+        let phrases = self.places.iter().zip(1..).map(|(place, number)| format!("n{number} {is} {place}"));
+        f.write_str(&Vec::from_iter(phrases).join(", "))
     }
 }
 

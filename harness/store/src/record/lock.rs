@@ -38,11 +38,11 @@ impl DirectoryLock {
         };
         let inode = format!(":{} ", std::os::unix::fs::MetadataExt::ino(&lock));
         std::fs::read_to_string("/proc/locks")
-            .is_ok_and(|all| all.lines().any(|line| line.contains("WRITE") && line.contains(&inode)))
+            .is_ok_and(|locks| locks.lines().any(|line| line.contains("WRITE") && line.contains(&inode)))
     }
 
     /// Locks a run that has ended, or whose process was killed. Waits for others who do the same.
-    fn of_stored(directory: &Path) -> Result<Self, RecordError> {
+    fn lock_stored(directory: &Path) -> Result<Self, RecordError> {
         let run = LockFile::open(directory, "run.lock")?;
         run.file.try_lock_shared().map_err(|error| run.refused(error))?;
         let report = LockFile::open(directory, "report.lock")?;
@@ -68,7 +68,7 @@ impl RunDirectory {
     pub fn locked(&self) -> Result<Self, RecordError> {
         let lock = match &self.lock {
             Some(lock) => Arc::clone(lock),
-            None => Arc::new(DirectoryLock::of_stored(&self.root)?),
+            None => Arc::new(DirectoryLock::lock_stored(&self.root)?),
         };
         Ok(Self { root: self.root.clone(), lock: Some(lock) })
     }

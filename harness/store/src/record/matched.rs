@@ -55,7 +55,9 @@ impl MatchedAnswers {
         let forms = self.by_kind.entry(f.to_owned()).or_default();
         forms.with_value |= !result.is_null();
         forms.without_value |= result.is_null();
-        if let Some(key) = key.filter(|_| !result.is_null()) {
+        if !result.is_null()
+            && let Some(key) = key
+        {
             let first_ns = self.valued_ns.entry(key.clone()).or_insert(completed_ns);
             *first_ns = completed_ns.min(*first_ns);
         }

@@ -43,11 +43,11 @@ pub fn max_file_bytes() -> u64 {
 /// # Errors
 /// Fails if the file cannot be read, or has more than [`max_file_bytes`].
 pub fn read_bytes(path: &ConfinedPath) -> Result<Vec<u8>, RecordError> {
-    let most = max_file_bytes();
+    let max_bytes = max_file_bytes();
     let mut text = Vec::new();
-    let read = path.open().and_then(|file| file.take(most.saturating_add(1)).read_to_end(&mut text));
+    let read = path.open().and_then(|file| file.take(max_bytes.saturating_add(1)).read_to_end(&mut text));
     match read.map_err(RecordError::at(path))? {
-        length if length as u64 > most => Err(too_large(path)),
+        length if length as u64 > max_bytes => Err(too_large(path)),
         _ => Ok(text),
     }
 }

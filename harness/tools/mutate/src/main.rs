@@ -56,7 +56,7 @@ fn run(args: &Args) -> anyhow::Result<bool> {
             .equivalent
             .iter()
             .chain(&krate.plan.missed)
-            .filter(|reason| !krate.mutants().any(|(_, it)| reason.covers(it)))
+            .filter(|reason| !krate.mutants().any(|(_, mutant)| reason.covers(mutant)))
         {
             say(&format!("{}: no mutant of {} is meant by: {}", plan::FILE, unused.file, unused.because));
         }

@@ -75,7 +75,7 @@ pub(in crate::import) fn open_report(path: &Path) -> Result<Option<Box<dyn BufRe
     if paths.is_empty() {
         return Ok(None);
     }
-    paths.sort_by(|one, other| other.cmp(one));
+    paths.sort_by(|left, right| right.cmp(left));
     Ok(Some(Box::new(BufReader::new(Concatenation { paths, file: None }))))
 }
 

@@ -19,10 +19,12 @@ impl Answers {
     }
 
     /// Adds an operation of a client.
-    pub fn add(&mut self, one: &Operation) {
-        let passed = self.marks.partition_point(|(time, _)| *time <= one.invoked_ns);
-        if let Some((_, first)) = self.marks[..passed].last_mut().filter(|_| one.is_answered()) {
-            *first = first.iter().copied().chain(one.completed_ns).min();
+    pub fn add(&mut self, operation: &Operation) {
+        let passed = self.marks.partition_point(|(time, _)| *time <= operation.invoked_ns);
+        if operation.is_answered()
+            && let Some((_, first)) = self.marks[..passed].last_mut()
+        {
+            *first = first.iter().copied().chain(operation.completed_ns).min();
         }
     }
 

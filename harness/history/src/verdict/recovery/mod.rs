@@ -77,10 +77,10 @@ impl Recovery {
         let mut answers = Answers::after(&faults);
         let mut quiet = QuietTimes::new(&faults);
         let mut tried = Tried::after_last_heal(&faults);
-        source.each_of_clients(&mut |one| {
-            answers.add(one);
-            quiet.add(one);
-            tried.add(one);
+        source.each_of_clients(&mut |operation| {
+            answers.add(operation);
+            quiet.add(operation);
+            tried.add(operation);
         });
         let mut recoveries = recoveries(&faults, &answers);
         for recovery in &mut recoveries {
@@ -160,7 +160,7 @@ impl FaultRecovery {
         }
         self.first_ok_ns = Some(recovered_ns).filter(|ns| *ns <= next_ns && *ns < u64::MAX);
         self.recovery_ns = self.first_ok_ns.map(|ns| ns - clear_ns);
-        self.interrupted_by = next.filter(|_| self.first_ok_ns.is_none()).map(|next| next.fault);
+        self.interrupted_by = if self.first_ok_ns.is_none() { next.map(|next| next.fault) } else { None };
     }
 }
 
@@ -187,10 +187,10 @@ impl Tried {
         }
     }
 
-    fn add(&mut self, one: &Operation) {
-        if one.invoked_ns >= self.healed_ns {
-            let (_, last_ns) = self.span_ns.get_or_insert((one.invoked_ns, one.invoked_ns));
-            *last_ns = one.completed_ns.unwrap_or(one.invoked_ns).max(*last_ns);
+    fn add(&mut self, operation: &Operation) {
+        if operation.invoked_ns >= self.healed_ns {
+            let (_, last_ns) = self.span_ns.get_or_insert((operation.invoked_ns, operation.invoked_ns));
+            *last_ns = operation.completed_ns.unwrap_or(operation.invoked_ns).max(*last_ns);
         }
     }
 
@@ -211,7 +211,7 @@ fn measure(fault: &FaultWindow, faults: &[FaultWindow], answers: &Answers) -> Fa
         .and_then(|clear| next_fault(faults, clear))
         .filter(|next| first_ok_ns.is_none_or(|first| first > next.start_ns))
         .map(|next| next.fault);
-    let first_ok_ns = first_ok_ns.filter(|_| interrupted_by.is_none());
+    let first_ok_ns = if interrupted_by.is_some() { None } else { first_ok_ns };
     FaultRecovery {
         fault: fault.fault,
         kind: fault.kind.clone(),

@@ -52,18 +52,18 @@ struct Kind {
 }
 
 impl Kind {
-    fn add(&mut self, one: &Operation, begun: &[QuietTime]) {
+    fn add(&mut self, operation: &Operation, begun: &[QuietTime]) {
         self.attempts.resize_with(begun.len(), Attempts::default);
         let waiting = self.attempts[self.succeeded..].iter_mut().zip(&begun[self.succeeded..]);
-        if one.outcome == Outcome::Ok {
+        if operation.outcome == Outcome::Ok {
             for (attempts, _) in waiting {
-                attempts.success_ns = one.completed_ns;
+                attempts.success_ns = operation.completed_ns;
             }
             self.succeeded = begun.len();
         } else {
-            let current = waiting.rev().take_while(|(_, time)| one.invoked_ns < time.next_ns);
+            let current = waiting.rev().take_while(|(_, time)| operation.invoked_ns < time.next_ns);
             for (attempts, _) in current {
-                attempts.add_failure(one.invoked_ns);
+                attempts.add_failure(operation.invoked_ns);
             }
         }
     }
@@ -90,17 +90,19 @@ impl QuietTimes {
     }
 
     /// Adds the next operation of a client, in order of invocation.
-    pub fn add(&mut self, one: &Operation) {
-        while let Some(time) = self.times.get_mut(self.begun).filter(|time| time.clear_ns <= one.invoked_ns) {
-            time.idle_ns = one.invoked_ns.saturating_sub(self.busy_ns.max(time.clear_ns));
+    pub fn add(&mut self, operation: &Operation) {
+        while let Some(time) =
+            self.times.get_mut(self.begun).filter(|time| time.clear_ns <= operation.invoked_ns)
+        {
+            time.idle_ns = operation.invoked_ns.saturating_sub(self.busy_ns.max(time.clear_ns));
             self.begun += 1;
         }
-        self.busy_ns = self.busy_ns.max(one.completed_ns.unwrap_or(u64::MAX));
-        let name = operation_kind(&one.f, &one.input);
+        self.busy_ns = self.busy_ns.max(operation.completed_ns.unwrap_or(u64::MAX));
+        let name = operation_kind(&operation.f, &operation.input);
         let begun = &self.times[..self.begun];
         match self.kinds.get_mut(name) {
-            Some(kind) => kind.add(one, begun),
-            None => self.kinds.entry(name.to_owned()).or_default().add(one, begun),
+            Some(kind) => kind.add(operation, begun),
+            None => self.kinds.entry(name.to_owned()).or_default().add(operation, begun),
         }
     }
 

@@ -26,7 +26,10 @@ struct Access<'a> {
 impl Access<'_> {
     /// The index of the completion. An operation with an unknown outcome never ends.
     fn end(&self) -> u64 {
-        self.operation.complete_index.filter(|_| self.operation.outcome == Outcome::Ok).unwrap_or(u64::MAX)
+        if self.operation.outcome != Outcome::Ok {
+            return u64::MAX;
+        }
+        self.operation.complete_index.unwrap_or(u64::MAX)
     }
 }
 
@@ -80,8 +83,8 @@ fn shown(result: &Value) -> &[Value] {
     result.as_array().map_or(std::slice::from_ref(result), Vec::as_slice)
 }
 
-fn is_read_only(one: &Operation) -> bool {
-    operation_kind(&one.f, &one.input) != WRITING_TXN
+fn is_read_only(operation: &Operation) -> bool {
+    operation_kind(&operation.f, &operation.input) != WRITING_TXN
 }
 
 /// The writes that may have taken effect and the reads that succeeded, in the order of their invocations.
@@ -96,26 +99,28 @@ struct Accesses<'a> {
 
 impl<'a> Accesses<'a> {
     fn new(operations: &'a [Operation]) -> Self {
-        let mut all = Self::default();
+        let mut accesses = Self::default();
         for operation in operations {
             each_access(operation, |mode, access| match mode {
-                Mode::Read => all.reads.push(access),
-                Mode::Write => all.writes.push(access),
-                Mode::Replace => all.replacements.push(access),
+                Mode::Read => accesses.reads.push(access),
+                Mode::Write => accesses.writes.push(access),
+                Mode::Replace => accesses.replacements.push(access),
                 Mode::Delete => {
-                    let deletes = all.deletes.entry(access.key).or_default();
+                    let deletes = accesses.deletes.entry(access.key).or_default();
                     let earlier = deletes.last().map_or(0, |(_, end)| *end);
                     deletes.push((operation.invoke_index, access.end().max(earlier)));
                 }
             });
         }
-        all
+        accesses
     }
 
     /// When the deletes that a read of an absent key may show ended at the latest; 0 if there are none.
     fn deleted(&self, read: &Access<'a>) -> u64 {
-        let deletes =
-            self.deletes.get(read.key).filter(|_| read.value.is_null()).map_or(&[][..], Vec::as_slice);
+        if !read.value.is_null() {
+            return 0;
+        }
+        let Some(deletes) = self.deletes.get(read.key) else { return 0 };
         deletes[..deletes.partition_point(|(invoked, _)| *invoked < read.end())]
             .last()
             .map_or(0, |(_, end)| *end)
@@ -151,18 +156,19 @@ impl<'a> Observations<'a> {
             let end = ends.entry((write.key, write.value)).or_insert(0);
             *end = write.end().max(*end);
         }
-        let mut all = Self { seen: HashSet::default(), reads: HashMap::default() };
+        let mut observations = Self { seen: HashSet::default(), reads: HashMap::default() };
         for read in accesses.reads.iter().filter(|read| counts(read.operation)) {
             let Access { operation, key, value } = read;
-            all.seen.extend(shown(value).iter().map(|element| (*key, element)));
+            observations.seen.extend(shown(value).iter().map(|element| (*key, element)));
             // A list has no single write: it keeps each element, whatever is appended later.
             let written = ends.get(&(*key, *value)).copied().unwrap_or(0).max(accesses.deleted(read));
-            all.reads
+            observations
+                .reads
                 .entry((key, operation.node.as_deref()))
                 .or_default()
                 .push((operation.invoke_index, written));
         }
-        all
+        observations
     }
 
     fn shows(&self, write: &Access<'a>) -> bool {
@@ -181,7 +187,10 @@ impl<'a> Observations<'a> {
     fn missed_tail<'w>(&self, writes: &[&'w Access<'a>]) -> Option<(&'w Operation, usize)> {
         let tail = writes.iter().rev().take_while(|write| !self.shows(write));
         let missed: Vec<_> = tail.filter(|write| self.missed(write)).collect();
-        missed.last().filter(|_| missed.len() >= ENOUGH_MISSED).map(|first| (first.operation, missed.len()))
+        if missed.len() < ENOUGH_MISSED {
+            return None;
+        }
+        missed.last().map(|first| (first.operation, missed.len()))
     }
 }
 
@@ -195,7 +204,7 @@ fn judge_late_writes(operations: &[Operation], judgement: &mut Judgement) {
     if !accesses.writes.iter().any(|write| observations.shows(write)) {
         return;
     }
-    let all = Vec::from_iter(&accesses.writes);
+    let all_writes = Vec::from_iter(&accesses.writes);
     let mut by_node: BTreeMap<&str, Vec<_>> = BTreeMap::new();
     for write in &accesses.writes {
         if let Some(name) = write.operation.node.as_deref() {
@@ -204,7 +213,8 @@ fn judge_late_writes(operations: &[Operation], judgement: &mut Judgement) {
     }
     let has_other_reads = !accesses.reads.iter().all(|read| is_read_only(read.operation));
     let read_only = has_other_reads.then(|| Observations::new(&accesses, is_read_only));
-    let mut cases = vec![(message!("no read showed any write that committed"), &observations, all.clone())];
+    let mut cases =
+        vec![(message!("no read showed any write that committed"), &observations, all_writes.clone())];
     cases.extend(by_node.into_iter().map(|(name, writes)| {
         (message!("no read showed any write that committed at {}", node(name)), &observations, writes)
     }));
@@ -214,7 +224,9 @@ fn judge_late_writes(operations: &[Operation], judgement: &mut Judgement) {
         accesses.overwrites(),
     ));
     cases.extend(
-        read_only.as_ref().map(|seen| (message!("no read-only transaction showed any write"), seen, all)),
+        read_only
+            .as_ref()
+            .map(|seen| (message!("no read-only transaction showed any write"), seen, all_writes)),
     );
     let tail = cases
         .into_iter()

@@ -44,8 +44,8 @@ impl Sequence {
         self.tail.is_some_and(|tail| self.ok - tail.ok_before >= ENOUGH_MISSED as u64)
     }
 
-    fn has_begun_tail(&self, one: &Operation) -> bool {
-        self.tail.is_some_and(|tail| tail.invoke_index <= one.invoke_index)
+    fn has_begun_tail(&self, operation: &Operation) -> bool {
+        self.tail.is_some_and(|tail| tail.invoke_index <= operation.invoke_index)
     }
 }
 
@@ -79,8 +79,8 @@ pub(crate) struct LateEvidence {
 
 impl LateEvidence {
     /// Adds the next operation of a client, in order of invocation.
-    pub fn add(&mut self, one: &Operation) {
-        each_access(one, |mode, access| match mode {
+    pub fn add(&mut self, operation: &Operation) {
+        each_access(operation, |mode, access| match mode {
             Mode::Read => self.read(&access),
             Mode::Write => self.write(&access),
             Mode::Replace | Mode::Delete => {}
@@ -88,17 +88,18 @@ impl LateEvidence {
     }
 
     fn write(&mut self, write: &Access<'_>) {
-        let one = write.operation;
+        let operation = write.operation;
         update(&mut self.keys, write.key, |key| {
             let first_end = write.end().min(key.first_end.unwrap_or(u64::MAX));
-            self.for_read_only.push(one);
+            self.for_read_only.push(operation);
             let at_node =
-                |name: &Name| (name.clone(), self.by_node.entry(name.clone()).or_default().push(one));
+                |name: &Name| (name.clone(), self.by_node.entry(name.clone()).or_default().push(operation));
             let last = Unseen {
                 value: write.value.clone(),
-                among_all: self.all.push(one),
-                among_overwrites: (first_end < one.invoke_index).then(|| self.overwrites.push(one)),
-                at_node: one.node.as_ref().map(at_node),
+                among_all: self.all.push(operation),
+                among_overwrites: (first_end < operation.invoke_index)
+                    .then(|| self.overwrites.push(operation)),
+                at_node: operation.node.as_ref().map(at_node),
             };
             *key = Key { first_end: Some(first_end), last: Some(Box::new(last)) };
         });
@@ -127,31 +128,40 @@ impl LateEvidence {
     /// Makes the verdict unknown if, from some time on, no read showed the writes that the cluster or one node acknowledged.
     /// `source` must have the operations that were added.
     pub fn judge(&self, source: &dyn OperationSource, judgement: &mut Judgement) {
-        if !self.of_cluster().into_iter().chain(self.by_node.values()).any(Sequence::has_long_tail) {
+        if !self.cluster_sequences().into_iter().chain(self.by_node.values()).any(Sequence::has_long_tail) {
             return;
         }
         let keys = self.keys_of_tails(source);
         let mut operations = Vec::new();
-        source.each_of_clients(&mut |one| {
+        source.each_of_clients(&mut |operation| {
             let mut matters = false;
-            each_access(one, |_, access| matters |= keys.contains(access.key));
-            operations.extend(matters.then(|| one.clone()));
+            each_access(operation, |_, access| matters |= keys.contains(access.key));
+            if matters {
+                operations.push(operation.clone());
+            }
         });
         judge_late_writes(&operations, judgement);
     }
 
-    fn of_cluster(&self) -> [&Sequence; 3] {
+    fn cluster_sequences(&self) -> [&Sequence; 3] {
         [&self.all, &self.for_read_only, &self.overwrites]
     }
 
     /// The keys of the writes in all tails, and some more. The rule looks at no write of another key.
     fn keys_of_tails(&self, source: &dyn OperationSource) -> HashSet<Value> {
         let mut keys = HashSet::default();
-        source.each_of_clients(&mut |one| {
-            let at_node = one.node.as_ref().and_then(|name| self.by_node.get(name));
-            if self.of_cluster().into_iter().chain(at_node).any(|writes| writes.has_begun_tail(one)) {
-                each_access(one, |mode, access| {
-                    keys.extend((mode == Mode::Write).then(|| access.key.clone()))
+        source.each_of_clients(&mut |operation| {
+            let at_node = operation.node.as_ref().and_then(|name| self.by_node.get(name));
+            if self
+                .cluster_sequences()
+                .into_iter()
+                .chain(at_node)
+                .any(|writes| writes.has_begun_tail(operation))
+            {
+                each_access(operation, |mode, access| {
+                    if mode == Mode::Write {
+                        keys.insert(access.key.clone());
+                    }
                 });
             }
         });

@@ -13,7 +13,7 @@ use ordalia_nemesis::{Fault, Schedule, TimedFault};
 use ordalia_store::record::{CLIENT_ENDED, Retry, RunInfo};
 
 const MS: u64 = 1_000_000;
-/// A stall explains what went wrong in a time span of up to so many times its length.
+/// A stall explains what went wrong in a time span of up to this multiple of its length.
 const STALL_REACH: u64 = 4;
 /// Nodes are expected to meet their own deadlines despite shorter stalls, which any busy machine has.
 const LONG_STALL_NS: u64 = 1_000 * MS;
@@ -75,26 +75,30 @@ impl<'a> Evidence<'a> {
     pub fn unanswered(&self, facts: &Facts, from_ns: u64) -> Unanswered {
         let kinds = self.kinds(|op| !op.is_answered() && facts.operations.contains(&op.invoke_index));
         let is_at_node = |op: &Operation| facts.nodes.iter().any(|node| op.node.as_deref() == Some(node));
-        let mut all = Unanswered::default();
+        let mut unanswered = Unanswered::default();
         self.history.each_of_clients(&mut |op| {
-            let is_meant =
+            let is_relevant =
                 (facts.nodes.is_empty() || is_at_node(op)) && (kinds.is_empty() || kinds.contains(&op.f));
-            if is_meant && !op.is_answered() && op.invoked_ns >= from_ns {
+            if is_relevant && !op.is_answered() && op.invoked_ns >= from_ns {
                 let cause = self.explain(op);
-                all.count += 1;
-                all.timed_out += usize::from(self.timed_out(op));
-                for (count, known) in all.explained.iter_mut().zip(OF_OPERATIONS) {
+                unanswered.count += 1;
+                unanswered.timed_out += usize::from(self.timed_out(op));
+                for (count, known) in unanswered.explained.iter_mut().zip(OF_OPERATIONS) {
                     *count += usize::from(cause == Some(known));
                 }
             }
         });
-        all
+        unanswered
     }
 
     /// The names of the chosen operations of clients.
     fn kinds(&self, is_chosen: impl Fn(&Operation) -> bool) -> BTreeSet<Name> {
         let mut kinds = BTreeSet::new();
-        self.history.each_of_clients(&mut |op| kinds.extend(is_chosen(op).then(|| op.f.clone())));
+        self.history.each_of_clients(&mut |op| {
+            if is_chosen(op) {
+                kinds.insert(op.f.clone());
+            }
+        });
         kinds
     }
 
@@ -133,13 +137,19 @@ impl<'a> Evidence<'a> {
         Some(Interval { start_ns, end_ns: start_ns.saturating_add(took_ns) })
     }
 
-    /// Whether the nodes had too little undisturbed time before that moment.
+    /// Whether the nodes had too little undisturbed time before `end_ns`.
     pub fn stalled_shortly_before(&self, end_ns: u64) -> bool {
         let mut stalled_ns = 0_u64;
-        self.info.stalls.iter().rev().filter(|stall| stall.start_ns < end_ns).any(|stall| {
+        // Go back in time, and add up the stalls until they are a considerable part of the time since they began.
+        for stall in self.info.stalls.iter().rev().filter(|stall| stall.start_ns < end_ns) {
             stalled_ns = stalled_ns.saturating_add(stall.end_ns.min(end_ns).saturating_sub(stall.start_ns));
-            stalled_ns >= LONG_STALL_NS && stalled_ns.saturating_mul(STALL_REACH) >= end_ns - stall.start_ns
-        })
+            if stalled_ns >= LONG_STALL_NS
+                && stalled_ns.saturating_mul(STALL_REACH) >= end_ns - stall.start_ns
+            {
+                return true;
+            }
+        }
+        false
     }
 
     /// Why the cluster or its links were not ready after the heal, or with `is_late` why they were ready only late.
@@ -151,29 +161,42 @@ impl<'a> Evidence<'a> {
         if was_in_time || self.stalled_much(window) {
             return Some(Cause::Stall);
         }
-        (!self.info.survivors.is_empty()).then_some(Cause::Survivor).or(self.lasting_fault())
+        if !self.info.survivors.is_empty() {
+            return Some(Cause::Survivor);
+        }
+        self.lasting_fault()
     }
 
     /// A cause of any missing answer after the heal. The node that it concerns may be a leader, or be needed for a quorum.
     pub fn lasting_fault(&self) -> Option<Cause> {
-        let limit_ms = self.info.liveness_ms();
-        let is_far = |timed: &TimedFault| matches!(&timed.fault, Fault::Clock(clock) if u64::try_from(clock.jump_ms).is_ok_and(|ms| ms >= limit_ms));
-        let clock = self.schedule.faults.iter().any(is_far).then_some(Cause::Clock);
         // A proxy is also silent if the system sends nothing.
         let is_tested = self.info.placed.is_some() && !self.info.proxied;
         let is_cut =
             is_tested && self.info.heal.as_ref().is_some_and(|heal| !heal.network_problems.is_empty());
-        is_cut
-            .then_some(Cause::Unhealed)
-            .or((!self.info.damaged.is_empty()).then_some(Cause::Damage))
-            .or(clock)
+        if is_cut {
+            return Some(Cause::Unhealed);
+        }
+        if !self.info.damaged.is_empty() {
+            return Some(Cause::Damage);
+        }
+
+        let limit_ms = self.info.liveness_ms();
+        let jumps_far_ahead = |timed: &TimedFault| match &timed.fault {
+            Fault::Clock(clock) => u64::try_from(clock.jump_ms).is_ok_and(|ms| ms >= limit_ms),
+            _ => false,
+        };
+        self.schedule.faults.iter().any(jumps_far_ahead).then_some(Cause::Clock)
     }
 
+    /// Returns the cause outside of the system for which an operation got no answer, if there is one.
     fn explain(&self, op: &Operation) -> Option<Cause> {
         if has_client_ended(op) {
             return Some(Cause::ClientEnded);
         }
-        let end_ns = op.completed_ns.filter(|_| self.timed_out(op))?;
+        if !self.timed_out(op) {
+            return None;
+        }
+        let end_ns = op.completed_ns?;
         if self.stalled_much(Interval { start_ns: op.invoked_ns, end_ns }) {
             return Some(Cause::Stall);
         }
@@ -215,13 +238,18 @@ impl<'a> Evidence<'a> {
     pub fn finding(&self, cause: Cause) -> Finding {
         let (kind, message) = match cause {
             Cause::Stall => {
+                // Stalls during the probe count too, although it follows the last phase.
                 let end_ns = self.probe().map_or(self.end_ns(), |probe| probe.end_ns);
                 let stalled = span(self.stalled_ns(Interval { start_ns: 0, end_ns }));
-                let all = span(end_ns);
+                let total = span(end_ns);
                 let advice = "so the timing of the system cannot be judged; use an idle machine, fewer nodes or a lower rate";
                 (
                     "controller-stalled",
-                    message!("the controller was stopped or overloaded for {} of {}, {advice}", stalled, all),
+                    message!(
+                        "the controller was stopped or overloaded for {} of {}, {advice}",
+                        stalled,
+                        total
+                    ),
                 )
             }
             Cause::ClientEnded => {

@@ -52,6 +52,7 @@ pub(super) fn withdraw_explained(
     verdict.valid = verdict.checkers.values().map(|judgement| judgement.valid).max().unwrap_or(verdict.valid);
 }
 
+/// Replaces the explained findings of one judgement by their causes. `basis` returns `None` for a finding that is not about time.
 fn review(
     name: &str,
     judgement: &mut Judgement,
@@ -63,7 +64,11 @@ fn review(
     judgement.findings.retain_mut(|finding| {
         let Some(basis) = basis(finding) else { return true };
         let (cause, clients_gave_up) = explain(finding, basis, evidence);
-        causes.extend(cause.filter(|cause| !causes.contains(cause)));
+        if let Some(cause) = cause
+            && !causes.contains(&cause)
+        {
+            causes.push(cause);
+        }
         if clients_gave_up && !has_hint {
             let hint = message!("; clients gave up after {} (--client-timeout)", span(evidence.timeout_ns()));
             finding.message.extend(hint.parts);
@@ -71,6 +76,8 @@ fn review(
         }
         cause.is_none()
     });
+
+    // Compute the verdict from the remaining findings, and add an unknown finding for each cause.
     if !causes.is_empty() {
         judgement.valid =
             judgement.findings.iter().map(|finding| finding.valid).max().unwrap_or(Verdict::Unknown);
@@ -80,7 +87,8 @@ fn review(
     }
 }
 
-/// The cause of a finding outside of the system. If there is none, also whether most of its clients gave up.
+/// Returns the cause of a finding, if it lies outside of the system. The flag is true if there is no such cause, and most of
+/// the unanswered operations timed out.
 fn explain(finding: &Finding, basis: Basis, evidence: &Evidence<'_>) -> (Option<Cause>, bool) {
     match basis {
         Basis::Heal => (evidence.explain_heal(finding.kind == SETTLED_LATE), false),
@@ -110,7 +118,7 @@ fn explain_by_retries(finding: &Finding, unanswered: &Unanswered, evidence: &Evi
     (has_no_proof && evidence.are_slow(&finding.facts.nodes)).then_some(Cause::ShortTimeout)
 }
 
-/// From the beginning of a finding, but not later than `from_ns`, to the end of the run.
+/// Returns the time span from the beginning of a finding, or from `from_ns` if that is earlier, to the end of the run.
 fn window(finding: &Finding, from_ns: u64, evidence: &Evidence<'_>) -> Interval {
     let start_ns = finding.facts.interval.map_or(from_ns, |interval| interval.start_ns.min(from_ns));
     Interval { start_ns, end_ns: evidence.end_ns() }

@@ -70,29 +70,30 @@ impl World<'_> {
     /// Begins a change if other members are wanted now.
     fn begin_reconfiguration(&mut self) {
         let administrator = &mut self.injectors.administrator;
-        let mut all = NodeId::all(self.settings.nodes);
-        let absent = administrator.absences.absent(all.len().saturating_sub(1));
+        let mut node_ids = NodeId::all(self.settings.nodes);
+        let absent = administrator.absences.absent(node_ids.len().saturating_sub(1));
         if absent == administrator.absent {
             return;
         }
         administrator.number += 1;
         let number = administrator.number;
-        let members = all.iter().copied().filter(|id| !absent.contains(id));
+        let members = node_ids.iter().copied().filter(|id| !absent.contains(id));
         let request = Body::new(&Reconfigure { number, members: members.collect() });
         // Nodes that are members and stay members are most likely to know the leader.
-        all.sort_by_key(|id| (administrator.outside.contains(id), absent.contains(id)));
+        node_ids.sort_by_key(|id| (administrator.outside.contains(id), absent.contains(id)));
         administrator.absent = absent;
         administrator.open =
-            Some(OpenChange { request, after_call: self.clients.next_number(), turns: all.into() });
+            Some(OpenChange { request, after_call: self.clients.next_number(), turns: node_ids.into() });
         self.queue.put(self.now_ns + REQUEST_DELAY_NS, WorldEvent::Reconfigure { number });
     }
 
     /// Asks the next node that runs for a change, unless it is confirmed or superseded.
     pub(in crate::world) fn request_change(&mut self, number: u64) {
         let administrator = &mut self.injectors.administrator;
-        let Some(open) = administrator.open.as_mut().filter(|_| administrator.number == number) else {
+        if administrator.number != number {
             return;
-        };
+        }
+        let Some(open) = &mut administrator.open else { return };
         // Shorter than an election time-out, so that a leader that is cut off is asked before it steps down.
         let election_timeout = (self.topology.fault_model)(&self.settings.target.options).election_timeout;
         let patience_ns = election_timeout.map_or(PATIENCE_NS, |timeout| nanos(timeout) / 3 * 2);

@@ -182,9 +182,11 @@ impl World<'_> {
     /// For a schedule of the user, the trigger that ends a fault is a coverage point. So a sweep names one that never fires.
     fn note_trigger(&mut self, record: &FaultRecord) {
         let schedule = &self.settings.schedule;
-        let timed = schedule.faults.get(record.fault as usize).filter(|_| schedule.seed.is_none());
-        let until = timed.and_then(|timed| timed.until.as_ref());
-        if let Some((until, has_fired)) = until.zip(record.evidence[Until::FIRED].as_bool()) {
+        if schedule.seed.is_none()
+            && let Some(timed) = schedule.faults.get(record.fault as usize)
+            && let Some(until) = &timed.until
+            && let Some(has_fired) = record.evidence[Until::FIRED].as_bool()
+        {
             let point = format!("the trigger {} ended fault {}", until.trigger, record.fault);
             self.assertions.add(&point, Assertion::SOMETIMES.hit(has_fired));
         }

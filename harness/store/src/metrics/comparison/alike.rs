@@ -119,13 +119,14 @@ const SETTINGS: [Setting; 7] = [
 
 /// The common settings of all runs. The runs are sorted by seed and side.
 pub(super) fn conditions(names: &[String], entries: &[Entry]) -> Result<Conditions, Unlike> {
-    let Some(first) = entries.first().filter(|_| names.len() > 1) else {
-        return Err(Unlike::Sides(names.len().min(1)));
-    };
+    if names.len() < 2 {
+        return Err(Unlike::Sides(names.len()));
+    }
+    let Some(first) = entries.first() else { return Err(Unlike::Sides(1)) };
     for entry in entries {
-        for (what, of) in SETTINGS {
-            let expected = of(&first.info);
-            let found = of(&entry.info);
+        for (what, setting) in SETTINGS {
+            let expected = setting(&first.info);
+            let found = setting(&entry.info);
             if expected != found {
                 let first_run = first.directory.clone();
                 let second_run = entry.directory.clone();
@@ -153,15 +154,16 @@ pub(super) fn conditions(names: &[String], entries: &[Entry]) -> Result<Conditio
 }
 
 fn one_each(names: &[String], entries: &[Entry], seed: u64) -> Result<(), Unlike> {
-    let of = |side: usize| entries.iter().filter(|one| one.info.seed == seed && one.side == side).count();
-    let most = (0..names.len()).max_by_key(|side| of(*side)).unwrap_or(0);
-    let odd = (0..names.len()).find(|side| of(*side) != 1);
+    let runs_on =
+        |side: usize| entries.iter().filter(|entry| entry.info.seed == seed && entry.side == side).count();
+    let fullest_side = (0..names.len()).max_by_key(|side| runs_on(*side)).unwrap_or(0);
+    let odd = (0..names.len()).find(|side| runs_on(*side) != 1);
     odd.map_or(Ok(()), |odd| {
         Err(Unlike::Seeds {
             side: names[odd].clone(),
-            found: of(odd),
-            other: names[most].clone(),
-            expected: of(most),
+            found: runs_on(odd),
+            other: names[fullest_side].clone(),
+            expected: runs_on(fullest_side),
             seed,
         })
     })
@@ -172,9 +174,13 @@ fn same_faults(entries: &[Entry], seed: u64) -> Result<(), Unlike> {
     let Some(first) = of_seed.next() else { return Ok(()) };
     let other = of_seed.find(|entry| entry.schedule.faults != first.schedule.faults);
     other.map_or(Ok(()), |other| {
-        let one = &first.schedule.faults;
-        let two = &other.schedule.faults;
-        let at = one.iter().zip(two).position(|(one, two)| one != two).unwrap_or(one.len().min(two.len()));
+        let first_faults = &first.schedule.faults;
+        let other_faults = &other.schedule.faults;
+        let at = first_faults
+            .iter()
+            .zip(other_faults)
+            .position(|(left, right)| left != right)
+            .unwrap_or(first_faults.len().min(other_faults.len()));
         let describe = |faults: &[ordalia_nemesis::TimedFault]| {
             faults.get(at).map_or("nothing".to_owned(), |fault| {
                 format!("{} at {} ms", fault.fault.kind().name(), fault.at_ms)
@@ -182,10 +188,10 @@ fn same_faults(entries: &[Entry], seed: u64) -> Result<(), Unlike> {
         };
         Err(Unlike::Schedule {
             first_run: first.directory.clone(),
-            first: one.len(),
+            first: first_faults.len(),
             second_run: other.directory.clone(),
-            second: two.len(),
-            difference: format!("fault {at} is {} and {}", describe(one), describe(two)),
+            second: other_faults.len(),
+            difference: format!("fault {at} is {} and {}", describe(first_faults), describe(other_faults)),
         })
     })
 }

@@ -94,12 +94,12 @@ use Unit::{BytesPerOperation, Count, Fraction, Microseconds, Milliseconds, PerOp
 /// The metrics of a run as a whole, in the order of the table.
 pub const METRICS: [MetricInfo; 20] = [
     info("ok_per_s", "throughput", PerSecond, Higher, |run| Some(run.ok_per_s)),
-    info("p50_us", "p50 latency", Microseconds, Lower, |run| latency(run, |all| all.p50_us)),
-    info("p99_us", "p99 latency", Microseconds, Lower, |run| latency(run, |all| all.p99_us)),
-    info("p999_us", "p99.9 latency", Microseconds, Lower, |run| latency(run, |all| all.p999_us)),
-    info("max_us", "maximum latency", Microseconds, Lower, |run| latency(run, |all| all.max_us)),
+    info("p50_us", "p50 latency", Microseconds, Lower, |run| latency(run, |quantiles| quantiles.p50_us)),
+    info("p99_us", "p99 latency", Microseconds, Lower, |run| latency(run, |quantiles| quantiles.p99_us)),
+    info("p999_us", "p99.9 latency", Microseconds, Lower, |run| latency(run, |quantiles| quantiles.p999_us)),
+    info("max_us", "maximum latency", Microseconds, Lower, |run| latency(run, |quantiles| quantiles.max_us)),
     info("intended_p99_us", "p99 latency from the intended start", Microseconds, Lower, |run| {
-        run.latency?.intended.map(|all| all.p99_us)
+        run.latency?.intended.map(|quantiles| quantiles.p99_us)
     }),
     info("availability", "availability", Fraction, Higher, |run| Some(run.availability)),
     info("unavailable_ms", "unavailable in total", Milliseconds, Lower, |run| {
@@ -163,8 +163,8 @@ fn after_rows(sides: usize, entries: &[Entry], kind: &str, mark: Mark) -> [Row; 
         (format!("{metric}/{kind}/{name}"), format!("{kind}: {title} {word}"), Milliseconds, Lower)
     };
     let unavailable = |entry: &Entry| {
-        let all = of(entry, |after| Some(after.unavailable_ms));
-        (!all.is_empty()).then(|| all.iter().sum::<f64>() / all.len() as f64)
+        let times_ms = of(entry, |after| Some(after.unavailable_ms));
+        (!times_ms.is_empty()).then(|| times_ms.iter().sum::<f64>() / times_ms.len() as f64)
     };
     [
         row(sides, entries, head("unavailable_ms", "unavailable"), unavailable),

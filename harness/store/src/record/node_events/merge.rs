@@ -205,19 +205,19 @@ fn with_ends(
     let begins: Vec<u64> =
         incarnations.iter().skip(1).map(|incarnation| incarnation.begin_ns).chain([u64::MAX]).collect();
     let name = node.to_string();
-    let mut all = Vec::new();
+    let mut timeline = Vec::new();
     for (incarnation, next_ns) in incarnations.into_iter().zip(begins) {
         let last_ns = incarnation.events.last().map_or(incarnation.begin_ns, |(time, _)| *time);
         let killed = kills.iter().find(|time| (incarnation.begin_ns..next_ns).contains(time));
         let died = || deaths.iter().any(|death| death.node == name && death.time >= incarnation.begin_ns);
-        all.extend(incarnation.events.into_iter().map(|(time, stored)| (time, node, Some(stored))));
+        timeline.extend(incarnation.events.into_iter().map(|(time, stored)| (time, node, Some(stored))));
         match killed {
-            Some(time) => all.push(((*time).max(last_ns), node, None)),
-            None if next_ns < u64::MAX || died() => all.push((last_ns, node, None)),
+            Some(time) => timeline.push(((*time).max(last_ns), node, None)),
+            None if next_ns < u64::MAX || died() => timeline.push((last_ns, node, None)),
             None => {}
         }
     }
-    all
+    timeline
 }
 
 /// When faults began to kill a node, in order.

@@ -49,8 +49,9 @@ fn files(directory: &Path) -> anyhow::Result<Vec<PathBuf>> {
 
 /// The file itself, or an uncompressed copy in the directory, so that peers need not read gzip.
 fn plain(path: &Path, directory: &Path) -> anyhow::Result<PathBuf> {
-    let Some(name) = path.file_stem().filter(|_| path.extension().is_some_and(|end| end == "gz")) else {
-        return Ok(path.to_owned());
+    let name = match (path.file_stem(), path.extension()) {
+        (Some(name), Some(extension)) if extension == "gz" => name,
+        _ => return Ok(path.to_owned()),
     };
     let copy = directory.join(name);
     io::copy(&mut GzDecoder::new(File::open(path)?), &mut File::create(&copy)?)

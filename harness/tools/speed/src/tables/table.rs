@@ -97,17 +97,18 @@ impl Table {
         let mut text = format!(" It decided {} of {} within {seconds} s each.", decided.len(), pairs.len());
         let mut ratios = Vec::from_iter(decided.iter().map(|(own, peer)| peer.cpu.div_duration_f64(own.cpu)));
         ratios.sort_by(f64::total_cmp);
-        if let (1.., [least, ..]) = (program, &ratios[..]) {
+        if let (1.., [lowest, ..]) = (program, &ratios[..]) {
             let both = decided.iter().filter(|(own, _)| own.is_decided()).count();
             let median = ratios[ratios.len() / 2];
             text += &format!(
-                "\n  Ordalia decided {both} of these. The lowest ratio is {least:.2}, and the median {median:.1}."
+                "\n  Ordalia decided {both} of these. The lowest ratio is {lowest:.2}, and the median {median:.1}."
             );
         }
         let slow = decided.iter().filter(|(_, peer)| program > 0 && peer.cpu >= Duration::from_secs(1));
-        if let Some(least) = slow.map(|(own, peer)| peer.cpu.div_duration_f64(own.cpu)).min_by(f64::total_cmp)
+        if let Some(lowest) =
+            slow.map(|(own, peer)| peer.cpu.div_duration_f64(own.cpu)).min_by(f64::total_cmp)
         {
-            text += &format!(" Where it took a second or more, the lowest ratio is {least:.1}.");
+            text += &format!(" Where it took a second or more, the lowest ratio is {lowest:.1}.");
         }
         text
     }
@@ -115,10 +116,10 @@ impl Table {
 
 /// The sum of a program's times, its highest peak, and the verdict of an undecided history if there is one.
 fn total(checks: &[Check], program: usize) -> Option<Measurement> {
-    checks.iter().filter_map(|check| check.results[program]).reduce(|sum, one| Measurement {
-        verdict: if sum.is_decided() { one.verdict } else { sum.verdict },
-        cpu: sum.cpu + one.cpu,
-        peak_bytes: sum.peak_bytes.max(one.peak_bytes),
+    checks.iter().filter_map(|check| check.results[program]).reduce(|sum, measurement| Measurement {
+        verdict: if sum.is_decided() { measurement.verdict } else { sum.verdict },
+        cpu: sum.cpu + measurement.cpu,
+        peak_bytes: sum.peak_bytes.max(measurement.peak_bytes),
     })
 }
 
