@@ -15,7 +15,7 @@ use ordalia_runner::placement::{LaunchSpec, Placement, Site, copy_log};
 use ordalia_runner::target::NodePlace;
 
 use crate::access::Access;
-use crate::clients::etcd;
+use crate::clients::etcd::Shared;
 use crate::error::ProtocolError;
 use crate::excerpt;
 use crate::file::{Description, List, Role, Words};
@@ -62,7 +62,7 @@ pub(crate) struct Deployment {
     pub members: BTreeMap<NodeId, Member>,
     /// The first sign that the programs do not fit their description. It ends the run.
     pub protocol_error: Arc<OnceLock<String>>,
-    pub etcd: Arc<etcd::Shared>,
+    pub etcd: Arc<Shared>,
     /// The directory of the file, on the controller's machine.
     directory: String,
     placement: Weak<dyn Placement>,

@@ -27,6 +27,7 @@ mod process;
 pub mod programs;
 mod samples;
 mod sink;
+mod socket;
 mod stdio;
 mod system;
 mod target;

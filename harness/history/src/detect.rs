@@ -1,7 +1,8 @@
 //! Detects the format of a history from its first bytes.
 
+use crate::import::{has_more_than_registers, is_header, is_jepsen};
 use crate::read_error::excerpt;
-use crate::{Format, ParseError, edn, import, porcupine, sessions};
+use crate::{Format, ParseError, edn, porcupine, sessions};
 
 /// Detects the format from the beginning of the content.
 ///
@@ -22,9 +23,9 @@ pub fn detect(head: &[u8]) -> Result<Format, ParseError> {
             _ => Format::Edn,
         }),
         Some(b'(' | b'#') => Ok(Format::Edn),
-        _ if porcupine::is_log(content) && !import::has_more_than_registers(content) => Ok(Format::Porcupine),
-        _ if import::is_jepsen(content) => Ok(Format::Jepsen),
-        _ if import::is_header(content) => Ok(Format::Csv),
+        _ if porcupine::is_log(content) && !has_more_than_registers(content) => Ok(Format::Porcupine),
+        _ if is_jepsen(content) => Ok(Format::Jepsen),
+        _ if is_header(content) => Ok(Format::Csv),
         _ => {
             Err(ParseError::Foreign(excerpt(content.split(|byte| *byte == b'\n').next().unwrap_or_default())))
         }

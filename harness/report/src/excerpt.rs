@@ -6,7 +6,7 @@ use ordalia_history::Operation;
 use ordalia_history::verdict::{KeyVisualization, OperationSource, TestVerdict, Verdict, Visualization};
 
 use crate::load::Loaded;
-use crate::{format, markup, violation};
+use crate::{format, violation};
 
 /// The most failing keys of a long history that are drawn.
 const MAX_KEYS: usize = 20;
@@ -66,7 +66,7 @@ fn renumber(key: &mut KeyVisualization, positions: &[usize]) {
 
 /// The title of the page on linearizability. It says if only an excerpt is drawn.
 pub(crate) fn title(loaded: &Loaded) -> String {
-    let title = markup::title(loaded);
+    let title = loaded.title();
     let Some(excerpt) = &loaded.excerpt else { return title };
     let total = format::many(loaded.history.operation_count(), "operation");
     format!("{title} · {} out of a history of {total}", format::many(excerpt.keys, "failing key"))

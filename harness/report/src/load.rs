@@ -63,6 +63,14 @@ pub(crate) struct Loaded {
 }
 
 impl Loaded {
+    /// The title of the run's pages: its target and its workload.
+    pub(crate) fn title(&self) -> String {
+        match &self.info {
+            Some(info) => format!("{} · {}", info.target.name, info.workload),
+            None => "unknown target and workload".to_owned(),
+        }
+    }
+
     /// A point in time as text, or the position that stands for it.
     pub fn moment(&self, ns: u64) -> String {
         if self.lacks_times {

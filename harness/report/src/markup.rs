@@ -3,21 +3,11 @@
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use ordalia_history::verdict::Verdict;
 
-use crate::load::Loaded;
-
 /// The style sheet. The palette declares the variables of its colours.
 pub(crate) const STYLE: &str = include_str!("style.css");
 
 /// The script of the copy buttons.
 pub(crate) const SCRIPT: &str = include_str!("script.js");
-
-/// The title of a run's pages: its target and its workload.
-pub(crate) fn title(loaded: &Loaded) -> String {
-    match &loaded.info {
-        Some(info) => format!("{} · {}", info.target.name, info.workload),
-        None => "unknown target and workload".to_owned(),
-    }
-}
 
 /// A table that scrolls horizontally on a narrow page.
 pub(crate) fn scrolling(table: &Markup) -> Markup {

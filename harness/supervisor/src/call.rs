@@ -3,75 +3,12 @@
 use nix::libc;
 
 use crate::clock::{self, Reading, Stat, Timer, Wait};
-use crate::seccomp::Notification;
+use crate::seccomp::{Condition, Notification, Rule};
+use crate::write::{Length, Offset, SENDFILE, WRITES, Write};
 use crate::{Watched, interruptions};
-
-/// A system call for the filter.
-#[derive(Clone, Debug)]
-pub(crate) struct Rule {
-    pub number: i64,
-    /// The call is watched only if all of these hold.
-    pub conditions: Vec<Condition>,
-    /// Whether the call fails with `ENOSYS`, as on a kernel that does not have it.
-    pub is_refused: bool,
-}
-
-impl Rule {
-    pub(crate) fn always(number: i64) -> Self {
-        Self { number, conditions: Vec::new(), is_refused: false }
-    }
-
-    pub(crate) fn only_if(mut self, condition: Condition) -> Self {
-        self.conditions.push(condition);
-        self
-    }
-}
-
-/// The condition that some of the lower 32 bits of an argument have this value, or that they do not.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Condition {
-    pub index: u32,
-    pub mask: u32,
-    pub value: u32,
-    pub is_negated: bool,
-}
-
-impl Condition {
-    pub(crate) fn equal(index: u32, value: i32) -> Self {
-        Self { index, mask: u32::MAX, value: value as u32, is_negated: false }
-    }
-
-    pub(crate) fn not_zero(index: u32) -> Self {
-        Self { is_negated: true, ..Self::equal(index, 0) }
-    }
-
-    pub(crate) fn has_flag(index: u32, flag: i32) -> Self {
-        Self { mask: flag as u32, ..Self::equal(index, flag) }
-    }
-
-    /// The same condition, whether or not the argument has this flag.
-    pub(crate) fn ignoring(self, flag: i32) -> Self {
-        Self { mask: self.mask & !(flag as u32), ..self }
-    }
-}
-
-/// The crate libc has no number of `sendfile` for ARM64.
-const SENDFILE: i64 = if cfg!(target_arch = "aarch64") { 71 } else { 40 };
 
 /// ARM64 has only `openat`.
 const OPEN: Option<i64> = if cfg!(target_arch = "x86_64") { Some(2) } else { None };
-
-/// The calls that are a [`Write`].
-pub(crate) const WRITES: [i64; 8] = [
-    libc::SYS_write,
-    libc::SYS_pwrite64,
-    libc::SYS_writev,
-    libc::SYS_pwritev,
-    libc::SYS_pwritev2,
-    SENDFILE,
-    libc::SYS_splice,
-    libc::SYS_copy_file_range,
-];
 
 /// The rules for these things.
 pub(crate) fn rules(watched: Watched) -> Vec<Rule> {
@@ -190,35 +127,6 @@ impl FileName {
     fn path(address: u64) -> Self {
         Self::Path { directory: libc::AT_FDCWD, address }
     }
-}
-
-/// A call that writes to a descriptor, which need not be a file.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Write {
-    pub descriptor: i32,
-    pub offset: Offset,
-    pub length: Length,
-    /// The flags of `pwritev2`.
-    pub flags: i32,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Offset {
-    /// The position of the descriptor.
-    Current,
-    At(u64),
-    /// The address of the offset.
-    StoredAt(u64),
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Length {
-    Bytes(u64),
-    /// The sum over an array of `iovec`.
-    Vectors {
-        address: u64,
-        count: u64,
-    },
 }
 
 impl Call {

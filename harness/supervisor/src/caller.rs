@@ -11,7 +11,7 @@ use nix::sys::uio::{RemoteIoVec, process_vm_readv, process_vm_writev};
 use nix::unistd::Pid;
 use rustix::fs::{Mode, OFlags, ResolveFlags, open, openat2};
 
-use crate::call::{Length, Offset, WRITES, Write};
+use crate::write::{Length, Offset, WRITES, Write};
 
 /// The kernel refuses a call with more vectors.
 const MAX_VECTORS: u64 = 1024;

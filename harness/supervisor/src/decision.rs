@@ -8,13 +8,14 @@ use std::time::{Duration, Instant};
 use nix::errno::Errno;
 use serde::{Deserialize, Serialize};
 
-use crate::call::{Call, ContentChange, FileName, Write};
+use crate::call::{Call, ContentChange, FileName};
 use crate::caller::Caller;
 use crate::clock::{FileTimes, Patch, Progress, Reading, Skew, Stat, Wait, true_time_ns};
 use crate::data::path_of;
 use crate::interruptions::Interruptions;
 use crate::seccomp::{Answer, Notification};
 use crate::unsynced::Unsynced;
+use crate::write::Write;
 use crate::{DataDirectory, SupervisorError, Watched};
 
 /// A fault that changes the system calls of a running node. Those of the disk concern only its data directory.

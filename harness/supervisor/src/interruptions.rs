@@ -8,8 +8,8 @@
 
 use nix::libc;
 
-use crate::call::{Condition, Rule};
 use crate::caller::Caller;
+use crate::seccomp::{Condition, Rule};
 
 /// The handlers of these signals are no sign of a risk: they come to end the process, or never during a call.
 const HARMLESS_SIGNALS: [i32; 10] = [

@@ -6,8 +6,8 @@
 //!
 //! | module | does |
 //! |---|---|
-//! | `seccomp` | the filter, and the exchange with the kernel |
-//! | `call`, `caller` | what a call asks for, and the files and the memory of the thread that makes it |
+//! | `watched`, `seccomp` | what is watched, the filter for that, and the exchange with the kernel |
+//! | `call`, `write`, `caller` | what a call asks for, and the files and the memory of the thread that makes it |
 //! | `service`, `decision` | the thread, and what it answers |
 //! | `unsynced` | what a power loss may undo |
 //! | `clock` | the wall clock of the node |
@@ -31,6 +31,8 @@ mod interruptions;
 mod seccomp;
 mod service;
 mod unsynced;
+mod watched;
+mod write;
 
 use std::io;
 use std::os::unix::net::UnixDatagram;
@@ -45,19 +47,8 @@ use decision::State;
 pub use decision::{Disturbance, Effect};
 pub use error::SupervisorError;
 pub use seccomp::Entrance;
-use serde::{Deserialize, Serialize};
 pub use unsynced::{Loss, Lost};
-
-/// What a supervisor watches. Each part slows the node down a little, so a test asks only for those that its faults need.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Watched {
-    /// The writes to the files of the node, and their syncs.
-    pub files: bool,
-    /// Also the entries of its directories. This keeps a descriptor open for each of its files.
-    pub directories: bool,
-    /// The readings of the wall clock, the waits for its times, and the times of files.
-    pub clock: bool,
-}
+pub use watched::Watched;
 
 /// Watches all incarnations of one node. When it is dropped, the watched calls of a process that still runs fail.
 #[derive(Debug)]

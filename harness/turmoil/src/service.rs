@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ordalia::node::{NodeConfig, NodeId, NodeInfo, Status};
+use ordalia::node::{FaultModel, Group, NodeConfig, NodeId, NodeInfo, Status};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use turmoil::Result;
@@ -70,4 +70,14 @@ pub trait Service: 'static {
         let _ = client;
         Ok(Status::new("node"))
     }
+}
+
+pub(crate) fn groups<S: Service>(nodes: u16) -> Vec<Group> {
+    let elects = S::ELECTION_TIMEOUT.is_some();
+    let followers_refuse = S::FOLLOWERS_REFUSE;
+    Group::of_all(nodes).into_iter().map(|group| Group { elects, followers_refuse, ..group }).collect()
+}
+
+pub(crate) fn fault_model<S: Service>() -> FaultModel {
+    FaultModel { election_timeout: S::ELECTION_TIMEOUT, ..FaultModel::default() }
 }

@@ -8,11 +8,12 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use ordalia::Catalog;
 use ordalia::catalog::{Abilities, Simulator, TargetEntry};
 use ordalia::generator::Workload;
-use ordalia::node::{FaultModel, Group, Topology, at_least};
+use ordalia::node::{Topology, at_least};
 use ordalia_nemesis::{CutMode, FaultKind, Support, Unsynced, Variants};
 use ordalia_sim::{SimRun, SimSettings, Watch};
 
 use crate::process::{Job, Launcher};
+use crate::service::{fault_model, groups};
 use crate::{Service, cluster, sandbox};
 
 /// The entry of the service `S` for [`Catalog::with_entry`]. In a test, call it on the thread of the test.
@@ -49,16 +50,6 @@ fn topology<S: Service>() -> Topology {
         invariants: Vec::new,
         has_records: true,
     }
-}
-
-pub(crate) fn groups<S: Service>(nodes: u16) -> Vec<Group> {
-    let elects = S::ELECTION_TIMEOUT.is_some();
-    let followers_refuse = S::FOLLOWERS_REFUSE;
-    Group::of_all(nodes).into_iter().map(|group| Group { elects, followers_refuse, ..group }).collect()
-}
-
-pub(crate) fn fault_model<S: Service>() -> FaultModel {
-    FaultModel { election_timeout: S::ELECTION_TIMEOUT, ..FaultModel::default() }
 }
 
 /// Each step of turmoil visits each pair of hosts for each host.

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use ordalia_node::NodeId;
 
 use crate::bugs::Bug;
+use crate::incoming::Incoming;
 use crate::log::Log;
 use crate::message::{AppendResponse, AppendResult, InstallResponse, InstallSnapshot, Message, Outcome};
 use crate::progress::Mode;
@@ -23,15 +24,6 @@ const MAX_SNAPSHOT_BYTES: usize = 1 << 30;
 
 /// The largest index accepted, so that arithmetic on indices cannot overflow.
 const MAX_INDEX: u64 = u64::MAX / 2;
-
-/// A snapshot of which some chunks have arrived.
-#[derive(Debug)]
-pub(crate) struct Incoming {
-    from: NodeId,
-    term: u64,
-    index: u64,
-    pub text: String,
-}
 
 impl<S: StateMachine> Raft<S> {
     /// Takes a snapshot of the applied state.

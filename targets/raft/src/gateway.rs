@@ -7,70 +7,15 @@
 //! A request that was never sent to a leader fails with a definite error. One that was sent fails after a time-out,
 //! with an unknown outcome.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use ordalia_node::{ErrorCode, NodeId, Refusal, Ticket, Time};
 
 use crate::message::{Answers, Forward, Message, Op, Outcome, Proposal, SessionId};
-use crate::reads::Requester;
-use crate::role::Role;
+use crate::pending::{Gateway, Pending, Sent};
+use crate::role::{Requester, Role};
 use crate::settings::{GATEWAY_TICK, NO_LEADER_TIMEOUT, REQUEST_TIMEOUT, RETRY_AFTER};
 use crate::{Cx, Raft, Reads, StateMachine, Timer};
 
-/// The unanswered requests of this node's clients.
-#[derive(Debug)]
-pub(crate) struct Gateway<S: StateMachine> {
-    session: SessionId,
-    last_seq: u64,
-    pending: BTreeMap<u64, Pending<S>>,
-    /// The numbers of the unanswered requests that are commands.
-    commands: BTreeSet<u64>,
-    /// The last command whose client got the state machine's response, for the invariants; 0 if there is none.
-    acknowledged: u64,
-    is_timer_set: bool,
-}
-
-#[derive(Debug)]
-struct Pending<S: StateMachine> {
-    ticket: Ticket,
-    op: Op<S>,
-    since: Time,
-    sent: Option<Sent>,
-}
-
-/// The last time that a request was sent, and to whom.
-#[derive(Clone, Copy, Debug)]
-struct Sent {
-    at: Time,
-    to: NodeId,
-    term: u64,
-}
-
 impl<S: StateMachine> Gateway<S> {
-    pub fn new(session: SessionId) -> Self {
-        Self {
-            session,
-            last_seq: 0,
-            pending: BTreeMap::new(),
-            commands: BTreeSet::new(),
-            acknowledged: 0,
-            is_timer_set: false,
-        }
-    }
-
-    pub fn session(&self) -> SessionId {
-        self.session
-    }
-
-    pub fn acknowledged(&self) -> u64 {
-        self.acknowledged
-    }
-
-    /// The unanswered requests, for the rules: the number of each, and the term in which a leader last got it.
-    pub fn unanswered(&self) -> impl DoubleEndedIterator<Item = (u64, &Op<S>, Option<u64>)> {
-        self.pending.iter().map(|(seq, pending)| (*seq, &pending.op, pending.sent.map(|sent| sent.term)))
-    }
-
     /// Answers a request, if it is still unanswered.
     pub fn complete(&mut self, seq: u64, outcome: Outcome<S::Response>, cx: &mut Cx<'_, S>) {
         if let Some(pending) = self.forget(seq) {
@@ -79,25 +24,6 @@ impl<S: StateMachine> Gateway<S> {
             }
             cx.out.reply(pending.ticket, Ok(outcome));
         }
-    }
-
-    fn forget(&mut self, seq: u64) -> Option<Pending<S>> {
-        self.commands.remove(&seq);
-        self.pending.remove(&seq)
-    }
-
-    fn add(&mut self, ticket: Ticket, op: Op<S>, now: Time) -> u64 {
-        self.last_seq += 1;
-        if matches!(op, Op::Command(_)) {
-            self.commands.insert(self.last_seq);
-        }
-        self.pending.insert(self.last_seq, Pending { ticket, op, since: now, sent: None });
-        self.last_seq
-    }
-
-    /// The lowest command that is still unanswered.
-    fn oldest(&self) -> u64 {
-        self.commands.first().copied().unwrap_or(self.last_seq + 1)
     }
 
     /// Fails the requests that have waited for too long.

@@ -14,8 +14,8 @@
 //! | `reads` | reads without a log entry (ReadIndex, leases) | thesis §6.4 |
 //! | `compaction` | taking and installing snapshots | §7; thesis §5 |
 //! | `transfer` | leadership transfer | thesis §3.10 |
-//! | `configuration`, `membership` | membership changes, one server at a time, with learners | thesis chapter 4 |
-//! | `session`, `gateway` | exactly-once requests, accepted by any node | thesis §6.3 |
+//! | `configuration`, `quorum`, `membership` | membership changes, one server at a time, with learners | thesis chapter 4 |
+//! | `session`, `gateway`, `pending` | exactly-once requests, accepted by any node | thesis §6.3 |
 //! | `invariants` | what Raft guarantees, and what leaders and clients rely on | Figures 2 and 3 |
 //! | `rules` | what each step of a node must do, checked by a monitor | Figures 2, 4 and 13 |
 //!
@@ -33,18 +33,23 @@ pub mod bugs;
 mod compaction;
 mod configuration;
 mod cx;
+mod dispatch;
 mod election;
+mod event;
 mod faults;
 mod follower;
 mod gateway;
+mod incoming;
 mod invariants;
 mod log;
 mod machine;
 mod membership;
 pub mod message;
 pub mod options;
+mod pending;
 mod points;
 mod progress;
+mod quorum;
 mod reads;
 mod record;
 #[cfg(test)]
@@ -58,57 +63,24 @@ mod transfer;
 
 use std::collections::BTreeMap;
 
-use compaction::Incoming;
 pub use configuration::Configuration;
 pub use cx::Cx;
+pub use event::{Event, Timer};
 pub use faults::fault_model;
-use gateway::Gateway;
+use incoming::Incoming;
 pub use invariants::invariants;
 pub use log::Log;
 pub use machine::StateMachine;
-use membership::Action;
-use message::{Message, Op, Proposal, SessionId};
-use ordalia_node::{NodeId, Recovered, StartError, Status, Ticket, Time, Value};
+use message::Proposal;
+use ordalia_node::{NodeId, Status, Time, Value};
+use pending::Gateway;
 pub use points::POINTS;
-use reads::ReadCounts;
 pub use record::Record;
-use record::{Snapshot, Stored};
-use role::Role;
+use record::Snapshot;
+use role::{ReadCounts, Role};
 use rules::Monitor;
 pub use session::Sessions;
-use settings::MAX_TERM_STEP;
 pub use settings::{MAX_COMMAND_BYTES, Reads, Settings};
-
-/// The timers of a Raft node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Timer {
-    /// The election time-out.
-    Election,
-    /// The leader's next round of heartbeats.
-    Heartbeat,
-    /// Checks the unanswered client requests.
-    Gateway,
-}
-
-/// An input of the protocol.
-#[derive(Clone, Debug)]
-pub enum Event<S: StateMachine> {
-    /// A peer's message.
-    Message(NodeId, Message<S>),
-    /// A client's request.
-    Request(Ticket, Op<S>),
-    /// A command of the node itself, without a client. Only a leader accepts it, and not during a leadership transfer;
-    /// otherwise it is dropped. It is never retried: the state machine shows whether it took effect.
-    Own(S::Command),
-    /// A timer fired.
-    Timer(Timer),
-}
-
-/// The reason for one step: an event, or an action of a leader for a membership change.
-enum Work<S: StateMachine> {
-    Event(Event<S>),
-    Action(Action),
-}
 
 /// One node of the cluster.
 #[derive(Debug)]
@@ -143,116 +115,6 @@ pub struct Raft<S: StateMachine> {
 }
 
 impl<S: StateMachine> Raft<S> {
-    /// Starts a node, or restarts it from its storage.
-    ///
-    /// # Errors
-    /// Fails if the storage is corrupt.
-    pub fn start(
-        id: NodeId,
-        peers: Vec<NodeId>,
-        settings: Settings,
-        disk: Recovered<Record<S::Command>>,
-        cx: &mut Cx<'_, S>,
-    ) -> Result<Self, StartError> {
-        let mut stored = Stored::<S>::recover(disk)?;
-        if settings.membership_bugs.has(bugs::membership::Bug::ForgetMembers) {
-            stored.log.forget_configurations();
-        }
-        let now = cx.now();
-        let session = SessionId { node: id.number(), incarnation: cx.sample_incarnation() };
-        let heard = peers.iter().map(|peer| (*peer, now)).collect();
-        let mut raft = Self {
-            id,
-            peers,
-            settings,
-            term: stored.term,
-            voted_for: stored.voted_for,
-            commit_index: stored.snapshot.index,
-            applied_index: stored.snapshot.index,
-            log: stored.log,
-            machine: stored.machine,
-            sessions: stored.sessions,
-            snapshot: stored.snapshot,
-            incoming: None,
-            role: Role::Follower,
-            leader: None,
-            // Before its restart the node may have promised not to vote against a leader.
-            heard_leader: now,
-            heard,
-            election_deadline: now,
-            election_armed: false,
-            gateway: Gateway::new(session),
-            served: Vec::new(),
-            read_counts: ReadCounts::default(),
-            appended: None,
-            monitor: None,
-        };
-        let is_behind = raft.snapshot.index > 0 && raft.log.last_index() > raft.snapshot.index;
-        cx.sometimes("a node restarted with a snapshot and entries after it", is_behind);
-        raft.reset_election(cx);
-        let is_monitored = raft.settings.checks_rules && cx.env.records_assertions();
-        raft.monitor = is_monitored.then(|| Box::new(Monitor::new(&raft, now)));
-        Ok(raft)
-    }
-
-    /// Handles one event.
-    pub fn step(&mut self, event: Event<S>, cx: &mut Cx<'_, S>) {
-        self.handle_monitored(Work::Event(event), cx);
-        while let Some(action) = self.next_action(cx.now()) {
-            self.handle_monitored(Work::Action(action), cx);
-        }
-    }
-
-    fn handle_monitored(&mut self, work: Work<S>, cx: &mut Cx<'_, S>) {
-        let Some(mut monitor) = self.monitor.take() else { return self.handle(work, cx) };
-        match monitor.step(self, work, cx) {
-            Ok(()) => self.monitor = Some(monitor),
-            Err(violation) => cx.env.violated(&violation),
-        }
-    }
-
-    fn handle(&mut self, work: Work<S>, cx: &mut Cx<'_, S>) {
-        match work {
-            Work::Event(event) => self.on_event(event, cx),
-            Work::Action(action) => self.act(action, cx),
-        }
-    }
-
-    fn on_event(&mut self, event: Event<S>, cx: &mut Cx<'_, S>) {
-        match event {
-            Event::Message(from, message) => self.on_message(from, message, cx),
-            Event::Request(ticket, op) => self.on_request(ticket, op, cx),
-            Event::Own(command) => self.on_own(command, cx),
-            Event::Timer(Timer::Election) => self.on_election_timer(cx),
-            Event::Timer(Timer::Heartbeat) => self.on_heartbeat_timer(cx),
-            Event::Timer(Timer::Gateway) => self.on_gateway_timer(cx),
-        }
-    }
-
-    fn on_message(&mut self, from: NodeId, message: Message<S>, cx: &mut Cx<'_, S>) {
-        let Some(heard) = self.heard.get_mut(&from) else {
-            return cx.reject(format!("from {from}, which is not a peer"));
-        };
-        *heard = cx.now();
-        if message.term().is_some_and(|term| term.saturating_sub(self.term) > MAX_TERM_STEP) {
-            cx.out.trace("reject-message", format!("from {from}: its term is too far ahead"));
-            return;
-        }
-        match message {
-            Message::RequestVote(vote) => self.on_request_vote(from, &vote, cx),
-            Message::VoteResponse(response) => self.on_vote_response(from, &response, cx),
-            Message::AppendEntries(append) => self.on_append_entries(from, append, cx),
-            Message::AppendResponse(response) => self.on_append_response(from, &response, cx),
-            Message::Heartbeat(heartbeat) => self.on_heartbeat(from, &heartbeat, cx),
-            Message::HeartbeatResponse(response) => self.on_heartbeat_response(from, &response, cx),
-            Message::InstallSnapshot(install) => self.on_install_snapshot(from, install, cx),
-            Message::InstallResponse(response) => self.on_install_response(from, &response, cx),
-            Message::TimeoutNow(now) => self.on_timeout_now(from, &now, cx),
-            Message::Forward(forward) => self.on_forward(from, forward, cx),
-            Message::Answers(answers) => self.on_answers(answers, cx),
-        }
-    }
-
     /// The current term.
     pub fn term(&self) -> u64 {
         self.term

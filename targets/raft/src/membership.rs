@@ -21,31 +21,11 @@ use ordalia_node::{ErrorCode, NodeId, Reconfigure, Refusal, Time};
 
 use crate::bugs::membership::Bug;
 use crate::configuration::{Configuration, names};
+use crate::event::Action;
 use crate::message::{Entry, Outcome};
 use crate::progress::{Progress, Standing};
-use crate::reads::Requester;
-use crate::role::{Leader, Role};
+use crate::role::{Change, Leader, Requester, Role};
 use crate::{Cx, Raft, StateMachine};
-
-/// A change that the leader works on.
-#[derive(Debug)]
-pub(crate) struct Change {
-    number: u64,
-    members: BTreeSet<NodeId>,
-    /// The requests that wait for this change, by node and request number.
-    requesters: BTreeMap<(NodeId, u64), Requester>,
-}
-
-/// What a leader does next for a change. Each action is a step of its own, so no step has two configurations.
-#[derive(Debug)]
-pub(crate) enum Action {
-    /// Begins or ends the replication to learners, or begins their next round.
-    UpdateLearners,
-    /// Appends a configuration.
-    Append(Configuration),
-    /// Answers the requests if the change is complete, and steps down if the leader is no member any more.
-    Conclude,
-}
 
 impl<S: StateMachine> Raft<S> {
     /// Takes a request as the leader. False if this node does not lead, or too many requests wait.

@@ -9,40 +9,11 @@
 //! With a lease the last confirmed round stays valid for a while: the voters that answered it do not vote for another
 //! node until the shortest election time-out has passed.
 
-use ordalia_node::NodeId;
-
 use crate::bugs::Bug;
-use crate::message::{Answers, Message, Outcome, SessionId};
+use crate::message::{Answers, Message, Outcome};
 use crate::replication::{majority_of, sent_at};
-use crate::role::Role;
+use crate::role::{Requester, Role, Waiting};
 use crate::{Cx, Raft, Reads, StateMachine};
-
-/// The node and the request to answer.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Requester {
-    pub node: NodeId,
-    pub session: SessionId,
-    pub seq: u64,
-}
-
-/// A read that waits for a round.
-#[derive(Clone, Debug)]
-pub(crate) struct Waiting<Q> {
-    requester: Requester,
-    query: Q,
-    /// The first round that is sent after the read arrived.
-    pub round: u64,
-    /// The number of the read, in order of arrival.
-    pub number: u64,
-}
-
-/// Counters for the invariants: how many reads this node has received as the leader, and the highest number among
-/// the reads that it has answered.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct ReadCounts {
-    pub arrived: u64,
-    pub served: u64,
-}
 
 impl<S: StateMachine> Raft<S> {
     /// Handles a read as the leader. False if this node does not lead or has too many reads.

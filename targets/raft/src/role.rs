@@ -5,11 +5,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use ordalia_node::{NodeId, Time};
 
 use crate::StateMachine;
-use crate::membership::Change;
 use crate::message::SessionId;
 use crate::progress::Progress;
-use crate::reads::Waiting;
-use crate::transfer::Transfer;
 
 /// The role of a node.
 #[derive(Debug)]
@@ -77,4 +74,49 @@ impl<S: StateMachine> Leader<S> {
             change: None,
         }
     }
+}
+
+/// The node and the request to answer.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Requester {
+    pub node: NodeId,
+    pub session: SessionId,
+    pub seq: u64,
+}
+
+/// A read that waits for a round.
+#[derive(Clone, Debug)]
+pub(crate) struct Waiting<Q> {
+    pub requester: Requester,
+    pub query: Q,
+    /// The first round that is sent after the read arrived.
+    pub round: u64,
+    /// The number of the read, in order of arrival.
+    pub number: u64,
+}
+
+/// Counters for the invariants: how many reads this node has received as the leader, and the highest number among
+/// the reads that it has answered.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct ReadCounts {
+    pub arrived: u64,
+    pub served: u64,
+}
+
+/// A transfer that has started.
+#[derive(Debug)]
+pub(crate) struct Transfer {
+    pub to: NodeId,
+    pub deadline: Time,
+    /// Whether TimeoutNow was sent.
+    pub is_sent: bool,
+}
+
+/// A change that the leader works on.
+#[derive(Debug)]
+pub(crate) struct Change {
+    pub number: u64,
+    pub members: BTreeSet<NodeId>,
+    /// The requests that wait for this change, by node and request number.
+    pub requesters: BTreeMap<(NodeId, u64), Requester>,
 }

@@ -9,17 +9,8 @@ use ordalia_node::{ErrorCode, NodeId, Refusal, Time};
 
 use crate::message::{Message, Outcome, TimeoutNow};
 use crate::progress::Progress;
-use crate::role::Role;
+use crate::role::{Role, Transfer};
 use crate::{Cx, Raft, StateMachine};
-
-/// A transfer that has started.
-#[derive(Debug)]
-pub(crate) struct Transfer {
-    pub to: NodeId,
-    deadline: Time,
-    /// Whether TimeoutNow was sent.
-    is_sent: bool,
-}
 
 impl<S: StateMachine> Raft<S> {
     /// Whether commands must wait for the next leader.

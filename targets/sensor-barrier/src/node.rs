@@ -51,6 +51,11 @@ impl SensorBarrier {
     }
 }
 
+/// Adds the effects of a sensor, which has neither records nor replies, to those of its node.
+fn embed_sensor(part: &mut sensor::Out, out: &mut Effects<SensorBarrier>) {
+    out.embed(part, identity, |record| match record {}, Timer::Sensor, |_, _, _| {});
+}
+
 impl Node for SensorBarrier {
     type Message = Message;
     type Record = ensemble::Record;
@@ -82,7 +87,9 @@ impl Node for SensorBarrier {
         Self::INFO.check(config)?;
         let members = embed::members(config)?;
         if !members.contains(&config.id) {
-            let sensor = Sensor::start(config.id, members, options::sensor(config)?, env, out);
+            let mut part = Effects::new();
+            let sensor = Sensor::start(config.id, members, options::sensor(config)?, env, &mut part);
+            embed_sensor(&mut part, out);
             return Ok(Self { part: Part::Sensor(Box::new(sensor)) });
         }
         let settings = ordalia_coordination::options::parse(config)?;
@@ -106,16 +113,22 @@ impl Node for SensorBarrier {
                 }
                 out.embed(&mut part, identity, identity, Timer::Member, Effects::reply);
             }
-            Part::Sensor(sensor) => match input {
-                Input::Message { from, message } => sensor.on_message(from, message, env, out),
-                Input::Request { ticket, .. } => {
-                    let text = "sensors do not accept clients; connect to a member of the ensemble";
-                    out.reply(ticket, Err(Refusal::new(ErrorCode::NotSupported, text)));
+            Part::Sensor(sensor) => {
+                let mut part = Effects::new();
+                match input {
+                    Input::Message { from, message } => sensor.on_message(from, message, env, &mut part),
+                    Input::Request { ticket, .. } => {
+                        let text = "sensors do not accept clients; connect to a member of the ensemble";
+                        out.reply(ticket, Err(Refusal::new(ErrorCode::NotSupported, text)));
+                    }
+                    Input::Timer(Timer::Sensor(timer)) => sensor.on_timer(timer, env, &mut part),
+                    Input::Timer(Timer::Member(_)) => {}
+                    Input::HttpReply { call, outcome } => {
+                        sensor.on_http_reply(call, &outcome, env, &mut part)
+                    }
                 }
-                Input::Timer(Timer::Sensor(timer)) => sensor.on_timer(timer, env, out),
-                Input::Timer(Timer::Member(_)) => {}
-                Input::HttpReply { call, outcome } => sensor.on_http_reply(call, &outcome, env, out),
-            },
+                embed_sensor(&mut part, out);
+            }
         }
     }
 

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use ordalia_history::{Operations, Value};
 use serde_json::json;
 
-use super::algorithm::peak_concurrency;
 use super::explain::FailureContext;
 use super::partition::sorted_by;
 use super::searched::SearchedKey;
+use super::task::peak_concurrency;
 use super::{Call, Failure, Limit, Reached};
 use crate::wording::{self, of_key};
 use crate::{Judgement, Message, message};

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use super::partition::sorted_by;
-use super::reachable::unreachable;
+use super::unreachable::unreachable;
 use super::{
     Allowance, BudgetTracker, Call, Counterexample, Decision, Effort, Finding, Frontier, Guided, Limit,
     Model, Task,

@@ -3,9 +3,9 @@
 //! Each search is hopeless on some histories that another decides at once. So they run in rounds, each with a limit on its
 //! steps that grows from round to round. The time is then within a constant factor of that of the best search.
 
-use super::algorithm::peak_concurrency;
 use super::locate::{Suspicion, locate, unexplained};
 use super::rounds::{Rounds, Turn};
+use super::task::peak_concurrency;
 use super::{
     Algorithm, BudgetTracker, Counterexample, Decision, Finding, Frontier, Guided, Limit, Model, Task, Wgl,
 };

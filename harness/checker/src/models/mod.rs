@@ -1,4 +1,4 @@
-//! The models: sequential specifications, one in each file, with their entry for the command line.
+//! The models: sequential specifications, one in each module, with their entry for the command line.
 
 mod buffer;
 mod counter;

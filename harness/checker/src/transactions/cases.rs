@@ -8,9 +8,8 @@ use std::time::Instant;
 
 use ordalia_history::verdict::text::many;
 use ordalia_history::verdict::{Budget, Verdict};
-use serde::{Deserialize, Serialize};
 
-use super::certificate::Claim;
+use super::claim::{Claim, Node};
 use super::finding::{Case, Evidence, Finding, Subject};
 use super::history::{Access, Op};
 use super::{Analysis, Base, Id, Level, Transactions};
@@ -24,15 +23,6 @@ const OVERHEAD: usize = 50;
 const MAX_SHOWN: usize = 4;
 const TOO_MANY: &str = "too many reads leave open which version of an absent row they saw; \
                         change each key fewer times, or raise the time limit";
-
-/// A part of a refutation. A split is followed by one refutation for each version that explains its read, in their order.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum Node {
-    /// The transaction of an open read, and its position among the operations.
-    Split(Id, usize),
-    Leaf(Claim),
-}
 
 /// A read whose version is open.
 #[derive(Clone, Copy)]

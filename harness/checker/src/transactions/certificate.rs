@@ -8,9 +8,10 @@ use ordalia_history::Outcome;
 use ordalia_history::verdict::{Budget, Verdict};
 use serde::{Deserialize, Serialize};
 
-use super::cases::{Cases, Node};
+use super::cases::Cases;
+use super::claim::Claim;
 use super::edge_kind::Kind;
-use crate::transactions::finding::{Edge, Evidence, Finding, Proof, Step};
+use crate::transactions::finding::{Edge, Proof, Step};
 use crate::transactions::graph::{Graph, View};
 use crate::transactions::history::Access;
 use crate::transactions::search::Chain;
@@ -22,32 +23,6 @@ pub struct Certificate {
     /// The name of the level.
     pub level: String,
     proof: Claim,
-}
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum Claim {
-    /// Each committed transaction twice: at its start, and at its commit. The commits give the order of all versions.
-    Execution(Vec<Id>),
-    Cycle(Proof),
-    /// The name of an anomaly that one pass over the history finds, and the level that it violates.
-    Anomaly(String, String),
-    /// The versions that the open reads have seen, in their order, and an execution with these.
-    Chosen(Vec<Id>, Vec<Id>),
-    /// A violation for each version that some open reads may have seen.
-    Cases(Vec<Node>),
-}
-
-impl Claim {
-    pub fn new(finding: &Finding) -> Self {
-        match &finding.evidence {
-            Evidence::Cycle(proof) => Self::Cycle(proof.clone()),
-            Evidence::Cases(_, nodes) => Self::Cases(nodes.clone()),
-            Evidence::Direct(_) | Evidence::Visibility(_) => {
-                Self::Anomaly(finding.name.clone(), finding.level.to_string())
-            }
-        }
-    }
 }
 
 /// Why a [`Certificate`] proves nothing about a history.

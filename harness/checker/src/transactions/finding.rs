@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::cases::Node;
+use super::claim::Node;
 use super::edge_kind::Kind;
 use crate::transactions::{Base, Id, Level, NONE, Order, Transactions};
 

@@ -19,6 +19,7 @@
 mod analysis;
 mod cases;
 mod certificate;
+mod claim;
 mod cursor;
 mod edge_kind;
 mod explanation;

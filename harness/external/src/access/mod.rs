@@ -22,9 +22,9 @@ pub(crate) use tls::explain;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 
-use crate::clients::connect;
 use crate::deployment::Member;
 use crate::file::{Description, Protocol, Secret};
+use crate::socket::connect;
 
 /// A connection, with or without TLS.
 pub(crate) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}

@@ -10,7 +10,7 @@ use ordalia_runner::target::canonical;
 use ordalia_store::record::ACCESS_DENIED;
 use serde_json::json;
 
-use super::{Outcome, refused};
+use super::call::{Outcome, refused};
 use crate::error::malformed;
 use crate::excerpt;
 use crate::file::{Errors, Pattern, Pointer, RequestSpec};

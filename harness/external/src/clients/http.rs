@@ -13,7 +13,8 @@ use hyper_util::rt::TokioIo;
 use ordalia_runner::target::Async;
 use tokio::task::JoinSet;
 
-use super::{Answer, Call, Connection, Outcome};
+use super::Answer;
+use super::call::{Call, Connection, Outcome};
 use crate::access::Access;
 use crate::error::{denied, impossible, malformed};
 use crate::lines::LONGEST;

@@ -16,12 +16,13 @@ use tokio::net::TcpStream;
 use tokio::net::unix::pipe::{Receiver, Sender};
 use tokio::time::timeout;
 
-use super::{Call, Connection, Outcome, is_quiet, refused};
+use super::call::{Call, Connection, Outcome, refused};
 use crate::big_integers::wrap;
 use crate::error::{ProtocolError, impossible, malformed};
 use crate::excerpt;
 use crate::lines::line;
 use crate::process::Process;
+use crate::socket::is_quiet;
 
 /// The time limit for a client program to say that it is ready.
 const START_LIMIT: Duration = Duration::from_secs(20);

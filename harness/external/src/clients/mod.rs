@@ -6,6 +6,7 @@
 //! of NATS and ZooKeeper are our own, because those libraries reconnect by themselves.
 
 mod answer;
+mod call;
 mod equal_values;
 pub(crate) mod etcd;
 mod http;
@@ -19,61 +20,30 @@ mod versioned;
 pub mod zookeeper;
 
 use std::collections::BTreeMap;
-use std::io::{self, ErrorKind};
-use std::net::SocketAddr;
+use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
 pub(crate) use answer::{Answer, contains, plain};
+use call::{Call, Connection, Outcome, refused};
 pub(crate) use equal_values::{EqualValues, Spellings};
 pub(crate) use http::Http;
 pub(crate) use json_lines::{CLIENT_LOG, reply_of};
 use ordalia_generator::Reply;
 use ordalia_history::OpError;
-use ordalia_node::{Body, ErrorCode, NodeId, Refusal, Value};
+use ordalia_node::{Body, ErrorCode, NodeId, Refusal};
 use ordalia_runner::target::{Async, Client};
-use ordalia_vocabulary::kv::KvAnswer;
 pub(crate) use own_keys::OwnKeys;
-use tokio::io::BufReader;
-use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 pub(crate) use self::redis::Redis;
 use crate::deployment::{Deployment, Member};
 use crate::error::{ProtocolError, impossible};
-use crate::file::{Description, Protocol, RequestSpec};
-use crate::template::Values;
+use crate::file::Protocol;
+use crate::socket::connect;
 
 /// The most nodes that one request is sent to.
 const HOPS: usize = 3;
-
-/// What a node has answered.
-#[derive(Debug, PartialEq)]
-enum Outcome {
-    Done(Reply),
-    /// Nothing happened; the node with this name or address should be asked.
-    Redirect(String),
-}
-
-/// The answer of a key-value store, or its refusal.
-type Served = Result<KvAnswer, Refusal>;
-
-/// A request to a node.
-#[derive(Clone, Copy)]
-struct Call<'a> {
-    request: &'a Body,
-    file: &'a Description,
-    member: &'a Member,
-}
-
-/// A connection to one node, with one request at a time.
-trait Connection: Send {
-    /// False if the other side is known to have closed it.
-    fn is_open(&mut self) -> Async<'_, bool>;
-
-    /// An error leaves the outcome unknown. It may carry a [`ProtocolError`].
-    fn call<'a>(&'a mut self, call: Call<'a>) -> Async<'a, io::Result<Outcome>>;
-}
 
 /// The client of one node.
 pub(crate) struct Caller {
@@ -196,54 +166,4 @@ impl Caller {
         };
         timeout(within, Box::pin(connected)).await?
     }
-}
-
-impl<'a> Call<'a> {
-    /// The description of the request, and the values of its placeholders: the key, the owner and the version as text, and other fields as JSON.
-    fn described(&self) -> io::Result<(&'a RequestSpec, Values)> {
-        let spec = self
-            .file
-            .requests
-            .get(self.request.kind())
-            .ok_or_else(|| impossible("the file does not describe this request"))?;
-        let fields: BTreeMap<String, Value> = self.request.read().unwrap_or_default();
-        if fields.contains_key("create_if_not_exists") {
-            return Err(impossible(
-                "this workload needs a cas that creates its key, which a file cannot describe; try -w register or -w set",
-            ));
-        }
-        let text = |(name, value): (&String, &Value)| {
-            (
-                name.clone(),
-                if ["key", "owner", "version"].contains(&name.as_str()) {
-                    plain(value)
-                } else {
-                    value.to_string()
-                },
-            )
-        };
-        Ok((spec, self.member.values.clone().into_iter().chain(fields.iter().map(text)).collect()))
-    }
-}
-
-impl From<Served> for Outcome {
-    fn from(served: Served) -> Self {
-        Outcome::Done(served.map_or_else(Reply::Refused, |answer| Reply::Answer(Body::new(&answer))))
-    }
-}
-
-fn refused(code: ErrorCode, text: String) -> Reply {
-    Reply::Refused(Refusal::new(code, text))
-}
-
-pub(crate) async fn connect(address: SocketAddr) -> io::Result<BufReader<TcpStream>> {
-    let stream = TcpStream::connect(address).await?;
-    stream.set_nodelay(true)?;
-    Ok(BufReader::new(stream))
-}
-
-/// Whether nothing has arrived since the last answer, not even the end of the connection.
-fn is_quiet(stream: &BufReader<TcpStream>) -> bool {
-    stream.buffer().is_empty()
-        && stream.get_ref().try_read(&mut [0]).is_err_and(|error| error.kind() == ErrorKind::WouldBlock)
 }

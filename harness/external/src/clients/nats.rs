@@ -15,10 +15,12 @@ use tokio::io::{AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 
-use super::{Call, Connection, Outcome, Served, connect, is_quiet, plain};
+use super::call::{Call, Connection, Outcome, Served};
+use super::plain;
 use crate::error::impossible;
 use crate::excerpt;
 use crate::lines::{block, line};
+use crate::socket::{connect, is_quiet};
 
 const STREAM: &str = "KV_ordalia";
 const KEYS: &str = "$KV.ordalia";

@@ -15,7 +15,8 @@ use redis::{AsyncConnectionConfig, Cmd, ErrorKind, RedisConnectionInfo, RedisErr
 use tokio::io::{AsyncRead, ReadBuf};
 use tokio::task::JoinSet;
 
-use super::{Answer, Call, Connection, Outcome, plain, refused};
+use super::call::{Call, Connection, Outcome, refused};
+use super::{Answer, plain};
 use crate::access::Access;
 use crate::error::{denied, impossible, malformed};
 use crate::excerpt;

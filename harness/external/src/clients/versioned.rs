@@ -7,7 +7,8 @@ use ordalia_node::{Body, ErrorCode};
 use ordalia_runner::target::canonical;
 use serde_json::json;
 
-use super::{Caller, refused};
+use super::Caller;
+use super::call::refused;
 
 impl Caller {
     /// Whether this request is a cas that needs the version from a read. A cas that creates its key cannot be described.

@@ -7,6 +7,7 @@ use foldhash::HashMap;
 use serde_json::Value;
 
 use super::Field;
+use super::outcome::op_error;
 use crate::name::Names;
 use crate::{Event, MicroOps, Name};
 
@@ -120,7 +121,7 @@ impl Draft {
     pub fn finish(&mut self) -> bool {
         if self.fields.has(Field::Error) {
             let error = Some(self.error.take()).filter(|error| !error.is_null() && *error != false);
-            self.event.error = error.and_then(super::records::op_error);
+            self.event.error = error.and_then(op_error);
         }
         self.fields.has_all(FieldSet::REQUIRED)
             && self.event.process.is_client()

@@ -1,6 +1,7 @@
 //! Finds the outcome of an operation. It may be in the type, the result or the error, or in no field at all.
 
 use foldhash::HashMap;
+use serde::Deserialize;
 use serde_json::Value;
 
 use super::adjust::Effects;
@@ -8,7 +9,7 @@ use super::columns::Success;
 use super::fields::{Field, Fields};
 use super::words::{self, is_failure, is_no_error, is_one_of, kind_in, text};
 use crate::read_error::excerpt;
-use crate::{EventType, Name, ParseError};
+use crate::{EventType, Name, OpError, ParseError};
 
 /// The names of the operations that return a value.
 pub(super) const READS: &[&str] = &["read", "get"];
@@ -170,4 +171,12 @@ impl Silences {
         }
         field.zip(*silent)
     }
+}
+
+/// An error in Jepsen's format: a keyword, or a vector of a keyword and details, which may be nil.
+pub(super) fn op_error(mut value: Value) -> Option<OpError> {
+    if let Value::Array(parts) = &mut value {
+        parts.retain(|part| !part.is_null());
+    }
+    OpError::deserialize(value).ok()
 }

@@ -1,6 +1,5 @@
 //! Makes events of records, whatever their fields are called.
 
-use serde::Deserialize;
 use serde_json::{Map, Value};
 
 use super::Time;
@@ -12,7 +11,7 @@ use super::entry::{Entry, Events};
 use super::false_outcomes::FalseOutcomes;
 use super::fields::{FIELDS, Field, Fields};
 use super::go::{self, EmptyValues, EventPairs, PUT_IF_VERSION};
-use super::outcome::{Outcome, READS, Silences, WRITES};
+use super::outcome::{Outcome, READS, Silences, WRITES, op_error};
 use super::processes::{Origin, Processes};
 use super::settings::Import;
 use super::words::{is_no_error, is_one_of, kind, text};
@@ -20,7 +19,7 @@ use crate::name::Names;
 use crate::name::SharedName;
 use crate::numbering::Numbers;
 use crate::read_error::excerpt;
-use crate::{Dropped, Event, EventType, Format, Name, Numbering, OpError, ParseError, Process, Recorded};
+use crate::{Dropped, Event, EventType, Format, Name, Numbering, ParseError, Process, Recorded};
 
 /// The most names in [`Records::stated_ok`].
 const MAX_STATED: usize = 16;
@@ -402,12 +401,4 @@ fn whole(
         line,
     )?;
     events(&mut event, None, Some(end), line)
-}
-
-/// An error in Jepsen's format: a keyword, or a vector of a keyword and details, which may be nil.
-pub(super) fn op_error(mut value: Value) -> Option<OpError> {
-    if let Value::Array(parts) = &mut value {
-        parts.retain(|part| !part.is_null());
-    }
-    OpError::deserialize(value).ok()
 }

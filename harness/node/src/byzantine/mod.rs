@@ -3,11 +3,13 @@
 //! The node itself runs unchanged. Its answers to clients stay correct, because that code stands for the client's library.
 //! A target can do more harm with [`Node::falsify`](crate::Node::falsify).
 
+mod behaviour;
 mod falsify;
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
+pub use behaviour::{Behaviour, Strategy};
 use rand::RngExt;
 use serde::{Deserialize, Serialize};
 
@@ -23,28 +25,6 @@ pub const ORDER_FILE: &str = "byzantine.json";
 /// How long a message is delayed.
 const DELAY: Duration = Duration::from_millis(500);
 
-/// What a Byzantine node does to its messages.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Strategy {
-    /// One number of each message is wrong.
-    Random,
-    /// One bit of each message is flipped.
-    Flip,
-    /// Messages are sent late.
-    Delay,
-    /// Nothing is sent.
-    Silent,
-    /// Half of the peers receive a different message than the others.
-    Equivocate,
-    /// An earlier message of the same type is sent instead.
-    Replay,
-    /// All Byzantine nodes send the same false message.
-    Collude,
-    /// Proofs and time stamps are forged, in messages that have them.
-    Forge,
-}
-
 /// An order of the nemesis that makes a node Byzantine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Order {
@@ -52,24 +32,6 @@ pub struct Order {
     pub fault: u64,
     /// What the node does to its messages while the order holds.
     pub strategy: Strategy,
-}
-
-/// The Byzantine behaviour that is asked for one message.
-#[derive(Clone, Copy, Debug)]
-pub struct Behaviour {
-    /// How to falsify the message.
-    pub strategy: Strategy,
-    /// The peer to which the message is sent.
-    pub to: NodeId,
-    /// A random number, drawn for this message, for strategies that make a choice.
-    pub random: u32,
-}
-
-impl Behaviour {
-    /// Whether the receiver is in the half that is deceived by an equivocation. All Byzantine nodes choose the same half.
-    pub fn deceives(self) -> bool {
-        self.to.number() % 2 == 1
-    }
 }
 
 /// Changes the messages of a node. Drivers call it after each step.

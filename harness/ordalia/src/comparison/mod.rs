@@ -8,14 +8,15 @@ mod conditions;
 mod curves;
 mod directory;
 mod environment;
+mod request;
 mod runs;
 mod seeds;
+mod settings;
 mod shards;
 mod side;
 mod stored;
 
 use std::path::Path;
-use std::time::{Duration, Instant};
 
 pub use by::By;
 use conditions::Conditions;
@@ -25,37 +26,16 @@ use ordalia_checker::Verdict;
 use ordalia_runner::Observer;
 use ordalia_store::metrics::comparison::{Comparison, Entry, Unlike, compare};
 use ordalia_store::metrics::metrics_of;
-use ordalia_store::plan::{Command, Mode, TestPlan, span};
+use ordalia_store::plan::{Command, Mode, span};
 use ordalia_store::record::{RunDirectory, RunInfo, read_json};
+pub use request::Sides;
 use seeds::Step;
-pub use shards::{ComparisonSettings, MergedComparison, merge};
+pub use settings::ComparisonSettings;
+pub use shards::{MergedComparison, merge};
 pub use stored::stored;
 use tokio::sync::watch;
 
-use crate::Catalog;
 use crate::Failure;
-
-/// The settings of a comparison, with the targets to compare.
-pub struct Sides<'a> {
-    /// The catalog in which the names of targets and workloads are looked up.
-    pub catalog: &'a Catalog,
-    /// Targets with their options, as on the command line. The others are compared with the first.
-    pub sides: &'a [String],
-    /// The settings that all sides share. Each seed gives one fault schedule and one sequence of operations.
-    pub plan: TestPlan,
-    /// The duration of a first run of each side, without faults, which does not count.
-    pub warm_up: Option<Duration>,
-    /// The network and the disks of simulated runs.
-    pub environment: SimEnvironment,
-    /// The directory for stored runs.
-    pub results: &'a Path,
-    /// How many seeds run in parallel. Real runs that share a machine disturb each other's metrics.
-    pub jobs: usize,
-    /// No seed begins after this time.
-    pub deadline: Option<Instant>,
-    /// True to begin anew, even if an unfinished comparison could be resumed.
-    pub fresh: bool,
-}
 
 /// The runs of a comparison.
 struct Runs {

@@ -2,7 +2,6 @@
 //! every run, so valid runs are uploaded too.
 
 use std::collections::BTreeMap;
-use std::ops::Range;
 use std::path::Path;
 
 use ordalia_campaign::shard::{Attempt, Gap, Merged, Shards, TestResult};
@@ -16,25 +15,13 @@ use tokio::sync::watch;
 
 use super::conditions::Conditions;
 use super::seeds::Step;
-use super::{Directory, Runs, Sides, entry, side};
+use super::{ComparisonSettings, Directory, Runs, Sides, entry, side};
 use crate::run::info_of;
 use crate::shard::{
     Assignment, Definition, Note, Outcome, Published, Tests, Worker, as_failure, import, note_attempts,
     replace_command,
 };
 use crate::{Catalog, Failure};
-
-/// All that determines the runs of a comparison.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct ComparisonSettings {
-    /// The names of the sides that are available, in their order.
-    sides: Vec<String>,
-    /// The settings that the sides share, without seeds.
-    plan: TestPlan,
-    seeds: Range<u64>,
-    /// The command that repeats the whole comparison.
-    command: String,
-}
 
 /// The runs of one seed.
 #[derive(Serialize, Deserialize)]

@@ -2,6 +2,7 @@
 //!
 //! Each is the test that `run --draw` makes from its seed, and consecutive seeds take turns with the profiles.
 
+mod settings;
 mod shards;
 mod source;
 mod summary;
@@ -12,7 +13,8 @@ use std::time::Duration;
 
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::link_latest;
-pub use shards::{SearchSettings, merge};
+pub use settings::SearchSettings;
+pub use shards::merge;
 use source::TestSource;
 pub use summary::Searched;
 pub use tested::Tested;

@@ -1,16 +1,13 @@
 //! The shards of a search. Each searches for the whole time, with seeds of its own.
 
 use std::path::Path;
-use std::time::Duration;
 
 use ordalia_campaign::shard::{Merged, Shard, Shards};
 use ordalia_checker::Verdict;
-use ordalia_store::plan::TestPlan;
-use serde::{Deserialize, Serialize};
 
 use super::source::TestSource;
 use super::summary::Expected;
-use super::{Search, SearchWatcher, Searched, Tested, link_worst_run};
+use super::{Search, SearchSettings, SearchWatcher, Searched, Tested, link_worst_run};
 use crate::Failure;
 use crate::resume::{Note, Resume};
 use crate::shard::{
@@ -19,15 +16,6 @@ use crate::shard::{
 
 /// The distance between the seeds of two shards. It is larger than every random first seed.
 const SEEDS_PER_SHARD: u64 = 10_000_000_000;
-
-/// All that determines the tests of a search.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct SearchSettings {
-    /// The settings that all tests share, with the first seed if it was given.
-    pub plan: TestPlan,
-    /// How long each shard searches.
-    time: Duration,
-}
 
 impl SearchSettings {
     fn belongs_to(&self, shard: Shard, seed: u64) -> bool {

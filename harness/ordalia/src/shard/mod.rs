@@ -6,6 +6,7 @@
 mod definition;
 mod import;
 mod sweep;
+mod sweep_settings;
 mod worker;
 
 use std::path::PathBuf;
@@ -15,7 +16,8 @@ pub use definition::{Definition, Submission, Tests};
 pub(crate) use import::{import, replace_command};
 use ordalia_campaign::shard::{Merged, Shard, ShardError, Storage};
 use ordalia_history::verdict::text::many;
-pub use sweep::{SweepSettings, merge_sweep, sweep_shard};
+pub use sweep::{merge_sweep, sweep_shard};
+pub use sweep_settings::SweepSettings;
 pub(crate) use worker::Outcome;
 pub use worker::{Published, Worker};
 

@@ -2,38 +2,21 @@
 //! failure, as a sweep on one machine does.
 
 use std::ops::Range;
-use std::time::Duration;
 
 use ordalia_campaign::shard::{Merged, Shards, TestResult};
 use ordalia_checker::Verdict;
 use ordalia_node::Assertions;
-use ordalia_store::plan::TestPlan;
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
 use super::worker::Outcome;
-use super::{Assignment, Definition, Note, Published, Tests, Worker, as_failure, note_attempts};
+use super::{
+    Assignment, Definition, Note, Published, SweepSettings, Tests, Worker, as_failure, note_attempts,
+};
 use crate::resume::Resume;
 use crate::run::SimTests;
 use crate::sweep::{SeedResult, Sweep, SweepWatcher, Swept};
 use crate::{Catalog, Failure};
-
-/// All that determines the tests of a sweep and its result.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct SweepSettings {
-    /// The plan as the user gave it, without seeds.
-    pub plan: TestPlan,
-    /// The seeds of all shards together. The end is excluded.
-    pub seeds: Range<u64>,
-    /// Whether each shard stops at its first failure.
-    pub fail_fast: bool,
-    /// Whether each seed is run twice and the events are compared.
-    pub check_determinism: bool,
-    /// Whether the shards together must reach every coverage point of the nodes.
-    pub requires_points: bool,
-    /// The time limit for shrinking the first failing test of all shards.
-    pub shrink_time: Duration,
-}
 
 #[derive(Serialize, Deserialize)]
 struct Totals {

@@ -20,7 +20,7 @@ use ordalia_store::record::UNOPTIMISED_NOTE;
 
 use crate::finding::{self, Explanation};
 use crate::load::Loaded;
-use crate::markup::{SCRIPT, STYLE, document, title};
+use crate::markup::{SCRIPT, STYLE, document};
 use crate::plots::Plot;
 use crate::section::Shown;
 use crate::{format, palette};
@@ -42,7 +42,7 @@ pub(crate) fn render(
     sections: &[Shown],
 ) -> Markup {
     let find = |file: &str| plots.iter().find(|plot| plot.file == file);
-    let title = title(loaded);
+    let title = loaded.title();
     let finding = Explanation::new(loaded);
     let is_of_isolation = finding.as_ref().is_some_and(|finding| finding.checker == Isolation::NAME);
     let isolation = loaded.verdict.as_ref().and_then(|verdict| verdict.checkers.get(Isolation::NAME));

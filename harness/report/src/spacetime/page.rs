@@ -44,7 +44,7 @@ pub(super) fn render(
     shown: &Range<usize>,
     packed: &str,
 ) -> Markup {
-    let title = crate::markup::title(loaded);
+    let title = loaded.title();
     let main = html! {
         (header(loaded, reporter, diagram, &title))
         (picture(focus, diagram, shown))

@@ -151,7 +151,7 @@ async fn start_damaged(processes: &Processes<'_>, fault: u64, nodes: &[NodeId]) 
             return started;
         }
         let killed = processes.kill(fault, &[node]).await;
-        let repaired = match world.repair(node).await {
+        let repaired = match world.damages.repair(world.placement.as_ref(), node).await {
             Ok(is_repaired) => shown(node, false, &json!({"refused": true, "repaired": is_repaired})),
             Err(error) => Outcome::failed(&format!("{node}: {error}")),
         };

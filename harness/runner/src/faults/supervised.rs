@@ -51,7 +51,7 @@ pub(super) fn loses_names(directories: Option<bool>, data: &DataInfo) -> bool {
 pub(crate) fn keeps_names(schedule: &Schedule, data: &DataInfo) -> bool {
     let leaves_it_open =
         |fault: &Fault| matches!(fault, Fault::PowerLoss(loss) if loss.directories.is_none());
-    data.keeps_names && super::has(schedule, leaves_it_open)
+    data.keeps_names && schedule.faults.iter().any(|timed| leaves_it_open(&timed.fault))
 }
 
 /// Has something done on the machine of a node. The error is the outcome of the fault that needs it.

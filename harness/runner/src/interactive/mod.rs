@@ -16,7 +16,8 @@ use ordalia_node::{Inspection, NodeId};
 use tokio::sync::{Mutex, mpsc, oneshot, watch};
 
 use crate::NodeState;
-use crate::world::monitor::{STATUS_TIMEOUT, ask_all};
+use crate::world::monitor::STATUS_TIMEOUT;
+use crate::world::reports::ask_all;
 
 /// A request to a running test.
 #[derive(Clone, Debug)]

@@ -187,7 +187,7 @@ impl Test<'_> {
         self.info.live_violation = self.live_check.take().and_then(|check| check.borrow().violation.clone());
         self.info.stalls = stalls.finish();
         self.info.survivors = world.stopped.survivors();
-        self.info.damaged = world.damaged_nodes();
+        self.info.damaged = world.damages.names(&world.nodes);
         self.info.interference = world.interference().await;
         recorder.sync().map_err(recording(&path))?;
 

@@ -18,6 +18,7 @@
 pub(crate) mod builtin;
 mod canonical;
 mod client_kind;
+mod future;
 mod info;
 mod optional;
 mod system;
@@ -25,15 +26,14 @@ mod wiring;
 
 use std::any::Any;
 use std::collections::BTreeMap;
-use std::future::Future;
 use std::io;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::pin::Pin;
 use std::time::Duration;
 
 pub use canonical::canonical;
 pub use client_kind::ClientKind;
+pub use future::Async;
 pub use info::{DataInfo, TargetInfo, Timing};
 pub use optional::{Administrator, CustomFaults, Inspector, Layout, Probes, Proof, Setup, Shape};
 use ordalia_generator::Reply;
@@ -43,9 +43,6 @@ pub use system::{Expected, Sample, Samples, System};
 pub use wiring::{Ports, Transport, Wiring};
 
 use crate::placement::{HostDirectory, LaunchSpec, Local, Placement, PlacementError};
-
-/// A boxed future, so that traits with asynchronous methods can be trait objects.
-pub type Async<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
 /// The addresses and files of one node.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -10,8 +10,7 @@ use std::sync::Mutex;
 use ordalia_node::NodeId;
 
 use crate::lock;
-use crate::placement::{Order, Report};
-use crate::world::World;
+use crate::placement::{Order, Placement, Report};
 
 /// The nodes with damaged data.
 #[derive(Debug, Default)]
@@ -48,23 +47,20 @@ impl Damages {
     pub(crate) fn can_repair(&self, node: NodeId) -> bool {
         lock(&self.0).get(&node).is_some_and(|node| node.is_untried)
     }
-}
 
-impl World<'_> {
     /// Undoes the damages of a node that is down. Returns whether none is left.
-    pub(crate) async fn repair(&self, node: NodeId) -> io::Result<bool> {
-        if self.placement.pid(node).is_some() {
+    pub(crate) async fn repair(&self, placement: &dyn Placement, node: NodeId) -> io::Result<bool> {
+        if placement.pid(node).is_some() {
             return Ok(false);
         }
-        lock(&self.damages.0).entry(node).or_default().is_untried = false;
-        let repaired = self.placement.order(node, Order::Repair).await;
-        lock(&self.damages.0).entry(node).or_default().is_for_good |=
-            !matches!(repaired, Ok(Report::Holds(true)));
-        repaired.map(|_| !self.damages.has(node))
+        lock(&self.0).entry(node).or_default().is_untried = false;
+        let repaired = placement.order(node, Order::Repair).await;
+        lock(&self.0).entry(node).or_default().is_for_good |= !matches!(repaired, Ok(Report::Holds(true)));
+        repaired.map(|_| !self.has(node))
     }
 
-    /// The names of the nodes whose data may be damaged now.
-    pub(crate) fn damaged_nodes(&self) -> Vec<String> {
-        self.nodes.iter().filter(|node| self.damages.has(**node)).map(NodeId::to_string).collect()
+    /// The names of those of these nodes whose data may be damaged now.
+    pub(crate) fn names(&self, nodes: &[NodeId]) -> Vec<String> {
+        nodes.iter().filter(|node| self.has(**node)).map(NodeId::to_string).collect()
     }
 }

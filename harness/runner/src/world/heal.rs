@@ -73,7 +73,11 @@ async fn repair_refused(world: &World<'_>) -> Result<(), RunError> {
     {
         // Before the repair, so that its exit is not taken for a death in the meantime.
         world.damages.keep(node);
-        world.repair(node).await.map_err(RunError::system("damaged data cannot be repaired"))?;
+        world
+            .damages
+            .repair(world.placement.as_ref(), node)
+            .await
+            .map_err(RunError::system("damaged data cannot be repaired"))?;
         world.start_node(node).await?;
     }
     Ok(())

@@ -7,6 +7,7 @@ pub(crate) mod heal;
 pub(crate) mod holds;
 pub(crate) mod live;
 pub(crate) mod monitor;
+pub(crate) mod reports;
 mod states;
 pub(crate) mod wires;
 
@@ -32,7 +33,7 @@ use crate::world::damages::Damages;
 use crate::world::deaths::Deaths;
 use crate::world::disks::DiskCounts;
 use crate::world::holds::Holds;
-use crate::world::monitor::ask_all;
+use crate::world::reports::ask_all;
 use crate::world::wires::Wires;
 use crate::{NotReady, RunError, TestSettings, lock};
 

@@ -3,19 +3,17 @@
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
-use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Mutex;
 use std::time::Duration;
 
-use futures_util::future::join_all;
 use ordalia_nemesis::ClusterView;
 use ordalia_node::{NodeId, Status};
 use ordalia_store::record::{LogMark, RunDirectory, StatusSample};
 use tokio::time::{MissedTickBehavior, interval};
 
-use crate::target::{NodeReport, Target};
 use crate::world::World;
+use crate::world::reports::ask_all;
 use crate::{Recorder, lock};
 
 /// The time between two polls of a node.
@@ -85,19 +83,6 @@ impl<'a> Monitor<'a> {
         }
         self.file.flush()
     }
-}
-
-/// Requests the status of all nodes at once, with this timeout for each.
-pub(crate) async fn ask_all(
-    target: &dyn Target,
-    addresses: &BTreeMap<NodeId, SocketAddr>,
-    timeout: Duration,
-) -> Vec<(NodeId, Option<NodeReport>)> {
-    let requests = addresses.iter().map(|(node, address)| {
-        let request = target.status(*address, timeout);
-        async move { (*node, request.await.ok()) }
-    });
-    join_all(requests).await
 }
 
 /// Records how the logs grow, until the future is dropped.

@@ -1,10 +1,12 @@
 //! The simulated world of one test: nodes, links, disks, clients and faults, driven by one event queue.
 
+mod checks;
 mod clients;
 mod engine;
 mod external;
 mod invariants;
 mod nemesis;
+mod node;
 pub(crate) mod options;
 mod phases;
 mod process;
@@ -15,6 +17,7 @@ use clients::Clients;
 use external::External;
 use invariants::Invariants;
 use nemesis::Injectors;
+use node::{Arrival, SimNode};
 use ordalia_generator::{Reply, Thread, Workload};
 use ordalia_history::Event;
 use ordalia_history::verdict::MessageCounts;
@@ -24,7 +27,6 @@ use ordalia_node::{
     Assertions, Group, HttpCallError, NodeConfig, NodeId, Refusal, Ticket, Topology, Trigger,
 };
 use ordalia_store::record::{FaultRecord, NodeDeath, StatusSample};
-use process::{Arrival, SimNode};
 
 use crate::network::Network;
 use crate::queue::Queue;

@@ -8,7 +8,7 @@ use ordalia_store::record::{DiskTotals, Finding, HealInfo, LinkTotals};
 
 use super::World;
 use super::engine::SimEngine;
-use super::process::SimNode;
+use super::node::SimNode;
 use crate::SimRun;
 
 /// The longest wait for a leader before the load begins.

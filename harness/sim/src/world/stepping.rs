@@ -9,7 +9,7 @@ use ordalia_node::process::{Effect, Input, Payload, Program};
 use ordalia_node::{NodeId, Purpose};
 use ordalia_store::record::Ending;
 
-use super::process::{Arrival, Running, SimNode};
+use super::node::{Arrival, Running, SimNode};
 use super::{World, WorldEvent};
 use crate::disk::Disk;
 use crate::network::Delivery;

@@ -11,7 +11,7 @@ use ordalia_node::{Body, HttpCallError, Node, NodeId, Recovered, Status, Ticket}
 
 use super::World;
 use super::clients::ticket;
-use super::process::State;
+use super::node::State;
 use crate::rng::{Purpose, Rng};
 use crate::trace::Happened;
 use crate::{SimSettings, Watch};

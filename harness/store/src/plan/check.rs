@@ -4,7 +4,7 @@ use crate::plan::{Mode, PlanError, TestPlan};
 
 impl TestPlan {
     /// The largest number of nodes.
-    pub const MAX_NODES: u16 = 1000;
+    pub const MAX_NODES: u16 = super::values::MAX_NODES;
 
     /// A cluster with more nodes is large. Only the simulator runs it, and it records neither its trace nor its links.
     pub const MAX_PROCESSES: u16 = 99;

@@ -2,7 +2,8 @@
 
 use std::path::PathBuf;
 
-use super::TestPlan;
+/// The largest number of nodes.
+pub(super) const MAX_NODES: u16 = 1000;
 
 pub(super) fn switch(text: &str) -> Result<bool, String> {
     text.parse().map_err(|_| format!("expected true or false, found {text:?}"))
@@ -17,7 +18,7 @@ pub(super) fn up_to<const MAX: u64>(text: &str) -> Result<u64, String> {
 }
 
 pub(super) fn nodes(text: &str) -> Result<u16, String> {
-    let nodes = up_to::<{ TestPlan::MAX_NODES as u64 }>(text)?;
+    let nodes = up_to::<{ MAX_NODES as u64 }>(text)?;
     Ok(nodes as u16)
 }
 

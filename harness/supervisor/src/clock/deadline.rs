@@ -9,10 +9,10 @@ use std::time::Duration;
 use nix::errno::Errno;
 use nix::libc;
 
-use super::BILLION;
-use crate::call::{Call, Condition, Rule};
+use super::true_time::BILLION;
+use crate::call::Call;
 use crate::caller::Caller;
-use crate::seccomp::Answer;
+use crate::seccomp::{Answer, Condition, Rule};
 
 /// The numbers of system calls on x86-64.
 const FUTEX: i64 = 202;

@@ -8,7 +8,8 @@ use std::time::Duration;
 
 use nix::time::ClockId;
 
-use super::{BILLION, Skew, true_time_ns};
+use super::skew::Skew;
+use super::true_time::{BILLION, true_time_ns};
 use crate::caller::Caller;
 
 /// The time during which a fault was in force, in nanoseconds since 1970 by the true clock.

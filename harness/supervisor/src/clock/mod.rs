@@ -9,54 +9,35 @@
 
 mod deadline;
 mod file_times;
+mod skew;
 mod stat;
+mod true_time;
 mod vdso;
 
 use std::io;
-use std::time::{Duration, SystemTime};
 
 pub(crate) use deadline::{Progress, Timer, Wait};
 pub(crate) use file_times::FileTimes;
 use nix::libc;
-use serde::{Deserialize, Serialize};
+pub use skew::Skew;
 pub(crate) use stat::Stat;
+use true_time::BILLION;
+pub(crate) use true_time::true_time_ns;
 pub(crate) use vdso::Patch;
 
-use crate::call::{Call, Condition, Rule};
+use crate::call::Call;
 use crate::caller::Caller;
+use crate::seccomp::{Condition, Rule};
 
 /// The numbers of system calls on x86-64, the only processor with a [`Patch`].
 const GETTIMEOFDAY: i64 = 96;
 const ARCH_PRCTL: i64 = 158;
 const TIME: i64 = 201;
 const CLOCK_GETTIME: i64 = 228;
+const UTIMENSAT: i64 = 280;
 
 /// Every C library and the runtime of Go ask `arch_prctl` for this before they run any other code.
 const ARCH_SET_FS: i32 = 0x1002;
-
-const BILLION: i64 = 1_000_000_000;
-
-/// How a wall clock is wrong.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Skew {
-    /// How far it is ahead from the start, in milliseconds; negative if it is behind.
-    pub offset_ms: i64,
-    /// How fast it gains, in parts per million; negative if it loses.
-    pub drift_ppm: i64,
-    /// If this is not 0, the offset comes and goes, each for so many milliseconds.
-    pub strobe_ms: u64,
-}
-
-impl Skew {
-    pub(crate) fn ahead_ns(self, elapsed: Duration) -> i64 {
-        let is_off =
-            elapsed.as_millis().checked_div(self.strobe_ms.into()).is_some_and(|period| period % 2 == 1);
-        let offset_ns = if is_off { 0 } else { self.offset_ms.saturating_mul(1_000_000) };
-        // A millionth of a millisecond is a nanosecond.
-        let drift_ns = elapsed.as_micros() as i128 * i128::from(self.drift_ppm) / 1_000;
-        offset_ns.saturating_add(drift_ns.clamp(i64::MIN.into(), i64::MAX.into()) as i64)
-    }
-}
 
 /// A call that reads the wall clock, with the address for its result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -83,11 +64,6 @@ impl Reading {
     }
 }
 
-/// The time of the machine, in nanoseconds since 1970.
-pub(crate) fn true_time_ns() -> i64 {
-    SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_nanos() as i64
-}
-
 pub(crate) fn rules() -> Vec<Rule> {
     let mut rules = vec![
         Rule::always(CLOCK_GETTIME).only_if(Condition::equal(0, libc::CLOCK_REALTIME)),
@@ -98,6 +74,7 @@ pub(crate) fn rules() -> Vec<Rule> {
     ];
     rules.extend(deadline::rules());
     rules.extend(stat::rules());
+    rules.push(Rule::always(UTIMENSAT).only_if(Condition::not_zero(2)));
     rules
 }
 
@@ -108,20 +85,9 @@ pub(crate) fn call(number: i64, arguments: [u64; 6]) -> Call {
         GETTIMEOFDAY => Call::ReadClock(Reading::Timeval(arguments[0])),
         TIME => Call::ReadClock(Reading::Seconds(arguments[0])),
         ARCH_PRCTL => Call::Start,
-        _ => {
-            deadline::call(number, arguments).or_else(|| stat::call(number, arguments)).unwrap_or(Call::Other)
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn offset_drift_and_strobe_add_up() {
-        let skew = Skew { offset_ms: -500, drift_ppm: 100_000, strobe_ms: 1_000 };
-        let ahead_ms = [0, 900, 1_000, 2_000].map(|ms| skew.ahead_ns(Duration::from_millis(ms)) / 1_000_000);
-        assert_eq!(ahead_ms, [-500, -410, 100, -300]);
+        UTIMENSAT => Call::SetFileTimes { address: arguments[2] },
+        _ => deadline::call(number, arguments)
+            .or_else(|| stat::call(number, arguments).map(Call::Stat))
+            .unwrap_or(Call::Other),
     }
 }

@@ -5,17 +5,16 @@ use std::io;
 use nix::libc;
 use rustix::fs::{AtFlags, PROC_SUPER_MAGIC, Statx, StatxFlags, StatxTimestamp, fstatfs, makedev, statx};
 
-use super::file_times::to_ns;
-use super::{BILLION, FileTimes};
-use crate::call::{Call, Condition, Rule};
+use super::file_times::{FileTimes, to_ns};
+use super::true_time::BILLION;
 use crate::caller::Caller;
+use crate::seccomp::Rule;
 
 /// The numbers of system calls on x86-64.
 const STAT: i64 = 4;
 const FSTAT: i64 = 5;
 const LSTAT: i64 = 6;
 const NEWFSTATAT: i64 = 262;
-const UTIMENSAT: i64 = 280;
 const STATX: i64 = 332;
 
 /// The fields that an answer to `statx` has. Its caller must expect that others are missing.
@@ -25,27 +24,23 @@ const FIELDS: StatxFlags = StatxFlags::BASIC_STATS.union(StatxFlags::BTIME);
 const STAT_WORDS: usize = 18;
 const STATX_WORDS: usize = 32;
 
-pub(super) fn rules() -> Vec<Rule> {
-    let mut rules = Vec::from([STAT, FSTAT, LSTAT, NEWFSTATAT, STATX].map(Rule::always));
-    rules.push(Rule::always(UTIMENSAT).only_if(Condition::not_zero(2)));
-    rules
+pub(super) fn rules() -> [Rule; 5] {
+    [STAT, FSTAT, LSTAT, NEWFSTATAT, STATX].map(Rule::always)
 }
 
 /// What a call of the [`rules`] asks for.
-pub(super) fn call(number: i64, arguments: [u64; 6]) -> Option<Call> {
+pub(super) fn call(number: i64, arguments: [u64; 6]) -> Option<Stat> {
     let [first, second, third, fourth, fifth, _] = arguments;
     let of_path = Stat { directory: libc::AT_FDCWD, path: first, flags: 0, result: second, is_statx: false };
     let relative = Stat { directory: first as i32, path: second, ..of_path };
-    let stat = match number {
+    Some(match number {
         STAT => of_path,
         LSTAT => Stat { flags: libc::AT_SYMLINK_NOFOLLOW, ..of_path },
         FSTAT => Stat { directory: first as i32, path: 0, flags: libc::AT_EMPTY_PATH, ..of_path },
         NEWFSTATAT => Stat { result: third, flags: fourth as i32, ..relative },
         STATX => Stat { flags: third as i32, result: fifth, is_statx: true, ..relative },
-        UTIMENSAT => return Some(Call::SetFileTimes { address: third }),
         _ => return None,
-    };
-    Some(Call::Stat(stat))
+    })
 }
 
 /// A call that asks for the metadata of a file.

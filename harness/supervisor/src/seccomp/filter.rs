@@ -2,7 +2,7 @@
 
 use nix::libc::{self, BPF_ABS, BPF_ALU, BPF_AND, BPF_JEQ, BPF_JMP, BPF_LD, BPF_RET, BPF_W, sock_filter};
 
-use crate::call::{Condition, Rule};
+use super::rule::{Condition, Rule};
 
 /// The value of `seccomp_data::arch` for the calls whose numbers we know (`AUDIT_ARCH_*`).
 pub(super) const ARCHITECTURE: Option<u32> = match () {

@@ -3,6 +3,8 @@
 mod entrance;
 mod filter;
 mod listener;
+mod rule;
 
 pub use entrance::Entrance;
 pub(crate) use listener::{Answer, Listener, Notification};
+pub(crate) use rule::{Condition, Rule};

@@ -9,7 +9,7 @@ use anyhow::{Context, ensure};
 use serde::Deserialize;
 
 use crate::crates::Source;
-use crate::say;
+use crate::progress::say;
 use crate::schemata::{Schemata, schemata};
 use crate::workspace::{mirror, tag};
 

@@ -8,6 +8,7 @@
 //! | `schemata`, `workspace`, `compile` | write all mutants into a copy of the sources, and build it once |
 //! | `sweep`, `work` | test the mutants |
 //! | `results`, `page` | store the results, and write the page |
+//! | `progress` | prints messages |
 
 mod args;
 mod compile;
@@ -15,6 +16,7 @@ mod crates;
 mod find;
 mod page;
 mod plan;
+mod progress;
 mod results;
 mod schemata;
 mod sweep;
@@ -22,13 +24,13 @@ mod work;
 mod workspace;
 
 use std::fs;
-use std::io::{self, Write};
 use std::process::ExitCode;
 
 use anyhow::Context;
 use args::Args;
 use clap::Parser;
 use page::{Summary, Totals};
+use progress::say;
 
 fn main() -> ExitCode {
     let args = match Args::try_parse() {
@@ -74,9 +76,4 @@ fn run(args: &Args) -> anyhow::Result<bool> {
         totals.percent()
     ));
     Ok(totals.percent() >= f64::from(args.at_least))
-}
-
-/// Reports progress. If nobody can read it, it is dropped.
-fn say(text: &str) {
-    let _ = writeln!(io::stderr().lock(), "{text}");
 }

@@ -156,7 +156,7 @@ mod tests {
     use super::*;
     use crate::crates::Source;
     use crate::find::find;
-    use crate::sweep::Finding;
+    use crate::results::Finding;
 
     #[test]
     fn the_page_has_totals_and_all_survivors() {

@@ -9,7 +9,19 @@ use std::sync::{Mutex, PoisonError};
 use serde::{Deserialize, Serialize};
 
 use crate::find::Mutant;
-use crate::sweep::Finding;
+
+/// What showed that the program was changed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Finding {
+    /// The arguments of the sweep.
+    pub sweep: String,
+    /// The seed. Unknown if the program crashed or did not end.
+    pub seed: Option<u64>,
+    /// The checker or invariant; or `crash`, or `time-out`.
+    pub by: String,
+    /// The reason that the checker gave.
+    pub why: String,
+}
 
 /// The result of a mutant.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

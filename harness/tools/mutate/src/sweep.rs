@@ -8,9 +8,10 @@ use std::time::{Duration, Instant};
 use std::{io, thread};
 
 use anyhow::{Context, ensure};
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 
-use crate::say;
+use crate::progress::say;
+use crate::results::Finding;
 use crate::schemata::CHOICE;
 
 /// The time that a sweep may take in addition to that of its seeds.
@@ -24,19 +25,6 @@ const WRONG_USAGE: i32 = 254;
 
 /// Runs the program with one mutant. An endless loop may also take more and more memory, so that is limited too, in kB.
 const SCRIPT: &str = "ulimit -v 8000000; exec \"$0\" \"$@\"";
-
-/// What showed that the program was changed.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Finding {
-    /// The arguments of the sweep.
-    pub sweep: String,
-    /// The seed. Unknown if the program crashed or did not end.
-    pub seed: Option<u64>,
-    /// The checker or invariant; or `crash`, or `time-out`.
-    pub by: String,
-    /// The reason that the checker gave.
-    pub why: String,
-}
 
 /// The result of a sweep, as the program prints it.
 #[derive(Deserialize)]

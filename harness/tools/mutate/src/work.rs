@@ -13,8 +13,8 @@ use crate::args::Args;
 use crate::compile::build;
 use crate::crates::Crate;
 use crate::find::Mutant;
+use crate::progress::say;
 use crate::results::{self, Outcome, Writer};
-use crate::say;
 use crate::sweep::Hunter;
 
 /// A mutant to test.

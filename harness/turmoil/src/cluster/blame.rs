@@ -4,17 +4,13 @@
 
 use std::collections::BTreeMap;
 
-use ordalia::generator::{Completion, Thread};
+use ordalia::generator::Completion;
 use ordalia::history::{EventType, OpError, Value};
 use ordalia::node::{Body, NodeId};
-use ordalia_store::record::{Doubt, MALFORMED_ANSWER, MatchedAnswers, Retry};
+use ordalia_store::record::{Doubt, MALFORMED_ANSWER, MatchedAnswers};
 
-use super::calls::{Call, FAILED, TIMEOUT};
-use super::clients::Open;
-use super::{Cluster, Result};
-
-/// The thread of the requests that are repeated. No client has its number.
-pub(super) const RETRIES: Thread = Thread::MAX;
+use super::calls::{FAILED, TIMEOUT};
+use super::open::Open;
 
 /// What the completions of a run say about its client.
 #[derive(Default)]
@@ -25,7 +21,7 @@ pub(super) struct Blame {
     /// For each kind of operation, the last one if the client failed in it, with the reason.
     failed: BTreeMap<&'static str, (Open, String)>,
     /// For each node and kind of operation, the last request if it timed out.
-    timed_out: BTreeMap<(NodeId, &'static str), Body>,
+    pub(super) timed_out: BTreeMap<(NodeId, &'static str), Body>,
     /// Whether the present retry was answered, once it has ended.
     pub(super) is_retry_answered: Option<bool>,
 }
@@ -54,7 +50,7 @@ impl Blame {
     }
 
     /// Fails if the client has never made sense of a kind of answer. A cluster that is broken explains its failures.
-    pub(super) fn check_client(&self, is_broken: bool) -> Result {
+    pub(super) fn check_client(&self, is_broken: bool) -> Result<(), String> {
         let never_fitted = |(open, _): &&(Open, String)| {
             self.fits.doubt(open.op.f, open.op.key.as_ref(), open.invoked_ns) == Some(Doubt::NeverFitted)
         };
@@ -64,25 +60,5 @@ impl Blame {
         }
         let Some((Open { request, node, .. }, why)) = suspect else { return Ok(()) };
         Err(format!("Service::invoke has never worked for a request such as {request} to {node}: {why}"))
-    }
-}
-
-impl Cluster<'_> {
-    /// Sends the requests that have timed out last once more, with ten times the timeout. That tells a slow node from one that hangs.
-    pub(super) fn retry_requests(&mut self) -> Result<Vec<Retry>> {
-        let client_timeout = self.settings.client_timeout;
-        let timeout = client_timeout.saturating_mul(10).min(self.settings.liveness).max(client_timeout);
-        let timed_out = std::mem::take(&mut self.blame.timed_out);
-        let retry = |((node, f), request): ((NodeId, &str), Body)| {
-            let begun_ns = self.log.now_ns();
-            self.clients.caller.begin(Call { thread: RETRIES, node, request, timeout });
-            self.wait_until(timeout.saturating_add(client_timeout), |cluster| {
-                cluster.blame.is_retry_answered.is_some()
-            })?;
-            let waited_ms = (self.log.now_ns() - begun_ns) / 1_000_000;
-            let answered = self.blame.is_retry_answered.take() == Some(true);
-            Ok(Retry { node: node.to_string(), f: f.to_owned(), waited_ms, answered, early: false })
-        };
-        timed_out.into_iter().map(retry).collect()
     }
 }

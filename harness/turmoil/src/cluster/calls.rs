@@ -15,6 +15,12 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::{Service, sandbox};
 
+/// The name of the host of all clients.
+pub(super) const CLIENTS: &str = "clients";
+
+/// The thread of the requests that are repeated. No client has its number.
+pub(super) const RETRIES: Thread = Thread::MAX;
+
 /// The kind of error if the client's `invoke` has returned an error that is no refusal.
 pub(super) const FAILED: &str = "invoke-failed";
 pub(super) const TIMEOUT: &str = "timeout";

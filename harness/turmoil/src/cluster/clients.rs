@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ordalia::generator::{Interpreter, Invocation, Op, Poll, Reply, Routing, Thread};
+use ordalia::generator::{Interpreter, Invocation, Poll, Reply, Routing, Thread};
 use ordalia::history::{Event, EventType, nanos};
-use ordalia::node::{Body, NodeId};
+use ordalia::node::NodeId;
 use ordalia_sim::{Happened, SimSettings};
 
-use super::blame::RETRIES;
-use super::calls::{Call, Caller};
+use super::calls::{Call, Caller, RETRIES};
+use super::open::Open;
 use super::{Cluster, Result};
 
 pub(super) struct Clients<'a> {
@@ -19,16 +19,6 @@ pub(super) struct Clients<'a> {
     pub(super) routing: Routing,
     pub(super) caller: Caller,
     open: BTreeMap<Thread, Open>,
-}
-
-/// An operation in progress.
-pub(super) struct Open {
-    /// The index of its invocation in the history, which names it in the trace.
-    number: u64,
-    pub node: NodeId,
-    pub op: Op,
-    pub request: Body,
-    pub invoked_ns: u64,
 }
 
 impl Clients<'_> {
@@ -110,7 +100,7 @@ impl Cluster<'_> {
         let node = *node;
         let is_aimed = self.settings.aimed_reads && completion.kind == EventType::Ok;
         if is_aimed && let Some(read) = self.workload.read_back(&open.op) {
-            let leader = self.view().roles().leader;
+            let leader = self.statuses.view().roles().leader;
             if let Some(aim) = self.clients.interpreter.aimed_reads() {
                 aim.note_write(thread, &read, leader);
             }

@@ -39,6 +39,15 @@ impl Cluster<'_> {
         Ok(())
     }
 
+    /// Whether all nodes respond, and agree on a leader if they elect one.
+    fn is_ready(&self) -> bool {
+        self.problems().is_empty()
+    }
+
+    fn problems(&self) -> Vec<String> {
+        self.statuses.problems(self.election_timeout.is_some())
+    }
+
     fn start_all(&mut self) {
         for node in NodeId::all(self.settings.nodes) {
             self.start(node);
@@ -70,11 +79,11 @@ impl<'a> Engine<'a> for Cluster<'a> {
     }
 
     fn last_known_leader(&self) -> Option<NodeId> {
-        self.view().roles().leader
+        self.statuses.view().roles().leader
     }
 
     async fn run_load(&mut self) -> Result {
-        self.sample_status();
+        self.statuses.sample(&mut self.log);
         self.start_faults();
         self.run_clients(self.settings.time_limit, self.settings.max_operations.unwrap_or(u64::MAX))
     }

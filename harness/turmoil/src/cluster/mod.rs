@@ -4,33 +4,32 @@ mod blame;
 mod calls;
 mod clients;
 mod engine;
+mod host;
+mod log;
 mod nemesis;
 mod network;
 mod nodes;
+mod open;
+mod retries;
 mod status;
 
-use std::hash::{DefaultHasher, Hash, Hasher};
 use std::mem::ManuallyDrop;
 use std::time::{Duration, SystemTime};
 
 use blame::Blame;
+use calls::CLIENTS;
 use clients::Clients;
+use host::Host;
+use log::{Log, TICK};
 use nemesis::Faults;
 use network::Network;
-use nodes::Host;
 use ordalia::generator::Workload;
-use ordalia::history::{Event, nanos};
+use ordalia::history::nanos;
 use ordalia::node::{Group, NodeId};
-use ordalia_sim::{Happened, SimRun, SimSettings, TraceEvent, Watch};
+use ordalia_sim::{SimRun, SimSettings, Watch};
 use status::Statuses;
 
-use crate::{Service, sandbox, simulator};
-
-/// The virtual time of one step. No packet is faster. Half of it would nearly double the cost of a quiet cluster.
-const TICK: Duration = Duration::from_millis(2);
-
-/// The name of the host of all clients.
-const CLIENTS: &str = "clients";
+use crate::{Service, sandbox, service};
 
 /// Why a run says nothing about the system.
 type Result<T = ()> = std::result::Result<T, String>;
@@ -74,20 +73,20 @@ impl<'a> Cluster<'a> {
             calls.perform::<S>().await;
             Ok(())
         });
-        let run = SimRun { info: settings.info(simulator::fault_model::<S>().assumes), ..SimRun::default() };
+        let run = SimRun { info: settings.info(service::fault_model::<S>().assumes), ..SimRun::default() };
         Self {
             network: Network::new(&sim, settings),
             sim,
             settings,
             workload,
-            groups: simulator::groups::<S>(settings.nodes),
+            groups: service::groups::<S>(settings.nodes),
             election_timeout: S::ELECTION_TIMEOUT,
             hosts,
             clients: Clients::new(settings, caller),
             blame: Blame::default(),
             statuses,
             faults: Faults::new(&settings.schedule),
-            log: Log { run, watch, digest: DefaultHasher::new(), has_load_begun: false, closed_at: None },
+            log: Log::new(run, watch),
         }
     }
 
@@ -99,7 +98,7 @@ impl<'a> Cluster<'a> {
         self.log.run.effort.events += 1;
         self.notice_deaths()?;
         self.complete_operations();
-        self.sample_status();
+        self.statuses.sample(&mut self.log);
         self.wake_faults();
         Ok(())
     }
@@ -131,53 +130,4 @@ fn simulation(settings: &SimSettings) -> turmoil::Sim<'static> {
     let spread = Duration::from_nanos(sync.spread_ns);
     builder.fs().io_latency().min_latency(min_latency).max_latency(min_latency + spread);
     builder.build()
-}
-
-/// The records of the run so far.
-struct Log {
-    run: SimRun,
-    watch: Watch,
-    digest: DefaultHasher,
-    has_load_begun: bool,
-    /// The numbers of events and of statuses at the end of the history, once it is closed.
-    closed_at: Option<(usize, usize)>,
-}
-
-impl Log {
-    /// Nanoseconds since the start of the simulation.
-    fn now_ns(&self) -> u64 {
-        self.run.effort.virtual_ns
-    }
-
-    /// Nanoseconds since the start of the load.
-    fn load_ns(&self) -> u64 {
-        self.now_ns() - self.run.load_start_ns
-    }
-
-    fn record(&mut self, event: Event) {
-        let index = self.run.events.len() as u64;
-        let time = self.load_ns();
-        self.run.events.push(Event { index, time, ..event });
-    }
-
-    /// Adds an event to the trace. It is created only if the trace is kept.
-    fn trace(&mut self, what: impl FnOnce() -> Happened) {
-        if self.watch.trace {
-            self.run.trace.push(TraceEvent { at: self.now_ns(), what: what() });
-        }
-    }
-
-    /// Adds something to the checksum of the run, with the time.
-    fn digest(&mut self, what: impl Hash) {
-        (self.now_ns(), what).hash(&mut self.digest);
-    }
-
-    /// Takes the records, without what came after the end of the history.
-    fn take(&mut self) -> SimRun {
-        if let Some((events, statuses)) = self.closed_at {
-            self.run.events.truncate(events);
-            self.run.status.truncate(statuses);
-        }
-        SimRun { digest: self.digest.finish(), ..std::mem::take(&mut self.run) }
-    }
 }

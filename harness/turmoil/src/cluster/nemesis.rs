@@ -10,7 +10,8 @@ use ordalia_nemesis::{
 use ordalia_sim::Happened;
 use serde_json::json;
 
-use super::{Cluster, Result, TICK};
+use super::log::TICK;
+use super::{Cluster, Result};
 
 /// The nemesis, and what is needed of its current faults.
 pub(super) struct Faults {
@@ -31,7 +32,7 @@ impl Faults {
 impl Cluster<'_> {
     pub(super) fn start_faults(&mut self) {
         if self.settings.schedule.leader.is_some() {
-            self.faults = Faults::new(&self.settings.schedule.led_by(self.view().roles().leader));
+            self.faults = Faults::new(&self.settings.schedule.led_by(self.statuses.view().roles().leader));
         }
         for fault in self.faults.nemesis.planned() {
             self.advance_fault(fault, Input::Start);
@@ -69,7 +70,7 @@ impl Cluster<'_> {
                 self.log.run.faults.push(record);
             }
             input = match next {
-                Next::Observe => Input::View(self.view()),
+                Next::Observe => Input::View(self.statuses.view()),
                 Next::Begin(number, injection) => Input::Done(self.inject(number, &injection)),
                 Next::End(number, injection) => Input::Done(self.undo(number, &injection)),
                 Next::Wait(until_ns, alarm) => {

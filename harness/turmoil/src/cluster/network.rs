@@ -13,7 +13,8 @@ use ordalia_sim::{Environment, Happened, Rng, SimSettings};
 use ordalia_store::record::LinkTotals;
 use turmoil::{Protocol, Segment, SentRef, Sim};
 
-use super::{CLIENTS, Log, TICK};
+use super::calls::CLIENTS;
+use super::log::{Log, TICK};
 
 /// How many bytes of a packet the trace shows.
 const SHOWN_BYTES: usize = 160;

@@ -1,79 +1,12 @@
-//! The nodes: hosts of turmoil that run the service, or nothing while they are down.
-//!
-//! A host that is down still runs, so that it refuses connections as a machine does whose process has ended.
+//! The starts, stops and deaths of the nodes.
 
-use std::cell::Cell;
-use std::collections::BTreeSet;
-use std::future::pending;
-use std::io;
-use std::rc::Rc;
-
-use ordalia::node::{NodeConfig, NodeId};
-use ordalia_sim::{Happened, SimSettings};
+use ordalia::node::NodeId;
+use ordalia_sim::Happened;
 use ordalia_store::record::{Ending, NodeDeath};
-use tokio::runtime::{Handle, Id};
-use turmoil::fs::shim::std::fs;
 
-use super::calls::explain;
+use super::host::Host;
 use super::{Cluster, Result};
-use crate::sandbox::{self, Panic, take_panics};
-use crate::{DATA, Service};
-
-/// A node, as the test sees it.
-pub(super) struct Host {
-    id: NodeId,
-    /// The faults that keep it down.
-    pub(super) killed_by: BTreeSet<u64>,
-    shared: Rc<Shared>,
-}
-
-/// What the test and the software of a host tell each other.
-#[derive(Default)]
-struct Shared {
-    is_up: Cell<bool>,
-    runtime: Cell<Option<Id>>,
-    ending: Cell<Option<Result<Ending>>>,
-}
-
-impl Host {
-    /// Adds a host to the simulation. It is down.
-    pub(super) fn add<S: Service>(
-        sim: &mut turmoil::Sim<'static>,
-        id: NodeId,
-        settings: &SimSettings,
-    ) -> Self {
-        let options = settings.target.options.clone();
-        let bugs = settings.target.bugs.iter().cloned().collect();
-        let config = NodeConfig { id, nodes: NodeId::all(settings.nodes), options, bugs };
-        let host = Self { id, killed_by: BTreeSet::new(), shared: Rc::default() };
-        let shared = Rc::clone(&host.shared);
-        sim.host(id.to_string(), move || software::<S>(config.clone(), Rc::clone(&shared)));
-        host
-    }
-}
-
-/// It never ends, because an error would abort the step of turmoil for all other hosts.
-async fn software<S: Service>(config: NodeConfig, shared: Rc<Shared>) -> turmoil::Result {
-    if shared.is_up.get() {
-        shared.runtime.set(Some(Handle::current().id()));
-        fs::create_dir_all(DATA)?;
-        fs::sync_dir("/")?;
-        sandbox::spawn(async move { shared.ending.set(Some(ending(S::node(config).await))) });
-    }
-    pending().await
-}
-
-/// How a node has ended that has returned this.
-fn ending(result: turmoil::Result) -> Result<Ending> {
-    let Err(why) = result else { return Ok(Ending::Described("it returned".to_owned())) };
-    if why.downcast_ref::<io::Error>().is_some_and(|error| error.kind() == io::ErrorKind::AddrInUse) {
-        return Err(format!(
-            "cannot listen at {why}, which is in use. A simulated kill closes only the sockets that are dropped with the tasks, \
-             and not one in a static, a leaked box or a cycle of references"
-        ));
-    }
-    Ok(Ending::Described(format!("it failed: {}", explain(&*why))))
-}
+use crate::sandbox::{Panic, take_panics};
 
 impl Cluster<'_> {
     /// Starts a node, unless it runs or a fault keeps it down.

@@ -10,8 +10,8 @@ use ordalia_nemesis::ClusterView;
 use ordalia_store::record::StatusSample;
 use tokio::time::{sleep, timeout};
 
-use super::Cluster;
 use super::calls::explain;
+use super::log::Log;
 use crate::{Service, sandbox};
 
 const INTERVAL: Duration = Duration::from_millis(50);
@@ -71,43 +71,25 @@ impl Statuses {
             }
         }
     }
-}
 
-/// Keeps the client only after an answer.
-async fn ask<S: Service>(node: NodeId, kept: &mut Option<S::Client>) -> turmoil::Result<Status> {
-    let mut client = match kept.take() {
-        Some(client) => client,
-        None => S::connect(node).await?,
-    };
-    let status = S::status(&mut client).await?;
-    *kept = Some(client);
-    Ok(status)
-}
-
-impl Cluster<'_> {
     pub(super) fn view(&self) -> ClusterView {
         let mut view = ClusterView::default();
-        for (node, seen) in self.statuses.0.borrow().iter() {
+        for (node, seen) in self.0.borrow().iter() {
             view.update(*node, seen.status.clone().ok());
         }
         view
     }
 
-    /// Whether all nodes respond, and agree on a leader if they elect one.
-    pub(super) fn is_ready(&self) -> bool {
-        self.problems().is_empty()
-    }
-
-    /// Why the cluster is not ready.
-    pub(super) fn problems(&self) -> Vec<String> {
-        let statuses = self.statuses.0.borrow();
+    /// Why the cluster is not ready. If it `elects`, it needs a leader.
+    pub(super) fn problems(&self, elects: bool) -> Vec<String> {
+        let statuses = self.0.borrow();
         let silent = |(node, seen): (&NodeId, &Seen)| {
             Some(format!("{node} does not respond: {}", seen.status.as_ref().err()?))
         };
         let mut problems = Vec::from_iter(statuses.iter().filter_map(silent));
         let view = self.view();
         let has_leader = view.leader().is_some() && (view.settled() || view.names_no_leader());
-        if problems.is_empty() && self.election_timeout.is_some() && !has_leader {
+        if problems.is_empty() && elects && !has_leader {
             let roles =
                 statuses.iter().filter_map(|(node, seen)| Some(describe(*node, seen.status.as_ref().ok()?)));
             problems.push(format!(
@@ -119,18 +101,29 @@ impl Cluster<'_> {
     }
 
     /// Records the status of all nodes, if that is wanted and due.
-    pub(super) fn sample_status(&mut self) {
-        let time = self.log.load_ns();
-        if self.log.watch.status && self.log.has_load_begun && time.is_multiple_of(SAMPLE_INTERVAL_NS) {
+    pub(super) fn sample(&self, log: &mut Log) {
+        let time = log.load_ns();
+        if log.watch.status && log.has_load_begun && time.is_multiple_of(SAMPLE_INTERVAL_NS) {
             let sample = |(node, seen): (&NodeId, &Seen)| StatusSample {
                 time,
                 node: *node,
                 status: seen.status.clone().ok(),
                 pid: None,
             };
-            self.log.run.status.extend(self.statuses.0.borrow().iter().map(sample));
+            log.run.status.extend(self.0.borrow().iter().map(sample));
         }
     }
+}
+
+/// Keeps the client only after an answer.
+async fn ask<S: Service>(node: NodeId, kept: &mut Option<S::Client>) -> turmoil::Result<Status> {
+    let mut client = match kept.take() {
+        Some(client) => client,
+        None => S::connect(node).await?,
+    };
+    let status = S::status(&mut client).await?;
+    *kept = Some(client);
+    Ok(status)
 }
 
 fn describe(node: NodeId, status: &Status) -> String {

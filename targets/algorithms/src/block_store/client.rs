@@ -3,30 +3,18 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ordalia_node::{Env, ErrorCode, Key, NodeId, Refusal, Ticket, Value};
+use ordalia_node::{Env, ErrorCode, Refusal, Ticket, Value};
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 use rand::RngExt;
 
 use crate::block_store::data_node::DataNode;
-use crate::block_store::{Block, Data, File, Message, Out, Timer};
+use crate::block_store::operation::Operation;
+use crate::block_store::{Block, Data, Message, Out, Timer};
 
 const RETRY: Duration = Duration::from_millis(280);
 const ATTEMPTS: u32 = 3;
 /// The most blocks of a file.
 const MAX_BLOCKS: usize = 1_024;
-
-#[derive(Debug)]
-pub(crate) struct Operation {
-    ticket: Ticket,
-    name: Key,
-    is_write: bool,
-    /// The blocks to write, or those that were read.
-    content: BTreeMap<u32, Data>,
-    file: Option<File>,
-    /// The blocks that are not done, each with the nodes that are left to ask.
-    open: BTreeMap<u32, Vec<NodeId>>,
-    attempts: u32,
-}
 
 impl DataNode {
     pub fn begin(&mut self, ticket: Ticket, request: KvRequest, env: &mut Env, out: &mut Out) {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use ordalia_node::{Env, Input, NodeConfig, NodeId, StartError};
 use rand::RngExt;
 
-use crate::block_store::client::Operation;
+use crate::block_store::operation::Operation;
 use crate::block_store::{
     BLOCK_SIZE, Block, BlockStore, Bug, Bugs, Data, LARGEST_BLOCK, Message, Out, TICK, Timer, has_bad_disk,
 };
@@ -22,16 +22,6 @@ pub(crate) struct DataNode {
     pub block_size: usize,
     has_bad_disk: bool,
     bugs: Bugs,
-}
-
-impl Data {
-    pub(crate) fn new(bytes: &[u8]) -> Self {
-        Self(bytes.into(), crc32fast::hash(bytes))
-    }
-
-    pub(crate) fn is_intact(&self) -> bool {
-        crc32fast::hash(&self.0) == self.1
-    }
 }
 
 impl DataNode {

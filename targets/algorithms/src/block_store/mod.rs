@@ -22,15 +22,17 @@
 //!
 //! Appends and the leases that they need, racks, directories, and a second name node.
 
+mod block;
 mod client;
 mod data_node;
 mod invariants;
 mod name_node;
+mod operation;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::time::Duration;
 
+pub use block::{Block, Data, File};
 use data_node::DataNode;
 use name_node::NameNode;
 use ordalia_node::{
@@ -55,40 +57,6 @@ ordalia_node::bugs! {
     AckOne = "ack-one", "the first node of a pipeline acknowledges for all";
     StaleReplica = "stale-replica", "a data node serves a block whatever its generation stamp";
     DeleteBeforeVerified = "delete-before-verified", "a block is deleted at its old location as soon as the copy is ordered";
-}
-
-/// The name of a block: its file, its index there, and its generation stamp.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Block(Arc<str>, u32, u64);
-
-impl std::fmt::Debug for Block {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "block {} of {} with stamp {}", self.1, self.0, self.2)
-    }
-}
-
-/// The bytes of a block, and the CRC-32 that its writer has computed.
-#[derive(Clone, Serialize, Deserialize)]
-pub struct Data(Arc<[u8]>, u32);
-
-impl std::fmt::Debug for Data {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{} B", self.0.len())
-    }
-}
-
-/// One version of a file: an edit of the name node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct File {
-    name: Arc<str>,
-    stamp: u64,
-    blocks: u32,
-}
-
-impl File {
-    fn blocks(&self) -> impl Iterator<Item = Block> {
-        (0..self.blocks).map(|index| Block(self.name.clone(), index, self.stamp))
-    }
 }
 
 /// A message between nodes. Those of clients have the number of an attempt.

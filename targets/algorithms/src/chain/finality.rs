@@ -11,10 +11,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_node::{Cluster, Invariant, InvariantInfo, NodeId};
+use ordalia_node::NodeId;
 
 use crate::chain::ledger::{GENESIS, Id, Ledger};
-use crate::chain::{Bug, Bugs, Chain};
+use crate::chain::{Bug, Bugs};
 
 /// The blocks from one checkpoint to the next.
 const EPOCH: u64 = 2;
@@ -26,7 +26,7 @@ pub type Link = (Id, Id);
 pub(crate) struct Finality {
     pub justified: Id,
     pub finalized: Id,
-    last_vote: Link,
+    pub last_vote: Link,
     votes: BTreeMap<Link, BTreeSet<NodeId>>,
     nodes: usize,
     bugs: Bugs,
@@ -75,35 +75,4 @@ impl Finality {
             self.votes.retain(|(_, target), _| *target > self.finalized);
         }
     }
-}
-
-const NOT_SLASHABLE: InvariantInfo = InvariantInfo {
-    name: "not-slashable",
-    source: "Buterin and Griffith 2017, §2",
-    about: "a node never votes twice for one height, nor around another of its votes",
-    otherwise: "two branches can be finalized",
-};
-
-pub(crate) fn not_slashable() -> Invariant<Chain> {
-    let mut votes_by_node: BTreeMap<NodeId, BTreeSet<Link>> = BTreeMap::new();
-    Invariant::new(NOT_SLASHABLE, move |cluster: &dyn Cluster<Chain>, changed| {
-        let Some(new) = cluster.node(changed).and_then(|node| Some(node.finality.as_ref()?.last_vote)) else {
-            return Ok(());
-        };
-        let votes = votes_by_node.entry(changed).or_default();
-        let surrounds = |outer: Link, inner: Link| outer.0.0 < inner.0.0 && inner.1.0 < outer.1.0;
-        let conflicts = |old: &&Link| {
-            **old != new && (old.1.0 == new.1.0 || surrounds(**old, new) || surrounds(new, **old))
-        };
-        if !votes.insert(new) {
-            return Ok(());
-        }
-        match votes.iter().find(conflicts) {
-            Some(old) => Err(format!(
-                "{changed} voted for {:?} → {:?} and for {:?} → {:?}",
-                old.0, old.1, new.0, new.1
-            )),
-            None => Ok(()),
-        }
-    })
 }

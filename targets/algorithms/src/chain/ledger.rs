@@ -5,13 +5,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_node::{Cluster, Invariant, InvariantInfo};
 use serde::{Deserialize, Serialize};
 
-use crate::chain::{Bug, Bugs, Chain, Payment};
+use crate::chain::{Bug, Bugs};
 
 /// The most blocks in a message.
 const BATCH: usize = 500;
+
+/// A coin and its receiver.
+pub type Payment = (u64, u64);
 
 /// The name of a block: its height, and a random number that stands for its hash.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -31,14 +33,14 @@ pub struct Block {
     id: Id,
     parent: Id,
     /// The work of the whole chain up to this block.
-    work: u64,
+    pub(crate) work: u64,
     payments: Vec<Payment>,
 }
 
 #[derive(Debug)]
 pub(crate) struct Ledger {
-    blocks: BTreeMap<Id, Block>,
-    leaves: BTreeSet<Id>,
+    pub blocks: BTreeMap<Id, Block>,
+    pub leaves: BTreeSet<Id>,
     /// The branch that the node follows, by height.
     pub chain: Vec<Id>,
     /// The coins that are spent on the branch that the node follows.
@@ -151,26 +153,4 @@ impl Ledger {
         self.chain.extend(new.into_iter().rev());
         old.len()
     }
-}
-
-const MAX_WORK: InvariantInfo = InvariantInfo {
-    name: "most-work",
-    source: "Nakamoto 2008, §4",
-    about: "a miner follows the branch with the most work that it knows",
-    otherwise: "many easy blocks can replace the chain",
-};
-
-pub(crate) fn most_work() -> Invariant<Chain> {
-    Invariant::new(MAX_WORK, |cluster: &dyn Cluster<Chain>, changed| {
-        let Some(Chain { ledger, finality: None, .. }) = cluster.node(changed) else { return Ok(()) };
-        let own = ledger.blocks[&ledger.tip()].work;
-        // Older branches were compared when they were new.
-        match ledger.leaves.iter().rev().take(4).map(|leaf| ledger.blocks[leaf].work).find(|work| *work > own)
-        {
-            Some(work) => Err(format!(
-                "{changed} follows a branch with the work {own}, although it knows one with {work}"
-            )),
-            None => Ok(()),
-        }
-    })
 }

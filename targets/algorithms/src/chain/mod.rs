@@ -19,21 +19,25 @@
 //! Signatures, fees, the adjustment of the difficulty, and Byzantine nodes: blocks and votes are believed as they come.
 
 mod attacker;
+mod bugs;
 mod finality;
+mod invariants;
 mod ledger;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use attacker::Attacker;
+pub use bugs::{Bug, Bugs, INFO};
 use finality::Finality;
 pub use finality::Link;
-pub use ledger::{Block, Id};
+use invariants::{COMMON_PREFIX, common_prefix, most_work, not_slashable};
+pub use ledger::{Block, Id, Payment};
 use ledger::{GENESIS, Ledger};
 use ordalia_node::{
-    Assumptions, Claim, Cluster, CrashLimit, Crashes, Effects, Env, FaultModel, Group, Input, Invariant,
-    InvariantInfo, Node, NodeConfig, NodeEvent, NodeEventKind, NodeId, NodeInfo, OptionInfo, Purpose,
-    Recovered, StartError, Status, Theory,
+    Assumptions, Claim, CrashLimit, Crashes, Effects, Env, FaultModel, Group, Input, Invariant, Node,
+    NodeConfig, NodeEvent, NodeEventKind, NodeId, NodeInfo, OptionInfo, Purpose, Recovered, StartError,
+    Status, Theory,
 };
 use ordalia_vocabulary::ledger::{LedgerAnswer, LedgerRequest, REORGANISE};
 use rand::RngExt;
@@ -66,15 +70,6 @@ const ATTACKER: OptionInfo = OptionInfo::new(
 );
 const DEFICIT: OptionInfo =
     OptionInfo::new("deficit", "2", "how many blocks behind a secret chain begins, Nakamoto's z");
-
-ordalia_node::bugs! {
-    LongestByCount = "longest-by-count", "the chain with the most blocks wins, not that with the most work", with "difficulty" = "mixed";
-    DoubleVote = "double-vote", "after a reorganisation a node votes again at the same height", with "consensus" = "stake";
-    MempoolLost = "mempool-lost", "the payments of blocks that are given up do not return to the mempool", with "consensus" = "stake";
-}
-
-/// A coin and its receiver.
-pub type Payment = (u64, u64);
 
 /// A message between nodes.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -258,7 +253,7 @@ impl Node for Chain {
     }
 
     fn invariants() -> Vec<Invariant<Self>> {
-        vec![common_prefix(), ledger::most_work(), finality::not_slashable()]
+        vec![common_prefix(), most_work(), not_slashable()]
     }
 }
 
@@ -339,30 +334,4 @@ impl Chain {
             .as_ref()
             .map_or(self.ledger.tip().0.saturating_sub(self.confirmations), |finality| finality.finalized.0)
     }
-}
-
-const COMMON_PREFIX: InvariantInfo = InvariantInfo {
-    name: "common-prefix",
-    source: "Garay, Kiayias, Leonardos 2015",
-    about: "all confirmed blocks are on one chain",
-    otherwise: "a confirmed payment is taken back",
-};
-
-fn common_prefix() -> Invariant<Chain> {
-    let mut confirmed: Vec<(Id, NodeId)> = Vec::new();
-    Invariant::new(COMMON_PREFIX, move |cluster: &dyn Cluster<Chain>, changed| {
-        let Some(own) =
-            cluster.node(changed).and_then(|node| node.ledger.chain.get(..=node.confirmed() as usize))
-        else {
-            return Ok(());
-        };
-        // A block stands for all before it.
-        if let Some((block, (_, node))) =
-            own.iter().zip(&confirmed).next_back().filter(|(own, (other, _))| *own != other)
-        {
-            return Err(format!("{changed} confirmed another block at height {} than {node} had", block.0));
-        }
-        confirmed.extend(own.iter().skip(confirmed.len()).map(|block| (*block, changed)));
-        Ok(())
-    })
 }

@@ -31,7 +31,7 @@ use std::time::Duration;
 use circle::Circle;
 use ordalia_node::{
     Assumptions, Claim, CrashLimit, Crashes, Effects, Env, FaultModel, Group, Input, Invariant, Node,
-    NodeConfig, NodeId, NodeInfo, OptionInfo, Purpose, Recovered, StartError, Status, Theory,
+    NodeConfig, NodeId, NodeInfo, OptionInfo, Purpose, Recovered, StartError, Status, Theory, Time,
 };
 use ordalia_vocabulary::lookup::{Located, LookupRequest, REPAIR_MS};
 pub use replication::Replication;
@@ -39,10 +39,7 @@ use replication::Store;
 use routing::Router;
 pub use routing::Routing;
 use serde::{Deserialize, Serialize};
-use stabilization::Neighbours;
-
-/// The interval of all repairs.
-const TICK: Duration = Duration::from_millis(100);
+use stabilization::{Neighbours, TICK};
 
 const REPLICAS: OptionInfo = OptionInfo::new("replicas", "3", "the number of nodes that keep a key");
 const ROUTING: OptionInfo =
@@ -147,9 +144,7 @@ impl Node for Dht {
         match input {
             Input::Request { ticket, request } => self.begin(ticket, request, 1, out),
             Input::Message { from, message } => match message {
-                Message::Notify(predecessors) => {
-                    self.neighbours.on_notify(from, predecessors, env.now(), out)
-                }
+                Message::Notify(predecessors) => self.on_notify(from, predecessors, env.now(), out),
                 Message::Neighbours(predecessor, successors) => {
                     self.neighbours.on_answer(from, predecessor, successors, env.now())
                 }
@@ -158,7 +153,7 @@ impl Node for Dht {
             },
             Input::Timer(Timer::Tick) => {
                 out.set_timer(Timer::Tick, TICK);
-                self.neighbours.stabilize(&self.circle, env.now(), out);
+                self.stabilize(env.now(), out);
                 self.fix_finger(out);
                 self.repair_copies(out);
             }
@@ -210,5 +205,21 @@ impl Node for Dht {
 
     fn invariants() -> Vec<Invariant<Self>> {
         vec![routing::fingers_converge(), replication::copies_placed()]
+    }
+}
+
+impl Dht {
+    fn stabilize(&mut self, now: Time, out: &mut Effects<Self>) {
+        let neighbours = &mut self.neighbours;
+        if let Some(silent) = neighbours.skip_silent(&self.circle, now) {
+            out.trace("skip", format!("{silent} is silent, the successor is {}", neighbours.successor()));
+        }
+        out.send(neighbours.successor(), Message::Notify(neighbours.predecessors.clone()));
+    }
+
+    fn on_notify(&mut self, from: NodeId, predecessors: Vec<NodeId>, now: Time, out: &mut Effects<Self>) {
+        let neighbours = &mut self.neighbours;
+        neighbours.on_notify(from, predecessors, now);
+        out.send(from, Message::Neighbours(neighbours.predecessor(), neighbours.successors.clone()));
     }
 }

@@ -5,10 +5,12 @@
 
 use std::time::Duration;
 
-use ordalia_node::{Effects, NodeId, Time};
+use ordalia_node::{NodeId, Time};
 
 use crate::dht::circle::{Circle, is_between, position};
-use crate::dht::{Dht, Message, TICK};
+
+/// The interval of all repairs.
+pub(crate) const TICK: Duration = Duration::from_millis(100);
 
 /// The time after which a silent successor counts as crashed. A predecessor has a tick less, so that it is not passed on by then.
 const SILENCE: Duration = Duration::from_millis(400);
@@ -45,28 +47,28 @@ impl Neighbours {
         self.predecessors[0]
     }
 
-    pub fn stabilize(&mut self, circle: &Circle, now: Time, out: &mut Effects<Dht>) {
-        if now.since(self.successor_heard) > SILENCE {
-            let silent = self.successors.remove(0);
-            self.successors.retain(|node| *node != self.id);
-            if self.successors.is_empty() {
-                self.successors
-                    .extend(circle.from(position(silent).wrapping_add(1)).find(|node| *node != self.id));
-            }
-            self.successor_heard = now;
-            out.trace("skip", format!("{silent} is silent, the successor is {}", self.successor()));
+    /// Replaces the successor if it is silent, and returns the one that was skipped.
+    pub fn skip_silent(&mut self, circle: &Circle, now: Time) -> Option<NodeId> {
+        if now.since(self.successor_heard) <= SILENCE {
+            return None;
         }
-        out.send(self.successor(), Message::Notify(self.predecessors.clone()));
+        let silent = self.successors.remove(0);
+        self.successors.retain(|node| *node != self.id);
+        if self.successors.is_empty() {
+            self.successors
+                .extend(circle.from(position(silent).wrapping_add(1)).find(|node| *node != self.id));
+        }
+        self.successor_heard = now;
+        Some(silent)
     }
 
-    pub fn on_notify(&mut self, from: NodeId, theirs: Vec<NodeId>, now: Time, out: &mut Effects<Dht>) {
+    pub fn on_notify(&mut self, from: NodeId, theirs: Vec<NodeId>, now: Time) {
         let is_as_near =
             from == self.predecessor() || is_between(position(from), self.predecessor(), self.id);
         if is_as_near || now.since(self.predecessor_heard) > SILENCE - TICK {
             self.predecessors = self.list([vec![from], theirs].concat());
             self.predecessor_heard = now;
         }
-        out.send(from, Message::Neighbours(self.predecessor(), self.successors.clone()));
     }
 
     pub fn on_answer(&mut self, from: NodeId, predecessor: NodeId, theirs: Vec<NodeId>, now: Time) {

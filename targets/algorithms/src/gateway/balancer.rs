@@ -9,11 +9,18 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_node::{Cluster, Env, Invariant, InvariantInfo, Key, NodeConfig, NodeId};
+use ordalia_node::{Env, Key, NodeConfig, NodeId, OptionInfo};
 use rand::seq::IndexedRandom;
 
-use crate::gateway::{BALANCE, Bug, Bugs, Gateway};
+use crate::gateway::{Bug, Bugs};
 use crate::state_machine::CommandId;
+
+pub(crate) const BALANCE: OptionInfo = OptionInfo::one_of(
+    "balance",
+    &["round-robin", "least-connections", "consistent-hashing", "two-choices"],
+    "how a follower is chosen for a read",
+)
+.drawn(&["least-connections", "consistent-hashing", "two-choices"]);
 
 /// The points of each replica on the circle.
 pub(crate) const POINTS: u16 = 64;
@@ -32,9 +39,9 @@ pub(crate) struct Balancer {
     /// The followers that are healthy.
     pub pool: Vec<NodeId>,
     turn: usize,
-    open: BTreeMap<CommandId, NodeId>,
+    pub open: BTreeMap<CommandId, NodeId>,
     /// The number of open reads of each replica.
-    gauges: BTreeMap<NodeId, usize>,
+    pub gauges: BTreeMap<NodeId, usize>,
     bugs: Bugs,
 }
 
@@ -78,7 +85,7 @@ impl Balancer {
         Some(chosen)
     }
 
-    fn owner(&self, key: &str, pool: &[NodeId]) -> Option<NodeId> {
+    pub fn owner(&self, key: &str, pool: &[NodeId]) -> Option<NodeId> {
         let Method::Hashing(circle) = &self.method else { return None };
         if self.bugs.has(Bug::Modulo) {
             return Some(pool[(hash(key) as usize).checked_rem(pool.len())?]);
@@ -100,50 +107,4 @@ impl Balancer {
             self.disconnect(id);
         }
     }
-}
-
-const CONNECTIONS_COUNTED: InvariantInfo = InvariantInfo {
-    name: "connections-counted",
-    source: "Azar et al. 1994",
-    about: "the load that a gateway counts for a replica is the number of its open reads",
-    otherwise: "an idle replica looks busy for ever",
-};
-
-pub(crate) fn connections_counted() -> Invariant<Gateway> {
-    Invariant::new(CONNECTIONS_COUNTED, |cluster: &dyn Cluster<Gateway>, changed| {
-        let Some(router) = cluster.node(changed).and_then(Gateway::router) else { return Ok(()) };
-        router.balancer.gauges.iter().try_for_each(|(replica, gauge)| {
-            match router.balancer.open.values().filter(|to| *to == replica).count() {
-                open if open == *gauge => Ok(()),
-                open => Err(format!(
-                    "{changed} counts a load of {gauge} for {replica}, but the number of open reads is {open}"
-                )),
-            }
-        })
-    })
-}
-
-pub(crate) const KEYS_STAY: InvariantInfo = InvariantInfo {
-    name: "keys-stay",
-    source: "Karger et al. 1997, §4.1",
-    about: "a hashed key moves only from a follower that leaves, or to one that joins",
-    otherwise: "one failure makes all caches cold",
-};
-
-pub(crate) fn keys_stay() -> Invariant<Gateway> {
-    let mut pools: BTreeMap<NodeId, Vec<NodeId>> = BTreeMap::new();
-    Invariant::new(KEYS_STAY, move |cluster: &dyn Cluster<Gateway>, changed| {
-        let balancer = cluster.node(changed).and_then(Gateway::router).map(|router| &router.balancer);
-        let Some(balancer) = balancer.filter(|balancer| pools.get(&changed) != Some(&balancer.pool)) else {
-            return Ok(());
-        };
-        let before = pools.insert(changed, balancer.pool.clone()).unwrap_or_default();
-        let now = &balancer.pool;
-        (0..32).map(|number| format!("k{number}")).try_for_each(|key| match balancer.owner(&key, &before).zip(balancer.owner(&key, now)) {
-            Some((old, new)) if old != new && now.contains(&old) && before.contains(&new) => {
-                Err(format!("when its followers changed from {before:?} to {now:?}, {changed} moved the key {key} from {old} to {new}"))
-            }
-            _ => Ok(()),
-        })
-    })
 }

@@ -17,15 +17,18 @@
 //! Those of Raft: nodes crash and restart with their disks, and messages are lost and late.
 
 mod balancer;
+mod bugs;
 mod replica;
 mod router;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use balancer::BALANCE;
+pub use bugs::{Bug, Bugs, INFO};
 use ordalia_node::{
     Claim, Effects, Env, FaultModel, Group, Input, Invariant, Key, Node, NodeConfig, NodeId, NodeInfo,
-    OptionInfo, Purpose, Recovered, StartError, Status, Theory, Trigger,
+    Purpose, Recovered, StartError, Status, Theory, Trigger,
 };
 use ordalia_vocabulary::kv::{KvRequest, Qualified};
 use replica::Replica;
@@ -38,20 +41,6 @@ use crate::state_machine::{Command, CommandId, Outcome, REQUESTS};
 /// The interval at which replicas report, and gateways repeat requests.
 const TICK: Duration = Duration::from_millis(50);
 const GATEWAYS: u16 = 2;
-
-const BALANCE: OptionInfo = OptionInfo::one_of(
-    "balance",
-    &["round-robin", "least-connections", "consistent-hashing", "two-choices"],
-    "how a follower is chosen for a read",
-)
-.drawn(&["least-connections", "consistent-hashing", "two-choices"]);
-
-ordalia_node::bugs! {
-    RetryDoubles = "retry-doubles", "a request that is sent again gets a new name";
-    StaleLeader = "stale-leader", "a gateway believes the last report, even of an older term";
-    GaugeLeaks = "gauge-leaks", "a request that gets no answer still counts as a connection";
-    Modulo = "modulo", "the follower for a key is its hash modulo their number", with "balance" = "consistent-hashing";
-}
 
 /// A message between nodes.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -112,7 +101,7 @@ impl Node for Gateway {
         Claim::new("monotonic-at-node", "reads through one gateway never go back")
             .tested_by("read-write")
             .fails_under("byzantine", "1 Byzantine node"),
-        balancer::KEYS_STAY.claim().with("--balance consistent-hashing"),
+        router::KEYS_STAY.claim().with("--balance consistent-hashing"),
     ];
 
     fn start(
@@ -189,7 +178,7 @@ impl Node for Gateway {
         let mut invariants = ordalia_raft::invariants(|node: &Self| {
             if let Role::Replica(replica) = &node.0 { Some(&replica.raft) } else { None }
         });
-        invariants.extend([router::terms_rise(), balancer::connections_counted(), balancer::keys_stay()]);
+        invariants.extend([router::terms_rise(), router::connections_counted(), router::keys_stay()]);
         invariants
     }
 }

@@ -2,27 +2,13 @@
 //!
 //! Replicas vote only between two *water marks* above it. So a Byzantine primary cannot use up the sequence numbers.
 
-use std::collections::BTreeMap;
-
-use ordalia_node::NodeId;
-
+use crate::pbft::log::Checkpoints;
 use crate::pbft::votes::{Phase, Signed, Vote, digest};
 use crate::pbft::{Message, Out, Pbft, Record};
 use crate::state_machine::Machine;
 
 /// The sequence numbers between two checkpoints.
 const PERIOD: u64 = 64;
-
-#[derive(Debug, Default)]
-pub(crate) struct Checkpoints {
-    pub stable: Machine,
-    /// The votes for the stable checkpoint; empty for the initial state.
-    pub proof: Vec<Signed>,
-    /// The replica's own checkpoints after the stable one, by sequence number.
-    pub own: BTreeMap<u64, (Signed, Machine)>,
-    /// The votes of all replicas for checkpoints after the stable one.
-    pub votes: BTreeMap<u64, BTreeMap<NodeId, Signed>>,
-}
 
 fn vote_for(state: &Machine) -> Vote {
     Vote { phase: Phase::Checkpoint, view: 0, sequence: state.applied, digest: digest(state) }

@@ -7,6 +7,7 @@
 //! | `client.rs` | §4.1 | a result counts when f+1 replicas send the same |
 //! | `normal_case.rs` | §4.2 | pre-prepare, prepare, commit |
 //! | `checkpoints.rs` | §4.3 | stable checkpoints, water marks, state transfer |
+//! | `log.rs` | §4.2, §4.3 | the slots and the checkpoints that a replica keeps |
 //! | `view_change.rs` | §4.4, §4.5.2 | a new primary, with proofs of all that may have been executed |
 //! | `votes.rs` | §5.2 | authenticators: one MAC for each replica |
 //! | `retransmission.rs` | TOCS 2002, §6.3 | a replica says what it has, and gets what it lacks |
@@ -27,6 +28,7 @@
 mod byzantine;
 mod checkpoints;
 mod client;
+mod log;
 mod normal_case;
 mod retransmission;
 mod view_change;
@@ -35,8 +37,7 @@ mod votes;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use checkpoints::Checkpoints;
-use normal_case::Slot;
+use log::{Checkpoints, Slot};
 use ordalia_node::byzantine::Behaviour;
 use ordalia_node::{
     Assumptions, ByzantineNodes, Claim, Effects, Env, FaultModel, Input, Invariant, Node, NodeConfig, NodeId,

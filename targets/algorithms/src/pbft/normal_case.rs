@@ -7,26 +7,10 @@ use std::collections::BTreeMap;
 
 use ordalia_node::NodeId;
 
+use crate::pbft::log::Slot;
 use crate::pbft::votes::{Certificate, Phase, Request, Signed, Vote, digest_of};
 use crate::pbft::{Bug, Message, Out, Pbft, Record};
 use crate::state_machine::{CommandId, Outcome};
-
-/// What a replica knows of one sequence number.
-#[derive(Debug, Default)]
-pub(crate) struct Slot {
-    pub pre_prepare: Option<(Signed, Option<Request>)>,
-    /// The newest vote of each replica.
-    pub prepares: BTreeMap<NodeId, Signed>,
-    pub commits: BTreeMap<NodeId, Signed>,
-    pub prepared: Option<Certificate>,
-    pub committed: Option<Certificate>,
-}
-
-impl Slot {
-    pub fn is_taken_in(&self, view: u64) -> bool {
-        self.pre_prepare.as_ref().is_some_and(|(signed, _)| signed.vote.view == view)
-    }
-}
 
 impl Pbft {
     pub(crate) fn on_request(&mut self, from: NodeId, request: Request, out: &mut Out) {

@@ -23,6 +23,7 @@
 //! The view service is not replicated. The primary keeps no log for slow backups, but sends a new checkpoint.
 
 mod primary;
+mod progress;
 mod replica;
 mod view_service;
 

@@ -1,47 +1,24 @@
 //! The work of the primary. Reads are commands too: only the backups can tell it that it is still the primary.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
-
 use ordalia_node::NodeId;
 
+use crate::primary_backup::progress::{Backup, Primary};
 use crate::primary_backup::replica::Replica;
-use crate::primary_backup::{Bug, Message, Out, View};
-use crate::state_machine::{Command, CommandId, Machine, Outcome};
+use crate::primary_backup::{Bug, Message, Out};
+use crate::state_machine::Command;
 
 /// A backup that is behind and has not answered for so many ticks gets a new checkpoint.
 const PATIENCE: u32 = 3;
 
-#[derive(Debug, Default)]
-struct Backup {
-    /// The number of commands that it has stored, once it has a checkpoint of this view.
-    stored: Option<u64>,
-    silent_ticks: u32,
-}
-
-#[derive(Debug)]
-pub(crate) struct Primary {
-    backups: BTreeMap<NodeId, Backup>,
-    /// Commands that were executed, but not sent.
-    unsent: Vec<Command>,
-    /// Results that wait for the backups, each with its position.
-    held: VecDeque<(u64, (CommandId, Outcome))>,
-}
-
-impl Primary {
-    pub fn new(view: &View, machine: &Machine, out: &mut Out) -> Self {
-        for backup in &view.backups {
-            out.send(*backup, Message::Checkpoint(view.clone(), machine.clone()));
-        }
-        let backups = view.backups.iter().map(|backup| (*backup, Backup::default())).collect();
-        Self { backups, unsent: Vec::new(), held: VecDeque::new() }
-    }
-
-    pub fn synced(&self) -> BTreeSet<NodeId> {
-        self.backups.iter().filter(|(_, backup)| backup.stored.is_some()).map(|(node, _)| *node).collect()
-    }
-}
-
 impl Replica {
+    /// Begins the work as the primary of the current view.
+    pub fn lead(&mut self, out: &mut Out) {
+        for backup in &self.view.backups {
+            out.send(*backup, Message::Checkpoint(self.view.clone(), self.machine.clone()));
+        }
+        self.primary = Some(Primary::new(&self.view.backups));
+    }
+
     pub fn on_command(&mut self, command: Command, out: &mut Out) {
         let is_synchronous =
             self.synchronous.zip(command.request.key()).is_some_and(|(start, key)| key.0.starts_with(start));

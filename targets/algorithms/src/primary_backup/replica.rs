@@ -3,7 +3,7 @@
 use ordalia_node::{Input, NodeConfig, NodeId, Recovered, StartError, Status, Time};
 use ordalia_vocabulary::kv::{CRITICAL, Guarantee};
 
-use crate::primary_backup::primary::Primary;
+use crate::primary_backup::progress::Primary;
 use crate::primary_backup::{
     Bug, Bugs, Message, Out, Position, PrimaryBackup, REPLICATION, Record, TICK, Tick, View,
 };
@@ -62,8 +62,22 @@ impl Replica {
         };
         let was_primary = view.primary == id;
         let clients = Clients::new(id, incarnation);
-        let primary = was_primary.then(|| Primary::new(&view, &machine, out));
-        Ok(Self { id, service, view, machine, state_view, primary, was_primary, clients, synchronous, bugs })
+        let mut replica = Self {
+            id,
+            service,
+            view,
+            machine,
+            state_view,
+            primary: None,
+            was_primary,
+            clients,
+            synchronous,
+            bugs,
+        };
+        if was_primary {
+            replica.lead(out);
+        }
+        Ok(replica)
     }
 
     pub fn step(&mut self, input: Input<PrimaryBackup>, now: Time, out: &mut Out) {
@@ -139,8 +153,11 @@ impl Replica {
             self.was_primary = true;
         }
         out.persist(Record::Entered(view.clone(), self.state_view));
-        self.primary = is_primary.then(|| Primary::new(&view, &self.machine, out));
         self.view = view;
+        self.primary = None;
+        if is_primary {
+            self.lead(out);
+        }
     }
 
     /// Replaces the state. A former primary loses the commands that only it had.

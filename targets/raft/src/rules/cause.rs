@@ -2,12 +2,13 @@
 
 use ordalia_node::NodeId;
 
+use crate::event::Work;
 use crate::message::{
     AppendEntries, AppendResponse, AppendResult, Heartbeat, HeartbeatResponse, InstallResponse,
     InstallSnapshot, Message, Op, RequestVote, VoteResponse,
 };
 use crate::role::Role;
-use crate::{Event, Log, Raft, StateMachine, Timer, Work};
+use crate::{Event, Log, StateMachine, Timer};
 
 /// The input of a step.
 #[derive(Debug)]
@@ -67,23 +68,35 @@ pub(super) struct Chunk {
 }
 
 impl Cause {
-    /// The cause of the step for this work, and its sender.
-    pub fn new<S: StateMachine>(work: &Work<S>, raft: &Raft<S>) -> (NodeId, Self) {
+    /// The cause of the step for this work of the node `id`, and its sender.
+    pub fn new<S: StateMachine>(
+        work: &Work<S>,
+        id: NodeId,
+        log: &Log<S::Command>,
+        role: &Role<S>,
+    ) -> (NodeId, Self) {
         match work {
-            Work::Event(Event::Message(from, message)) => (*from, Self::from_message(*from, message, raft)),
-            Work::Event(Event::Timer(timer)) => (raft.id, Self::Timer(*timer)),
-            Work::Event(Event::Request(..) | Event::Own(_)) => (raft.id, Self::Client),
-            Work::Action(_) => (raft.id, Self::Change),
+            Work::Event(Event::Message(from, message)) => {
+                (*from, Self::from_message(*from, message, log, role))
+            }
+            Work::Event(Event::Timer(timer)) => (id, Self::Timer(*timer)),
+            Work::Event(Event::Request(..) | Event::Own(_)) => (id, Self::Client),
+            Work::Action(_) => (id, Self::Change),
         }
     }
 
-    fn from_message<S: StateMachine>(from: NodeId, message: &Message<S>, raft: &Raft<S>) -> Self {
+    fn from_message<S: StateMachine>(
+        from: NodeId,
+        message: &Message<S>,
+        log: &Log<S::Command>,
+        role: &Role<S>,
+    ) -> Self {
         match message {
             Message::RequestVote(request) => Self::RequestVote(request.clone()),
             Message::VoteResponse(response) => Self::VoteResponse(response.clone()),
-            Message::AppendEntries(append) => Self::Append(Append::new(append, &raft.log)),
+            Message::AppendEntries(append) => Self::Append(Append::new(append, log)),
             Message::AppendResponse(response) => {
-                Self::AppendResponse { response: response.clone(), is_awaited: awaits(raft, from, response) }
+                Self::AppendResponse { response: response.clone(), is_awaited: awaits(role, from, response) }
             }
             Message::Heartbeat(heartbeat) => Self::Heartbeat(heartbeat.clone()),
             Message::HeartbeatResponse(response) => Self::HeartbeatResponse(response.clone()),
@@ -95,7 +108,7 @@ impl Cause {
                 ref data,
                 done,
             }) => {
-                let fits = raft.log.term(index) == Some(index_term);
+                let fits = log.term(index) == Some(index_term);
                 Self::Chunk(Chunk { term, index, offset, bytes: data.len(), done, fits })
             }
             Message::InstallResponse(response) => Self::InstallResponse(response.clone()),
@@ -171,9 +184,8 @@ impl Append {
     }
 }
 
-fn awaits<S: StateMachine>(raft: &Raft<S>, from: NodeId, response: &AppendResponse) -> bool {
-    let (Role::Leader(leader), AppendResult::Conflict { prev_index, .. }) = (&raft.role, response.result)
-    else {
+fn awaits<S: StateMachine>(role: &Role<S>, from: NodeId, response: &AppendResponse) -> bool {
+    let (Role::Leader(leader), AppendResult::Conflict { prev_index, .. }) = (role, response.result) else {
         return false;
     };
     leader.peers.get(&from).is_some_and(|progress| progress.is_current_conflict(prev_index))

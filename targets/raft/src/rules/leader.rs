@@ -5,9 +5,10 @@ use std::collections::VecDeque;
 use ordalia_node::{InvariantInfo, NodeId, Time, Violation};
 
 use super::cause::Cause;
+use super::peer::Peer;
 use super::step::{RoleKind, Step};
 use super::{membership, reads, replication, transfer};
-use crate::message::{AppendResponse, AppendResult, Message};
+use crate::message::Message;
 use crate::role::Leader;
 use crate::{StateMachine, Timer};
 
@@ -24,17 +25,6 @@ pub(super) const HEARTBEATS: InvariantInfo = InvariantInfo {
     about: "a leader sends heartbeats to all followers at regular times",
     otherwise: "followers depose a healthy leader",
 };
-
-/// What a follower has responded in this term.
-#[derive(Debug)]
-pub(super) struct Peer {
-    pub id: NodeId,
-    pub matched: u64,
-    pub round: u64,
-    pub contact: Time,
-    /// The index and the offset of the last chunk, while it gets a snapshot.
-    pub chunk: Option<(u64, usize)>,
-}
 
 /// The account of one term as the leader.
 #[derive(Debug)]
@@ -135,25 +125,5 @@ impl Leadership {
             self.rounds.confirmed_sent_at = self.unconfirmed.pop_front();
         }
         Ok(())
-    }
-}
-
-impl Peer {
-    pub fn is_reachable<S: StateMachine>(&self, step: &Step<'_, S>) -> bool {
-        step.now.since(self.contact) < 2 * step.raft.settings.election_timeout
-    }
-
-    fn hear<S: StateMachine>(&mut self, step: &Step<'_, S>) {
-        self.contact = step.now;
-        match &step.cause {
-            Cause::AppendResponse {
-                response: AppendResponse { result: AppendResult::Match(index), .. },
-                ..
-            } => {
-                self.matched = self.matched.max(*index);
-            }
-            Cause::HeartbeatResponse(response) => self.round = self.round.max(response.round),
-            _ => {}
-        }
     }
 }

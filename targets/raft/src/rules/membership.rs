@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ordalia_node::{Effect, InvariantInfo, NodeId, Violation};
 
 use super::cause::Cause;
-use super::leader::Peer;
+use super::peer::Peer;
 use super::step::Step;
 use crate::StateMachine;
 use crate::configuration::{Configuration, names};
@@ -143,10 +143,10 @@ mod tests {
 
     use super::super::Monitor;
     use super::*;
-    use crate::membership::Action;
+    use crate::event::{Action, Work};
     use crate::message::{AppendResponse, AppendResult, Op, VoteResponse};
     use crate::register::Register;
-    use crate::{Cx, Event, Raft, Settings, Timer, Work};
+    use crate::{Cx, Event, Raft, Settings, Timer};
 
     /// The leader n1 of three nodes. It takes only the actions that a test gives to it, so these can be wrong.
     struct Tested {

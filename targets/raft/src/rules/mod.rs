@@ -22,18 +22,19 @@ mod election;
 mod follower;
 mod leader;
 mod membership;
+mod observation;
+mod peer;
 mod reads;
 mod replication;
 mod snapshots;
 mod step;
 mod transfer;
 
-use cause::Cause;
-use ordalia_node::{Effect, InvariantInfo, Time, Violation};
+use ordalia_node::{InvariantInfo, Time, Violation};
 use step::{State, Step};
 
 use crate::role::Role;
-use crate::{Cx, Raft, StateMachine, Work};
+use crate::{Raft, StateMachine};
 
 /// All rules.
 pub(crate) const INFOS: &[InvariantInfo] = &[
@@ -72,35 +73,6 @@ impl Monitor {
         let election = election::Election::new(now);
         let disk = durability::Disk::new(&state);
         Self { state, election, disk, incoming: snapshots::Incoming::default(), leadership: None }
-    }
-
-    /// Lets the node do one step, and checks what it did.
-    ///
-    /// # Errors
-    /// Fails if the node broke a rule. After that, the monitor's account no longer matches the node.
-    pub fn step<S: StateMachine>(
-        &mut self,
-        raft: &mut Raft<S>,
-        work: Work<S>,
-        cx: &mut Cx<'_, S>,
-    ) -> Result<(), Violation> {
-        let (from, cause) = Cause::new(&work, raft);
-        let earlier = cx.out.as_slice().len();
-        raft.handle(work, cx);
-        let after = State::new(raft);
-        let effects = &cx.out.as_slice()[earlier..];
-        let before = std::mem::replace(&mut self.state, after);
-        if matches!(effects, [Effect::Trace { event: "reject-message", .. }]) {
-            return Ok(());
-        }
-        let step = Step { raft, now: cx.now(), from, cause, before, after, effects };
-        self.check(&step).or_else(|Violation { invariant, facts }| {
-            let node = raft.id;
-            let role = before.role;
-            let term = before.term;
-            let cause = step.cause.describe(from);
-            invariant.violated(format!("{node}, {role} in term {term}, handled {cause} and {facts}"))
-        })
     }
 
     fn check<S: StateMachine>(&mut self, step: &Step<'_, S>) -> Result<(), Violation> {

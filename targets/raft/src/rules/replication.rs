@@ -3,7 +3,7 @@
 use ordalia_node::{InvariantInfo, Violation};
 
 use super::cause::Cause;
-use super::leader::Peer;
+use super::peer::Peer;
 use super::step::Step;
 use crate::StateMachine;
 use crate::message::{AppendEntries, AppendResult, InstallSnapshot, Message};

@@ -3,7 +3,7 @@
 use ordalia_node::{InvariantInfo, NodeId, Time, Violation};
 
 use super::cause::Cause;
-use super::leader::Peer;
+use super::peer::Peer;
 use super::step::{Step, name};
 use crate::message::{Message, Outcome};
 use crate::role::Leader;

@@ -2,14 +2,14 @@
 
 use ordalia_coordination::client::{Session, SessionEvent};
 use ordalia_coordination::recipes::{Configuration, ConfigurationOutcome};
-use ordalia_node::{Effects, NodeEvent, NodeEventKind, Value};
+use ordalia_node::{NodeEvent, NodeEventKind, Value};
 use ordalia_vocabulary::coordination::Stat;
 use serde_json::json;
 
-use super::EVENTS;
+use super::{EVENTS, Out};
 use crate::bugs::Bug;
 use crate::options::{PERIODS_MS, Settings};
-use crate::{SensorBarrier, paths};
+use crate::paths;
 
 /// How long a measurement takes, in ms.
 pub(crate) const PERIOD: &str = "sampling_period_ms";
@@ -56,13 +56,7 @@ impl Config {
     }
 
     /// Processes an event of the session. True if there is a new sampling period.
-    pub fn on(
-        &mut self,
-        event: &SessionEvent,
-        sensor: &str,
-        session: &mut Session,
-        out: &mut Effects<SensorBarrier>,
-    ) -> bool {
+    pub fn on(&mut self, event: &SessionEvent, sensor: &str, session: &mut Session, out: &mut Out) -> bool {
         let api = self.api.on(event, session);
         let url = self.api.value().cloned().map(Value::from);
         report(API_URL, api, url, sensor, out);
@@ -79,7 +73,7 @@ fn report(
     outcome: Option<ConfigurationOutcome>,
     in_force: Option<Value>,
     sensor: &str,
-    out: &mut Effects<SensorBarrier>,
+    out: &mut Out,
 ) {
     let setting = |value: &Value, stat: Stat| json!({"sensor": sensor, "name": name, "value": value, "version": stat.version});
     match outcome {

@@ -6,16 +6,20 @@
 
 pub(crate) mod config;
 mod counting;
+mod cx;
+mod effects;
 mod participant;
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use config::Config;
+pub(crate) use cx::Cx;
+pub use effects::Timer;
+pub(crate) use effects::{EVENTS, LEADER, Out, ROUND};
 use ordalia_coordination::Message;
 use ordalia_coordination::client::{Session, SessionEvent, SessionSettings};
 use ordalia_coordination::recipes::{Election, ElectionOutcome, Membership, MembershipOutcome};
-use ordalia_node::{Effects, Env, HttpCallError, NodeEvent, NodeEventKind, NodeId, Status, Value};
+use ordalia_node::{Env, HttpCallError, NodeEvent, NodeEventKind, NodeId, Status, Value};
 use participant::Participant;
 use rand::RngExt;
 use serde_json::json;
@@ -23,66 +27,7 @@ use serde_json::json;
 use crate::bugs::Bug;
 use crate::leader::Leader;
 use crate::options::Settings;
-use crate::{SensorBarrier, paths};
-
-/// The slot of a sensor's own round.
-pub(crate) const ROUND: u16 = 0;
-/// The slot of the leader's operations.
-pub(crate) const LEADER: u16 = 1;
-/// The slot of events without a duration.
-pub(crate) const EVENTS: u16 = 2;
-
-/// The timers of a sensor.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Timer {
-    /// The session has something to send.
-    Session,
-    /// The measurement is complete.
-    Measured,
-    /// The next attempt to increment the counter.
-    Count,
-    /// The time-out at the barrier; only a planted defect sets it.
-    BarrierTimeout,
-}
-
-/// The context of all parts of a sensor while it processes one input.
-pub(crate) struct Cx<'a> {
-    pub name: &'a str,
-    pub settings: &'a Settings,
-    pub config: &'a Config,
-    pub session: &'a mut Session,
-    pub env: &'a mut Env,
-    pub out: &'a mut Effects<SensorBarrier>,
-}
-
-impl Cx<'_> {
-    /// Adds an event to the history.
-    pub fn record(&mut self, slot: u16, kind: NodeEventKind, f: &'static str, value: Value) {
-        self.out.node_event(NodeEvent::new(slot, kind, f, value));
-    }
-
-    /// Adds a failure, or an unknown outcome, to the history.
-    pub fn record_error(
-        &mut self,
-        slot: u16,
-        kind: NodeEventKind,
-        f: &'static str,
-        value: Value,
-        code: &str,
-        text: &str,
-    ) {
-        self.out.node_event(NodeEvent::new(slot, kind, f, value).because(code, text));
-    }
-
-    pub fn has(&self, bug: Bug) -> bool {
-        self.settings.bugs.has(bug)
-    }
-
-    /// Sets a timer.
-    pub fn set_timer(&mut self, timer: Timer, after: Duration) {
-        self.out.set_timer(crate::Timer::Sensor(timer), after);
-    }
-}
+use crate::paths;
 
 /// One sensor.
 #[derive(Debug)]
@@ -110,7 +55,7 @@ impl Sensor {
         ensemble: Vec<NodeId>,
         settings: Settings,
         env: &mut Env,
-        out: &mut Effects<SensorBarrier>,
+        out: &mut Out,
     ) -> Self {
         let name = me.to_string();
         let mut session = new_session(me, &ensemble, &settings, env);
@@ -141,13 +86,7 @@ impl Sensor {
     }
 
     /// Handles a message from a member of the ensemble.
-    pub fn on_message(
-        &mut self,
-        from: NodeId,
-        message: Message,
-        env: &mut Env,
-        out: &mut Effects<SensorBarrier>,
-    ) {
+    pub fn on_message(&mut self, from: NodeId, message: Message, env: &mut Env, out: &mut Out) {
         self.update_session(env);
         let now = env.now();
         let is_own = match message {
@@ -163,7 +102,7 @@ impl Sensor {
     }
 
     /// Handles a timer that has fired.
-    pub fn on_timer(&mut self, timer: Timer, env: &mut Env, out: &mut Effects<SensorBarrier>) {
+    pub fn on_timer(&mut self, timer: Timer, env: &mut Env, out: &mut Out) {
         self.update_session(env);
         let (participant, mut cx) = self.split(env, out);
         match timer {
@@ -181,7 +120,7 @@ impl Sensor {
         call: u64,
         outcome: &Result<u16, HttpCallError>,
         env: &mut Env,
-        out: &mut Effects<SensorBarrier>,
+        out: &mut Out,
     ) {
         // Process the events of the session first: if it has expired meanwhile, this sensor no longer leads.
         self.update_session(env);
@@ -230,17 +169,13 @@ impl Sensor {
     }
 
     /// Borrows the participant and the context separately, so that both can be used in one call.
-    fn split<'a>(
-        &'a mut self,
-        env: &'a mut Env,
-        out: &'a mut Effects<SensorBarrier>,
-    ) -> (&'a mut Participant, Cx<'a>) {
+    fn split<'a>(&'a mut self, env: &'a mut Env, out: &'a mut Out) -> (&'a mut Participant, Cx<'a>) {
         let Self { name, settings, config, session, participant, .. } = self;
         (participant, Cx { name, settings, config, session, env, out })
     }
 
     /// Processes all events of the session, sends its messages, and sets its timer.
-    fn settle(&mut self, env: &mut Env, out: &mut Effects<SensorBarrier>) {
+    fn settle(&mut self, env: &mut Env, out: &mut Out) {
         // A new session can have events of its own, so repeat until a session is left that has not ended.
         loop {
             while let Some(event) = self.session.next_event() {
@@ -256,12 +191,11 @@ impl Sensor {
             out.send(to, message);
         }
         if !self.is_blocked() {
-            let timer = crate::Timer::Sensor(Timer::Session);
-            out.set_timer(timer, self.session.until_tick());
+            out.set_timer(Timer::Session, self.session.until_tick());
         }
     }
 
-    fn on_event(&mut self, event: &SessionEvent, env: &mut Env, out: &mut Effects<SensorBarrier>) {
+    fn on_event(&mut self, event: &SessionEvent, env: &mut Env, out: &mut Out) {
         match event {
             SessionEvent::Opened { session } => {
                 self.number = Some(*session);
@@ -298,7 +232,7 @@ impl Sensor {
         self.election = Some(Election::campaign(paths::ELECTION, json!(self.name), &mut self.session));
     }
 
-    fn on_election(&mut self, event: &SessionEvent, env: &mut Env, out: &mut Effects<SensorBarrier>) {
+    fn on_election(&mut self, event: &SessionEvent, env: &mut Env, out: &mut Out) {
         let Some(election) = &mut self.election else { return };
         let outcome = election.on(event, &mut self.session);
         let candidate = election.path().unwrap_or_default();
@@ -323,7 +257,7 @@ impl Sensor {
         }
     }
 
-    fn on_leadership(&mut self, event: &SessionEvent, env: &mut Env, out: &mut Effects<SensorBarrier>) {
+    fn on_leadership(&mut self, event: &SessionEvent, env: &mut Env, out: &mut Out) {
         let Some(mut leader) = self.leader.take() else { return };
         let mut posts = self.posts;
         let (_, mut cx) = self.split(env, out);
@@ -340,7 +274,7 @@ impl Sensor {
         }
     }
 
-    fn end_leadership(&mut self, why: &str, env: &mut Env, out: &mut Effects<SensorBarrier>) {
+    fn end_leadership(&mut self, why: &str, env: &mut Env, out: &mut Out) {
         if let Some(mut leader) = self.leader.take() {
             let (_, mut cx) = self.split(env, out);
             leader.end(why, &mut cx);
@@ -348,7 +282,7 @@ impl Sensor {
     }
 
     /// After the end of a session: ends everything that depends on it, and starts a new session.
-    fn restart_session(&mut self, env: &mut Env, out: &mut Effects<SensorBarrier>) {
+    fn restart_session(&mut self, env: &mut Env, out: &mut Out) {
         let continues = self.settings.bugs.has(Bug::TwoLeaders);
         if !continues {
             self.end_leadership("the session ended", env, out);
@@ -373,7 +307,7 @@ impl Sensor {
         self.session.on_tick(env.now());
     }
 
-    fn record_session(&self, state: &str, out: &mut Effects<SensorBarrier>) {
+    fn record_session(&self, state: &str, out: &mut Out) {
         let value = json!({"sensor": self.name, "session": self.number, "state": state});
         out.node_event(NodeEvent::new(EVENTS, NodeEventKind::Ok, "session", value));
     }

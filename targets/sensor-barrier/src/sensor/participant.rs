@@ -252,7 +252,7 @@ impl Participant {
         self.last_wait = Some(cx.env.now().since(since));
         cx.record(ROUND, NodeEventKind::Ok, "wait", json!({"sensor": cx.name, "round": round}));
         if cx.has(Bug::BarrierTimeout) {
-            cx.out.cancel_timer(crate::Timer::Sensor(Timer::BarrierTimeout));
+            cx.out.cancel_timer(Timer::BarrierTimeout);
         }
         self.passed = Some(round);
         self.uncounted = Some(round);
@@ -298,7 +298,7 @@ impl Participant {
             Step::Measuring { round, .. } => {
                 let value = json!({"sensor": cx.name, "round": round});
                 cx.record_error(ROUND, NodeEventKind::Fail, "measure", value, code, text);
-                cx.out.cancel_timer(crate::Timer::Sensor(Timer::Measured));
+                cx.out.cancel_timer(Timer::Measured);
             }
             Step::Waiting { round, .. } => {
                 let value = json!({"sensor": cx.name, "round": round});

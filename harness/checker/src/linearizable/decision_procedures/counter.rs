@@ -9,8 +9,11 @@
 //! complete, and complete after the preceding calls are invoked. Both bounds only grow along the positions.
 //! So the gaps are filled in order, each time with the increment that completes first (Glover, *Maximum
 //! matching in a convex bipartite graph*, 1967). Crashed increments never complete, so they are used last. If
-//! increments have several sizes and some have no result, filler the gaps is a subset-sum problem, which is
+//! increments have several sizes and some have no result, filling the gaps is a subset-sum problem, which is
 //! left to a search.
+//!
+//! With up to 100 clients, `wgl` is about as fast. With 1,000 clients and 20,000 operations, this procedure was 10 to 20
+//! times faster than `wgl`, and `frontier` did not finish in 200 times its time.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;

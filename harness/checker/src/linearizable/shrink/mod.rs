@@ -32,7 +32,7 @@ use pieces::{Piece, Pieces};
 use trial::Trial;
 
 use super::partition::sorted_by;
-use super::reachable::unreachable;
+use super::unreachable::unreachable;
 use super::{BudgetTracker, Core, KeyExamination, Model, Shrunk};
 use crate::Budget;
 

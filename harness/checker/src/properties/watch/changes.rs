@@ -5,12 +5,10 @@ use std::collections::{BTreeMap, VecDeque};
 use foldhash::{HashMap, HashSet};
 use ordalia_history::{Operation, Outcome, Value};
 
-use super::Violations;
 use super::input::{Event, Input, Stream, Write};
-use super::replay::covered;
-use super::stream::reported;
-use crate::wording::{describe, show, wrong};
-use crate::{Message, message};
+use super::violations::{Violations, reported, what};
+use crate::message;
+use crate::wording::{describe, wrong};
 
 /// A change of one key.
 #[derive(Clone, Copy)]
@@ -81,7 +79,7 @@ impl<'a> Changes<'a> {
             }
         }
         let spans: Vec<_> =
-            input.streams.iter().filter_map(|stream| Some((stream, covered(stream)?))).collect();
+            input.streams.iter().filter_map(|stream| Some((stream, stream.covered()?))).collect();
         let mut is_listed = HashSet::default();
         let Self { by_key, in_order } = &mut changes;
         for key in input.writes.iter().map(|write| write.key).filter(|key| is_listed.insert(*key)) {
@@ -164,9 +162,4 @@ impl<'a> Changes<'a> {
             }
         }
     }
-}
-
-/// A change in words: `the value 7`, or `a delete`.
-pub(super) fn what(value: Option<&Value>) -> Message {
-    value.map_or_else(|| "a delete".into(), |value| message!("the value {}", show(value)))
 }

@@ -77,6 +77,21 @@ impl<'a> Stream<'a> {
         self.responses.iter().flat_map(Response::events)
     }
 
+    /// The first and the last revision of which the watch must have all changes; `None` if it has reported nothing.
+    pub fn covered(&self) -> Option<(u64, u64)> {
+        let bounds = |response: &Response<'_>| match response {
+            Response::Progress(revision) => Some((revision.saturating_add(1), *revision)),
+            _ => response
+                .events()
+                .first()
+                .map(|event| event.revision)
+                .zip(response.events().iter().map(|event| event.revision).max()),
+        };
+        let (first, last) =
+            self.responses.iter().filter_map(bounds).reduce(|range, next| (range.0, range.1.max(next.1)))?;
+        Some((self.from.unwrap_or(first), last))
+    }
+
     pub fn watches(&self, key: &Value) -> bool {
         self.key.is_none_or(|own| own == key)
             && self.prefix.is_none_or(|prefix| key.as_str().unwrap_or_default().starts_with(prefix))

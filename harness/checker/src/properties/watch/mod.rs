@@ -27,12 +27,13 @@ mod input;
 mod replay;
 mod stream;
 mod values;
+mod violations;
 
 use changes::Changes;
 use input::Input;
+use violations::Violations;
 
-use crate::wording::of_key;
-use crate::{Budget, Checker, Findings, Judgement, Message, View, message};
+use crate::{Budget, Checker, Findings, Judgement, View};
 
 /// The violations that are always counted.
 const KINDS: &[&str] = &[
@@ -85,19 +86,4 @@ fn check(input: &Input<'_>, violations: &mut Violations) {
     }
     violations.0.detail("watches", input.streams.len() + input.logs.len());
     violations.0.detail("events", events);
-}
-
-/// The findings of a check. The sentence of each violation begins with its guarantee.
-struct Violations(Findings);
-
-impl Violations {
-    fn add(
-        &mut self,
-        guarantee: &'static str,
-        key: Option<&ordalia_history::Value>,
-        text: impl FnOnce() -> Message,
-    ) {
-        let key = key.filter(|key| !key.is_null());
-        self.0.broken(guarantee, || message!("{guarantee}: {}{}", of_key(key), text()));
-    }
 }

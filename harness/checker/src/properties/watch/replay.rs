@@ -3,16 +3,15 @@
 use foldhash::HashSet;
 use ordalia_history::Value;
 
-use super::Violations;
-use super::changes::{Changes, KeyChanges, what};
-use super::input::{Event, Response, Stream};
-use super::stream::reported;
+use super::changes::{Changes, KeyChanges};
+use super::input::{Event, Stream};
+use super::violations::{Violations, reported, what};
 use crate::message;
 use crate::wording::{describe, found, wrong};
 
 /// Checks `resumable`, `reliable`, `prev-kv` and `is-create`.
 pub(super) fn check(stream: &Stream<'_>, changes: &Changes<'_>, violations: &mut Violations) {
-    let Some((first, last)) = covered(stream) else { return };
+    let Some((first, last)) = stream.covered() else { return };
     check_complete(stream, (first, last), changes, violations);
     for event in stream.events() {
         if stream.from.is_some_and(|from| event.revision < from) {
@@ -24,21 +23,6 @@ pub(super) fn check(stream: &Stream<'_>, changes: &Changes<'_>, violations: &mut
             check_previous(stream, first, event, known, violations);
         }
     }
-}
-
-/// The first and the last revision of which the watch must have all changes; `None` if it has reported nothing.
-pub(super) fn covered(stream: &Stream<'_>) -> Option<(u64, u64)> {
-    let bounds = |response: &Response<'_>| match response {
-        Response::Progress(revision) => Some((revision.saturating_add(1), *revision)),
-        _ => response
-            .events()
-            .first()
-            .map(|event| event.revision)
-            .zip(response.events().iter().map(|event| event.revision).max()),
-    };
-    let (first, last) =
-        stream.responses.iter().filter_map(bounds).reduce(|range, next| (range.0, range.1.max(next.1)))?;
-    Some((stream.from.unwrap_or(first), last))
 }
 
 fn check_complete(

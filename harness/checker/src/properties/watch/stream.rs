@@ -2,10 +2,10 @@
 
 use foldhash::HashSet;
 
-use super::Violations;
-use super::input::{Event, Response, Stream};
+use super::input::{Response, Stream};
+use super::violations::{Violations, reported};
+use crate::message;
 use crate::wording::wrong;
-use crate::{Message, message};
 
 /// Checks `filter`, `ordered`, `unique`, `atomic` and `bookmarkable`.
 pub(super) fn check(stream: &Stream<'_>, violations: &mut Violations) {
@@ -46,14 +46,4 @@ pub(super) fn check(stream: &Stream<'_>, violations: &mut Violations) {
             last = Some(event.revision);
         }
     }
-}
-
-/// The start of a sentence about a wrong event.
-pub(super) fn reported(stream: &Stream<'_>, event: &Event<'_>) -> Message {
-    message!(
-        "{} reported {} at revision {}",
-        wrong(stream.operation),
-        super::changes::what(event.value),
-        event.revision
-    )
 }

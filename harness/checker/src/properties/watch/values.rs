@@ -8,8 +8,8 @@
 use foldhash::{HashMap, HashSet};
 use ordalia_history::{Operation, Outcome, Process, Value};
 
-use super::Violations;
 use super::input::{Input, Log, Write};
+use super::violations::Violations;
 use crate::wording::{describe, expected, found, show, wrong};
 use crate::{Message, message};
 

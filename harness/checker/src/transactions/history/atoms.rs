@@ -1,7 +1,8 @@
-//! Keys and values as numbers.
+//! Keys and values as numbers, and in sentences.
 
 use foldhash::HashMap;
 use ordalia_history::Value;
+use ordalia_history::verdict::text::{self, shorten};
 
 /// An integer stands for itself. The lowest ones stand for nil and for all other values.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -72,4 +73,9 @@ impl Atoms {
             Atom(other) => self.values[other.abs_diff(i64::MIN) as usize - 1].clone(),
         }
     }
+}
+
+/// A key or a value in a sentence.
+pub(super) fn short(value: &Value) -> String {
+    shorten(&value.as_str().map_or_else(|| text::value(value), str::to_owned), 24)
 }

@@ -5,6 +5,7 @@ use ordalia_history::sessions::SessionTxn;
 use ordalia_history::verdict::text;
 use ordalia_history::{Event, EventType, MicroOp, MicroOps, MicroVerb, Operand, Outcome, Process, Value};
 
+use super::error::{EventError, MAX_OPERATIONS};
 use super::rows::Rows;
 use super::steps::{Verb, answers, compare, micro_op};
 use super::tables::Tables;
@@ -12,30 +13,8 @@ use super::{Assumptions, Timestamp, Transactions, Txn};
 use crate::transactions::groups::push;
 use crate::transactions::{Id, NONE};
 
-/// The graph has three bits less than an [`Id`] for its vertices, and several vertices for each transaction.
-const MAX_OPERATIONS: usize = 1 << 27;
 /// The name of the operation that says which rows exist at first.
 pub(crate) const INIT: &str = "init";
-
-/// Why a [`Builder`] refuses an event or a transaction.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum EventError {
-    /// This process invokes a transaction before its last one has completed.
-    #[error("process {0} invokes a transaction while its last one is still open")]
-    AlreadyOpen(Process),
-    /// This process completes a transaction that it has not invoked.
-    #[error("process {0} completes a transaction that it has not invoked")]
-    NothingOpen(Process),
-    /// The event is an invocation, but earlier transactions had only completions.
-    #[error("expected invocations of all transactions or of none, but an earlier one has none")]
-    MixedInvocations,
-    /// The micro-operations are malformed, or differ from those of the invocation. The text says what was expected.
-    #[error("{0}")]
-    Malformed(String),
-    /// The history is too large for the checker.
-    #[error("expected at most {MAX_OPERATIONS} transactions and micro-operations")]
-    TooLarge,
-}
 
 /// Builds [`Transactions`] from events, one at a time.
 #[derive(Default)]

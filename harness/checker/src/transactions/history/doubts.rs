@@ -1,59 +1,15 @@
 //! What keeps a history from being judged in full.
 
-use std::collections::BTreeSet;
-
-use ordalia_history::Value;
 use ordalia_history::verdict::text::{self, count, many};
 
 use super::absence::MAX_INFERRED;
-use super::{Predicate, Transactions, short};
-use crate::transactions::Id;
-
-/// The keys and the steps without a verdict that are named.
-const NAMED: usize = 5;
-
-/// Why a key cannot be judged.
-#[derive(Clone, Copy)]
-pub(crate) enum Flaw {
-    ListAndRegister,
-    InitialAgain,
-    Twice {
-        version: Id,
-        writers: [Id; 2],
-    },
-    /// A number and its text are both there.
-    Twins,
-    /// Some transaction has a step that we do not know.
-    UnknownStep,
-}
-
-impl Flaw {
-    /// Whether the values of the key are understood, and only their writers are ambiguous.
-    pub fn is_duplicate(self) -> bool {
-        matches!(self, Self::InitialAgain | Self::Twice { .. })
-    }
-}
-
-/// The first names of micro-operations that we do not know.
-#[derive(Clone, Default)]
-pub(crate) struct UnknownSteps(BTreeSet<String>);
-
-impl UnknownSteps {
-    pub fn note(&mut self, name: &Value) {
-        if self.0.len() < NAMED {
-            self.0.insert(short(name));
-        }
-    }
-
-    pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-}
+use super::flaw::{Flaw, NAMED};
+use super::{Predicate, Transactions};
 
 impl Transactions {
     /// Why a history is not judged at all; `None` if all its steps are known.
     pub(crate) fn unsupported(&self) -> Option<String> {
-        let names: Vec<&str> = self.unknown_steps.0.iter().map(String::as_str).collect();
+        let names: Vec<&str> = self.unknown_steps.names().collect();
         let subject = if names.len() == 1 { "step" } else { "steps" };
         (!names.is_empty()).then(|| {
             format!(

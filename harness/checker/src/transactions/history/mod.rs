@@ -4,6 +4,8 @@ mod absence;
 mod atoms;
 mod builder;
 mod doubts;
+mod error;
+mod flaw;
 mod index;
 mod predicate;
 mod rows;
@@ -11,12 +13,12 @@ mod steps;
 mod tables;
 mod timestamp;
 
-use atoms::{Atom, Atoms};
+use atoms::{Atom, Atoms, short};
+pub use builder::Builder;
 pub(crate) use builder::INIT;
-pub use builder::{Builder, EventError};
-pub(crate) use doubts::Flaw;
-use doubts::UnknownSteps;
-use ordalia_history::verdict::text::{self, shorten};
+pub use error::EventError;
+pub(crate) use flaw::Flaw;
+use flaw::UnknownSteps;
 use ordalia_history::{Event, Name, Numbering, Outcome, Process, Value};
 pub(crate) use predicate::{Predicate, Query, Step};
 use serde_json::json;
@@ -350,9 +352,4 @@ impl Transactions {
         let shown: Vec<String> = list[hidden..].iter().map(|version| self.text(*version)).collect();
         format!("[{}{}]", if hidden > 0 { "… " } else { "" }, shown.join(" "))
     }
-}
-
-/// A key or a value in a sentence.
-fn short(value: &Value) -> String {
-    shorten(&value.as_str().map_or_else(|| text::value(value), str::to_owned), 24)
 }

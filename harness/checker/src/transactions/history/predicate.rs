@@ -6,7 +6,8 @@ use std::ops::Range;
 use ordalia_history::Value;
 use serde_json::json;
 
-use super::{Atom, Op, Transactions, short};
+use super::atoms::short;
+use super::{Atom, Op, Transactions};
 use crate::transactions::{Id, NONE};
 
 /// A condition on the value of a register. A key that does not exist satisfies none.

@@ -5,9 +5,6 @@
 //! transaction that relies on the lock. A fenced client does so at the acquire and at the release. An unfenced one
 //! believes the lock service.
 
-use std::collections::BTreeMap;
-use std::sync::Mutex;
-
 use ordalia_node::{ErrorCode, Key, Refusal, Value};
 use ordalia_vocabulary::lock::{LockAnswer, LockRequest};
 use serde_json::json;
@@ -17,10 +14,6 @@ use crate::lock;
 
 /// The time of a lease, in seconds. It is the shortest that etcd grants with its default election timeout.
 const LEASE_S: u64 = 2;
-
-/// The key that stands for each held lock, by the name of the lock and its owner.
-#[derive(Debug, Default)]
-pub(super) struct HeldLocks(Mutex<BTreeMap<(Key, String), Value>>);
 
 impl Etcd {
     pub(super) async fn serve_lock(

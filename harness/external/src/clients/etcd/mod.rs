@@ -2,6 +2,7 @@
 
 mod leases;
 mod locks;
+mod shared;
 mod watch_logs;
 mod watches;
 
@@ -10,7 +11,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use locks::HeldLocks;
 use ordalia_generator::Reply;
 use ordalia_node::{Body, ErrorCode, Key, Refusal, Status, Value};
 use ordalia_runner::target::Async;
@@ -19,10 +19,12 @@ use ordalia_vocabulary::lease::LeaseRequest;
 use ordalia_vocabulary::lock::LockRequest;
 use ordalia_vocabulary::revisions::RevisionRequest;
 use serde_json::json;
+pub(crate) use shared::Shared;
 use tokio::time::timeout;
-use watch_logs::{LogRequest, WatchLogs};
+use watch_logs::LogRequest;
 
-use super::{Call, Connection, Http, Outcome, Served};
+use super::Http;
+use super::call::{Call, Connection, Outcome, Served};
 use crate::access::Access;
 use crate::deployment::Member;
 use crate::error::{denied, impossible, malformed};
@@ -31,13 +33,6 @@ use crate::lock;
 /// The messages for missing or wrong credentials. Their gRPC codes are those of other errors too.
 const DENIED: [&str; 4] =
     ["user name is empty", "authentication failed", "authentication is not enabled", "permission denied"];
-
-/// What all clients of a run know. A later request of an owner may go over another connection, or to another node.
-#[derive(Debug, Default)]
-pub(crate) struct Shared {
-    locks: HeldLocks,
-    logs: WatchLogs,
-}
 
 pub(super) struct Etcd {
     http: Http,

@@ -3,15 +3,13 @@
 //! A watch of etcd ends with its connection, and its client resumes it from a revision. So the log of an owner is kept
 //! here, and each request resumes its watch until it has reported the latest change of the key.
 
-use std::collections::BTreeMap;
-use std::sync::Mutex;
-
 use ordalia_node::{Key, Value};
 use ordalia_vocabulary::coordination::{CoordinationAnswer, Stat};
 use ordalia_vocabulary::recipes::RecipeAnswer;
 use serde::Deserialize;
 use serde_json::json;
 
+use super::shared::Log;
 use super::watches::Message;
 use super::{Etcd, Failure, field, name, put, revision};
 use crate::lock;
@@ -36,18 +34,6 @@ pub(super) enum LogRequest {
 impl LogRequest {
     pub const TYPES: &[&str] = &["SET", "watch_log"];
 }
-
-/// What the watch of one owner has reported about one key.
-#[derive(Clone, Debug)]
-struct Log {
-    /// The revision from which the watch is resumed.
-    next: u64,
-    versions: Vec<u64>,
-}
-
-/// The logs by key and owner.
-#[derive(Debug, Default)]
-pub(super) struct WatchLogs(Mutex<BTreeMap<(Key, String), Log>>);
 
 impl Etcd {
     pub(super) async fn set(&mut self, path: &Key, value: &Value) -> Result<CoordinationAnswer, Failure> {

@@ -15,7 +15,7 @@ use ordalia_runner::target::Async;
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 use ordalia_vocabulary::txn::{MicroOp, Txn, TxnOk, Verb};
 
-use super::{Call, Connection, Outcome, refused};
+use super::call::{Call, Connection, Outcome, refused};
 use crate::error::{impossible, malformed};
 
 /// An error of the server: its SQLSTATE, and its text.

@@ -13,10 +13,10 @@ use tokio_postgres::{Client, Config, Error, NoTls, SimpleQueryMessage};
 
 use super::{Database, Queried, SqlError};
 use crate::access::{Access, Stream};
-use crate::clients::connect;
 use crate::deployment::Member;
 use crate::error::{ProtocolError, denied};
 use crate::file::ClientSpec;
+use crate::socket::connect;
 
 /// The message `SSLRequest`: its length, and the code 80877103.
 const SSL_REQUEST: [u8; 8] = [0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x2f];

@@ -11,7 +11,7 @@ use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 use tokio::time::timeout;
 
 use super::connection::{Code, Connection, ConnectionError, Op, Outcome};
-use crate::clients::{Served, refused};
+use crate::clients::call::{Served, refused};
 
 /// The requested session timeout. Nothing depends on it, because registers are persistent nodes.
 const SESSION_TIMEOUT: Duration = Duration::from_secs(10);

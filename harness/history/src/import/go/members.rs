@@ -2,22 +2,11 @@
 
 use serde_json::{Map, Value};
 
+use super::zero::is_zero;
 use crate::import::columns::Columns;
 use crate::import::fields::Field;
 use crate::import::words::folded;
 use crate::{Import, ParseError};
-
-/// Whether Go writes this value for a member that was never set.
-pub(in crate::import) fn is_zero(value: &Value) -> bool {
-    match value {
-        Value::Null => true,
-        Value::Bool(truth) => !truth,
-        Value::Number(number) => number.as_f64() == Some(0.0),
-        Value::String(text) => text.is_empty(),
-        Value::Array(items) => items.is_empty(),
-        Value::Object(members) => members.values().all(is_zero),
-    }
-}
 
 /// The same members with their names in lower case.
 pub(super) fn lower_case(members: Map<String, Value>) -> Map<String, Value> {

@@ -8,23 +8,21 @@ mod etcd;
 mod events;
 mod members;
 mod operation;
+mod zero;
 
 pub(super) use etcd::open_report;
 pub(super) use events::EventPairs;
-pub(super) use members::is_zero;
 use members::{Members, lower_case};
-use operation::Operation;
 pub(super) use operation::{EmptyValues, PUT_IF_VERSION};
+use operation::{NAMES, Operation};
 use serde_json::{Map, Value};
+pub(super) use zero::is_zero;
 
 use super::adjust::Effects;
 use super::columns::Columns;
 use super::fields::Field;
 use super::words::folded;
 use crate::ParseError;
-
-/// The names of the member of an input that says which operation it is.
-const NAMES: &[&str] = &["op", "optype", "operation", "type", "kind", "method", "cmd", "command", "action"];
 
 /// Whether a record is an operation of Porcupine.
 pub(super) fn is_operation(record: &Map<String, Value>) -> bool {

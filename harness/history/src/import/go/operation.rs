@@ -3,8 +3,8 @@
 
 use serde_json::{Map, Value, json};
 
-use super::NAMES;
-use super::members::{Members, is_zero};
+use super::members::Members;
+use super::zero::is_zero;
 use crate::import::adjust::Effects;
 use crate::import::fields::Field;
 use crate::import::outcome::{READS, WRITES};
@@ -14,6 +14,10 @@ use crate::import::words::{folded, is_one_of, text};
 pub(in crate::import) const PUT_IF_VERSION: &str = "put-if-version";
 /// The name of a get that has returned a value and its version.
 const GET_WITH_VERSION: &str = "get-with-version";
+
+/// The names of the member of an input that says which operation it is.
+pub(super) const NAMES: &[&str] =
+    &["op", "optype", "operation", "type", "kind", "method", "cmd", "command", "action"];
 
 const VALUE: &[&str] = &["value", "val", "v", "data"];
 const VERSION: &[&str] = &["version", "expectedversion"];

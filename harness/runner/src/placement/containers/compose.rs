@@ -4,7 +4,7 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use super::engine::complaints;
+use super::stderr::complaints;
 use crate::placement::installed_program;
 
 /// The time limit of a command that only reads, in seconds.

@@ -16,6 +16,7 @@ mod project;
 mod replicas;
 mod roles;
 mod startup;
+mod stderr;
 mod subnet;
 
 use std::collections::BTreeMap;

@@ -3,12 +3,13 @@
 //! The administrator is a client outside of the history. It asks one node after the other until one confirms the change, or
 //! until a fault begins or ends and other members are wanted.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 
 use ordalia_history::nanos;
-use ordalia_nemesis::{Absences, Outcome};
+use ordalia_nemesis::Outcome;
 use ordalia_node::{Body, NodeId, Reconfigure};
 
+use super::injectors::OpenChange;
 use crate::world::clients::{ADMINISTRATOR, ticket};
 use crate::world::{World, WorldEvent};
 
@@ -17,31 +18,6 @@ const REQUEST_DELAY_NS: u64 = 100_000;
 
 /// How long the administrator waits before it asks the next node too, if the target has no election time-out.
 const PATIENCE_NS: u64 = 200_000_000;
-
-/// What the administrator wants, and what the cluster has confirmed.
-#[derive(Debug, Default)]
-pub(super) struct Administrator {
-    absences: Absences,
-    /// The number of the last change; 0 before the first.
-    number: u64,
-    /// The nodes that the last change leaves outside.
-    absent: BTreeSet<NodeId>,
-    /// The last change, until it is confirmed.
-    open: Option<OpenChange>,
-    /// The nodes that the last confirmed change has left outside.
-    outside: BTreeSet<NodeId>,
-    /// For each fault, the nodes that were confirmed to be outside since it began.
-    removed: BTreeMap<u64, BTreeSet<NodeId>>,
-}
-
-#[derive(Debug)]
-struct OpenChange {
-    request: Body,
-    /// Requests with a higher number than this are for this change.
-    after_call: u64,
-    /// All nodes, the next one to ask first.
-    turns: VecDeque<NodeId>,
-}
 
 impl World<'_> {
     pub(super) fn begin_leave(&mut self, fault: u64, nodes: &[NodeId], one_by_one: bool) -> Outcome {

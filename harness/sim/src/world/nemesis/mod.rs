@@ -1,62 +1,24 @@
-//! The injectors of the simulator, and the driver that connects them and the event queue to the [`Nemesis`]. Faults of
-//! processes, links, clocks, disks and members have a file each.
+//! The injectors of the simulator, and the driver that connects them and the event queue to the
+//! [`Nemesis`](ordalia_nemesis::Nemesis). Faults of processes, links, clocks, disks and members have a file each.
 
 mod byzantine;
 mod clocks;
 mod disks;
+mod injectors;
 mod links;
 mod members;
 mod processes;
 
-use std::collections::BTreeMap;
-
-use members::Administrator;
+pub(super) use injectors::Injectors;
 use ordalia_history::FaultEffect;
 use ordalia_nemesis::{
-    DiskFault, FaultRecord, Handle, Injection, Input, Link, Nemesis, Next, Outcome, Polling, Schedule, Step,
-    TimedFault, Until,
+    DiskFault, FaultRecord, Handle, Injection, Input, Link, Next, Outcome, Step, TimedFault, Until,
 };
 use ordalia_node::byzantine::Order;
 use ordalia_node::{Assertion, NodeId, Trigger};
 
 use super::{World, WorldEvent};
 use crate::trace::Happened;
-
-/// How often a fault checks whether there is a node with its role, or a new leader.
-const POLL_INTERVAL_NS: u64 = 5_000_000;
-
-/// The nemesis, and what the injectors must remember of the current faults.
-#[derive(Debug)]
-pub(super) struct Injectors {
-    nemesis: Nemesis,
-    /// For each fault, the value of [`World::affected`] when it began.
-    affected_before: BTreeMap<u64, u64>,
-    /// The nodes that are killed in the middle of a step, each with the fault, and the number of effects that the node
-    /// still carries out.
-    crashes: BTreeMap<(NodeId, u64), u64>,
-    /// For each Byzantine fault, the nodes that sent messages under it and are honest again.
-    byzantine: BTreeMap<u64, Vec<NodeId>>,
-    administrator: Administrator,
-}
-
-impl Injectors {
-    pub(super) fn new(schedule: &Schedule) -> Self {
-        // The simulator sees each trigger at once in the trace, so none is looked for in the status.
-        let nemesis = Nemesis::new(schedule, Polling { interval_ns: POLL_INTERVAL_NS, triggers: Vec::new() });
-        Self {
-            nemesis,
-            affected_before: BTreeMap::new(),
-            crashes: BTreeMap::new(),
-            byzantine: BTreeMap::new(),
-            administrator: Administrator::default(),
-        }
-    }
-
-    /// Whether a fault may begin or strike at an effect of a node.
-    pub(super) fn may_strike_in_step(&self) -> bool {
-        self.nemesis.is_listening() || !self.crashes.is_empty()
-    }
-}
 
 impl World<'_> {
     /// Puts all faults of the schedule on the queue.

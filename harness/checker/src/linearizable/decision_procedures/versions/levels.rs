@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::linearizable::{Call, Task, ValueId};
-use crate::models::{VersionedOp, VersionedRegister};
+use crate::linearizable::{Call, ValueId};
+use crate::models::{Versioned, VersionedOp};
 
 /// Why there is no legal order.
 pub(super) enum Stop {
@@ -87,32 +87,32 @@ impl Levels {
     ///
     /// # Errors
     /// Fails if two calls contradict each other, or if a write returned no version.
-    pub(super) fn new(task: &Task<VersionedRegister>) -> Result<Self, Stop> {
-        let base = task.init.map_or(0, |(_, version)| version.saturating_add(1));
+    pub(super) fn new(init: Versioned, calls: &[Call<VersionedOp>]) -> Result<Self, Stop> {
+        let base = init.map_or(0, |(_, version)| version.saturating_add(1));
         if base == u64::MAX {
             return Err(Stop::Abstain("there are too many versions"));
         }
         let without_version = |call: &Call<VersionedOp>| {
             matches!(call.op, VersionedOp::Write(_, None)) && call.complete.is_some()
         };
-        if task.calls.iter().any(without_version) {
+        if calls.iter().any(without_version) {
             return Err(Stop::Abstain("a write returned no version"));
         }
-        if task.calls.iter().any(|call| matches!(call.op, VersionedOp::Attempt(..))) {
+        if calls.iter().any(|call| matches!(call.op, VersionedOp::Attempt(..))) {
             return Err(Stop::Abstain("a cas did not say whether it took effect"));
         }
-        let mut levels = Self::empty(task, base)?;
-        for (at, call) in task.calls.iter().enumerate() {
+        let mut levels = Self::empty(init, calls, base)?;
+        for (at, call) in calls.iter().enumerate() {
             levels.add(at, call, base)?;
         }
         Ok(levels)
     }
 
     /// Creates the levels that completed calls name.
-    fn empty(task: &Task<VersionedRegister>, base: u64) -> Result<Self, Stop> {
+    fn empty(init: Versioned, calls: &[Call<VersionedOp>], base: u64) -> Result<Self, Stop> {
         let mut highest = (base, None);
         let mut writes = 0;
-        for (at, call) in task.calls.iter().enumerate() {
+        for (at, call) in calls.iter().enumerate() {
             let writer = matches!(call.op, VersionedOp::Write(..) | VersionedOp::Cas(..));
             writes += usize::from(writer);
             if call.complete.is_none() || matches!(call.op, VersionedOp::Refused(_)) {
@@ -130,7 +130,7 @@ impl Levels {
             return Err(Stop::Illegal(highest.1.into_iter().collect()));
         }
         let mut by_number = vec![Level::default(); count + 1];
-        by_number[0].value = task.init.map(|(value, _)| (value, usize::MAX));
+        by_number[0].value = init.map(|(value, _)| (value, usize::MAX));
         Ok(Self { by_number, free: Vec::new(), refused_elsewhere: Vec::new(), above: BTreeMap::new() })
     }
 

@@ -62,7 +62,7 @@ impl DecisionProcedure<VersionedRegister> for VersionRules {
 }
 
 fn arrange(task: &Task<VersionedRegister>) -> Result<Vec<usize>, Stop> {
-    let mut levels = Levels::new(task)?;
+    let mut levels = Levels::new(task.init, &task.calls)?;
     let bounds = Bounds::new(&mut levels)?;
     let writers = fill::fill(&levels, &bounds)?;
     Ok(order(&levels, &bounds, &writers))

@@ -1,8 +1,8 @@
 //! Groups the calls by value, in one pass.
 
 use super::clock::{Clock, Moment, NEVER};
-use crate::linearizable::{BudgetTracker, Limit, MemoryReservation, Task, ValueId};
-use crate::models::{Register, RegisterOp};
+use crate::linearizable::{BudgetTracker, Call, Limit, MemoryReservation, ValueId};
+use crate::models::RegisterOp;
 
 /// Stands for a missing cluster, call or position.
 pub(super) const NONE: u32 = u32::MAX;
@@ -66,12 +66,12 @@ impl Clusters {
     /// Goes from the last call to the first. So the clusters are sorted by their last invocation, as the
     /// sweep needs them.
     pub(super) fn gather(
-        task: &Task<Register>,
+        init: ValueId,
+        calls: &[Call<RegisterOp>],
         clock: Clock,
         tracker: &BudgetTracker,
         reservation: &mut MemoryReservation<'_>,
     ) -> Result<Self, GatherError> {
-        let calls = &task.calls;
         if calls.len() >= WRITES as usize {
             return Err(GatherError::Abstain("there are too many operations"));
         }
@@ -82,7 +82,7 @@ impl Clusters {
             cas: Vec::new(),
             of_value: Vec::new(),
             refused: 0,
-            init: task.init,
+            init,
         };
         for (at, call) in calls.iter().enumerate().rev() {
             if at % CALLS_PER_CLOCK_CHECK == 0 {

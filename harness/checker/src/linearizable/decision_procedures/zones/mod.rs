@@ -57,7 +57,7 @@ impl DecisionProcedure<Register> for Zones {
             return Ok(Decision::Abstain("there are too many events"));
         };
         let mut reservation = tracker.reservation();
-        let mut clusters = match Clusters::gather(task, clock, tracker, &mut reservation) {
+        let mut clusters = match Clusters::gather(task.init, &task.calls, clock, tracker, &mut reservation) {
             Ok(clusters) => clusters,
             Err(GatherError::Abstain(why)) => return Ok(Decision::Abstain(why)),
             Err(GatherError::Limit(limit)) => return Err(limit),

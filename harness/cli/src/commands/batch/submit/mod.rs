@@ -6,6 +6,7 @@
 //! The submitter has almost no state. Which shards are done is read from their results, and its job is found by a name that
 //! follows from the submission. So it can be killed at any time, and the same command continues.
 
+mod carried_file;
 mod follow;
 mod kubernetes;
 mod scheduler;
@@ -15,6 +16,7 @@ mod state;
 use std::io::Write;
 use std::path::Path;
 
+pub use carried_file::CarriedFile;
 use follow::Follower;
 use kubernetes::Kubernetes;
 use ordalia::shard::{Definition, Destination, Submission, as_failure};
@@ -35,15 +37,6 @@ use crate::streams::{note, stdout};
 
 /// The most characters of the batch's name in that of its job. Kubernetes allows 63 in the name of a pod's host.
 const MAX_NAME: usize = 32;
-
-/// A file that the command line names, and that workers without a shared directory get from the submitter.
-pub struct CarriedFile {
-    /// The path on the command line.
-    pub path: String,
-    /// The name of the worker's copy.
-    pub name: String,
-    pub text: String,
-}
 
 /// A batch that is ready to be submitted.
 pub struct Submitter<'a> {

@@ -4,6 +4,9 @@
 //! is a write that completes with the value that it has replaced. A register holds nil (JSON null) until it is written,
 //! unless an initial value is given. A cas that completes with false was refused.
 
+mod op;
+
+pub use op::RegisterOp;
 use ordalia_history::{Operation, Outcome, Value};
 
 use super::value_set::{EverHeld, ValueSet};
@@ -36,19 +39,6 @@ pub(super) const CAS_INFO: ModelInfo = ModelInfo {
 pub struct Register {
     initial: Value,
     with_cas: bool,
-}
-
-/// An operation on a register.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum RegisterOp {
-    /// The register held that value.
-    Read(ValueId),
-    /// The register holds that value afterwards.
-    Write(ValueId),
-    /// The register held the first value, and holds the second afterwards.
-    Cas(ValueId, ValueId),
-    /// A cas from the first to the second value was refused, so the register did not hold the first.
-    Refused(ValueId, ValueId),
 }
 
 impl Register {

@@ -12,6 +12,9 @@
 //!
 //! Not supported: deletes, after which versions start again at 0.
 
+mod op;
+
+pub use op::{Versioned, VersionedOp};
 use ordalia_history::{Operation, Outcome, Value};
 
 use super::value_set::ValueSet;
@@ -48,25 +51,6 @@ pub(super) const KV_INFO: ModelInfo = ModelInfo {
 pub struct VersionedRegister {
     /// The initial value, which has version 0; null if the register is empty at first.
     pub initial: Value,
-}
-
-/// The value of the register and its version, or nothing.
-pub type Versioned = Option<(ValueId, u64)>;
-
-/// An operation on a versioned register.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum VersionedOp {
-    /// The register held this value and version.
-    Read(Versioned),
-    /// The register holds that value afterwards, with that version if one was returned.
-    Write(ValueId, Option<u64>),
-    /// The register had the first version, and holds the value afterwards, with that version if one was
-    /// returned.
-    Cas(u64, ValueId, Option<u64>),
-    /// A cas was refused, so the register had another version.
-    Refused(u64),
-    /// A cas was executed, and wrote the value if the register had this version.
-    Attempt(u64, ValueId),
 }
 
 impl VersionedRegister {

@@ -1,0 +1,78 @@
+//! The history of one object, as the algorithms take it.
+
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
+
+use super::Model;
+
+/// An operation, and the interval in which it took effect, in event indices.
+///
+/// Only the index orders events, not the time: histories of other tools have coarse times or none.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Call<Op> {
+    /// The operation with its result, as the model has parsed it.
+    pub op: Op,
+    /// The index of the call's invocation in the history.
+    pub invoke: u64,
+    /// The index of the call's completion; `None` if the call may take effect at any later time, or never.
+    pub complete: Option<u64>,
+}
+
+impl<Op> Call<Op> {
+    /// Another operation in the same interval.
+    pub(super) fn with<Other>(&self, op: Other) -> Call<Other> {
+        Call { op, invoke: self.invoke, complete: self.complete }
+    }
+}
+
+/// The history of one object.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Task<M: Model> {
+    /// The state of the object before the first operation.
+    pub init: M::State,
+    /// The operations, in order of invocation.
+    pub calls: Vec<Call<M::Op>>,
+}
+
+impl<M: Model> Task<M> {
+    /// The number of completed calls. Each of them must be in the order.
+    pub fn completed(&self) -> usize {
+        self.calls.iter().filter(|call| call.complete.is_some()).count()
+    }
+
+    /// The most calls that are open at once. Crashed calls stay open.
+    pub(super) fn peak_concurrency(&self) -> usize {
+        peak_concurrency(&mut self.calls.iter().map(|call| call.with(())))
+    }
+
+    /// Whether an order has every completed call, has no call twice, and is allowed by real time and the model.
+    pub(super) fn is_legal(&self, model: &M, order: &[usize]) -> bool {
+        let mut is_placed = vec![false; self.calls.len()];
+        let mut last_invoked = 0;
+        let end = order.iter().try_fold(self.init.clone(), |state, at| {
+            let call = self.calls.get(*at)?;
+            let is_in_time = call.complete.is_none_or(|end| end >= last_invoked);
+            last_invoked = last_invoked.max(call.invoke);
+            if !is_in_time || is_placed[*at] {
+                return None;
+            }
+            is_placed[*at] = true;
+            model.step(&state, &call.op)
+        });
+        end.is_some()
+            && self.calls.iter().zip(is_placed).all(|(call, is_placed)| is_placed || call.complete.is_none())
+    }
+}
+
+/// Returns the largest number of calls that are open at the same time. The calls must be in order of invocation.
+pub(super) fn peak_concurrency(calls: &mut dyn Iterator<Item = Call<()>>) -> usize {
+    let mut ends = BinaryHeap::new();
+    let open = calls.map(|call| {
+        while ends.peek().is_some_and(|Reverse(end)| *end < call.invoke) {
+            ends.pop();
+        }
+        ends.push(Reverse(call.complete.unwrap_or(u64::MAX)));
+        ends.len()
+    });
+    open.max().unwrap_or(0)
+}

@@ -1,0 +1,26 @@
+//! Why an event is refused.
+
+use ordalia_history::Process;
+
+/// The graph has three bits less than an [`Id`] for its vertices, and several vertices for each transaction.
+pub(super) const MAX_OPERATIONS: usize = 1 << 27;
+
+/// Why a [`Builder`](super::Builder) refuses an event or a transaction.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum EventError {
+    /// This process invokes a transaction before its last one has completed.
+    #[error("process {0} invokes a transaction while its last one is still open")]
+    AlreadyOpen(Process),
+    /// This process completes a transaction that it has not invoked.
+    #[error("process {0} completes a transaction that it has not invoked")]
+    NothingOpen(Process),
+    /// The event is an invocation, but earlier transactions had only completions.
+    #[error("expected invocations of all transactions or of none, but an earlier one has none")]
+    MixedInvocations,
+    /// The micro-operations are malformed, or differ from those of the invocation. The text says what was expected.
+    #[error("{0}")]
+    Malformed(String),
+    /// The history is too large for the checker.
+    #[error("expected at most {MAX_OPERATIONS} transactions and micro-operations")]
+    TooLarge,
+}

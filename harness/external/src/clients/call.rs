@@ -1,0 +1,81 @@
+//! What the clients of all protocols have in common: a request, its outcome, and the connection that carries them.
+
+use std::collections::BTreeMap;
+use std::io;
+
+use ordalia_generator::Reply;
+use ordalia_node::{Body, ErrorCode, Refusal, Value};
+use ordalia_runner::target::Async;
+use ordalia_vocabulary::kv::KvAnswer;
+
+use super::plain;
+use crate::deployment::Member;
+use crate::error::impossible;
+use crate::file::{Description, RequestSpec};
+use crate::template::Values;
+
+/// What a node has answered.
+#[derive(Debug, PartialEq)]
+pub(super) enum Outcome {
+    Done(Reply),
+    /// Nothing happened; the node with this name or address should be asked.
+    Redirect(String),
+}
+
+/// The answer of a key-value store, or its refusal.
+pub(super) type Served = Result<KvAnswer, Refusal>;
+
+/// A request to a node.
+#[derive(Clone, Copy)]
+pub(super) struct Call<'a> {
+    pub request: &'a Body,
+    pub file: &'a Description,
+    pub member: &'a Member,
+}
+
+/// A connection to one node, with one request at a time.
+pub(super) trait Connection: Send {
+    /// False if the other side is known to have closed it.
+    fn is_open(&mut self) -> Async<'_, bool>;
+
+    /// An error leaves the outcome unknown. It may carry a [`ProtocolError`](crate::error::ProtocolError).
+    fn call<'a>(&'a mut self, call: Call<'a>) -> Async<'a, io::Result<Outcome>>;
+}
+
+impl<'a> Call<'a> {
+    /// The description of the request, and the values of its placeholders: the key, the owner and the version as text, and other fields as JSON.
+    pub fn described(&self) -> io::Result<(&'a RequestSpec, Values)> {
+        let spec = self
+            .file
+            .requests
+            .get(self.request.kind())
+            .ok_or_else(|| impossible("the file does not describe this request"))?;
+        let fields: BTreeMap<String, Value> = self.request.read().unwrap_or_default();
+        if fields.contains_key("create_if_not_exists") {
+            return Err(impossible(
+                "this workload needs a cas that creates its key, which a file cannot describe; try -w register or -w set",
+            ));
+        }
+        let text = |(name, value): (&String, &Value)| {
+            (
+                name.clone(),
+                if ["key", "owner", "version"].contains(&name.as_str()) {
+                    plain(value)
+                } else {
+                    value.to_string()
+                },
+            )
+        };
+        Ok((spec, self.member.values.clone().into_iter().chain(fields.iter().map(text)).collect()))
+    }
+}
+
+impl From<Served> for Outcome {
+    fn from(served: Served) -> Self {
+        Outcome::Done(served.map_or_else(Reply::Refused, |answer| Reply::Answer(Body::new(&answer))))
+    }
+}
+
+pub(super) fn refused(code: ErrorCode, text: String) -> Reply {
+    Reply::Refused(Refusal::new(code, text))
+}

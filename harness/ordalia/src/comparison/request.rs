@@ -1,0 +1,31 @@
+//! What is to be compared, and how.
+
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use ordalia_store::plan::TestPlan;
+
+use super::SimEnvironment;
+use crate::Catalog;
+
+/// The settings of a comparison, with the targets to compare.
+pub struct Sides<'a> {
+    /// The catalog in which the names of targets and workloads are looked up.
+    pub catalog: &'a Catalog,
+    /// Targets with their options, as on the command line. The others are compared with the first.
+    pub sides: &'a [String],
+    /// The settings that all sides share. Each seed gives one fault schedule and one sequence of operations.
+    pub plan: TestPlan,
+    /// The duration of a first run of each side, without faults, which does not count.
+    pub warm_up: Option<Duration>,
+    /// The network and the disks of simulated runs.
+    pub environment: SimEnvironment,
+    /// The directory for stored runs.
+    pub results: &'a Path,
+    /// How many seeds run in parallel. Real runs that share a machine disturb each other's metrics.
+    pub jobs: usize,
+    /// No seed begins after this time.
+    pub deadline: Option<Instant>,
+    /// True to begin anew, even if an unfinished comparison could be resumed.
+    pub fresh: bool,
+}

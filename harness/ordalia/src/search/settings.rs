@@ -1,0 +1,15 @@
+//! The settings that the shards of a search store.
+
+use std::time::Duration;
+
+use ordalia_store::plan::TestPlan;
+use serde::{Deserialize, Serialize};
+
+/// All that determines the tests of a search.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct SearchSettings {
+    /// The settings that all tests share, with the first seed if it was given.
+    pub plan: TestPlan,
+    /// How long each shard searches.
+    pub(super) time: Duration,
+}

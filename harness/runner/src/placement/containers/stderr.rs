@@ -1,0 +1,31 @@
+//! What an error shows of the standard error of an engine or of Compose.
+
+/// The most lines of a failed command in an error.
+const SHOWN_LINES: usize = 5;
+
+/// The last errors, or else the last lines. `podman-compose` also prints its commands, whose variables may be secrets, and
+/// an error for each volume that it is about to create.
+pub(super) fn complaints(errors: &str) -> String {
+    let is_command = |line: &&str| {
+        line.starts_with("podman ") || line.starts_with("['podman'") || line.contains("no such volume")
+    };
+    let mut lines =
+        Vec::from_iter(errors.lines().filter(|line| !is_command(line) && !line.trim().is_empty()));
+    let is_error = |line: &&str| line.trim_start().to_lowercase().starts_with("error");
+    if lines.iter().any(is_error) {
+        lines.retain(is_error);
+    }
+    lines[lines.len().saturating_sub(SHOWN_LINES)..].iter().map(|line| format!("\n    {line}")).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_commands_of_compose_are_never_shown() {
+        let errors = "using podman\npodman create -e PASSWORD=secret db\nexit code: 125\n";
+        assert_eq!(complaints(errors), "\n    using podman\n    exit code: 125");
+        assert_eq!(complaints(&format!("{errors}Error: no image\n")), "\n    Error: no image");
+    }
+}

@@ -1,0 +1,6 @@
+//! The result of the asynchronous methods of targets, placements and networks.
+
+use std::pin::Pin;
+
+/// A boxed future, so that traits with asynchronous methods can be trait objects.
+pub type Async<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;

@@ -1,0 +1,74 @@
+//! A host of turmoil, which runs the service, or nothing while its node is down.
+//!
+//! A host that is down still runs, so that it refuses connections as a machine does whose process has ended.
+
+use std::cell::Cell;
+use std::collections::BTreeSet;
+use std::future::pending;
+use std::io;
+use std::rc::Rc;
+
+use ordalia::node::{NodeConfig, NodeId};
+use ordalia_sim::SimSettings;
+use ordalia_store::record::Ending;
+use tokio::runtime::{Handle, Id};
+use turmoil::fs::shim::std::fs;
+
+use super::calls::explain;
+use crate::{DATA, Service, sandbox};
+
+/// A node, as the test sees it.
+pub(super) struct Host {
+    pub(super) id: NodeId,
+    /// The faults that keep it down.
+    pub(super) killed_by: BTreeSet<u64>,
+    pub(super) shared: Rc<Shared>,
+}
+
+/// What the test and the software of a host tell each other.
+#[derive(Default)]
+pub(super) struct Shared {
+    pub(super) is_up: Cell<bool>,
+    pub(super) runtime: Cell<Option<Id>>,
+    pub(super) ending: Cell<Option<Result<Ending, String>>>,
+}
+
+impl Host {
+    /// Adds a host to the simulation. It is down.
+    pub(super) fn add<S: Service>(
+        sim: &mut turmoil::Sim<'static>,
+        id: NodeId,
+        settings: &SimSettings,
+    ) -> Self {
+        let options = settings.target.options.clone();
+        let bugs = settings.target.bugs.iter().cloned().collect();
+        let config = NodeConfig { id, nodes: NodeId::all(settings.nodes), options, bugs };
+        let host = Self { id, killed_by: BTreeSet::new(), shared: Rc::default() };
+        let shared = Rc::clone(&host.shared);
+        sim.host(id.to_string(), move || software::<S>(config.clone(), Rc::clone(&shared)));
+        host
+    }
+}
+
+/// It never ends, because an error would abort the step of turmoil for all other hosts.
+async fn software<S: Service>(config: NodeConfig, shared: Rc<Shared>) -> turmoil::Result {
+    if shared.is_up.get() {
+        shared.runtime.set(Some(Handle::current().id()));
+        fs::create_dir_all(DATA)?;
+        fs::sync_dir("/")?;
+        sandbox::spawn(async move { shared.ending.set(Some(ending(S::node(config).await))) });
+    }
+    pending().await
+}
+
+/// How a node has ended that has returned this.
+fn ending(result: turmoil::Result) -> Result<Ending, String> {
+    let Err(why) = result else { return Ok(Ending::Described("it returned".to_owned())) };
+    if why.downcast_ref::<io::Error>().is_some_and(|error| error.kind() == io::ErrorKind::AddrInUse) {
+        return Err(format!(
+            "cannot listen at {why}, which is in use. A simulated kill closes only the sockets that are dropped with the tasks, \
+             and not one in a static, a leaked box or a cycle of references"
+        ));
+    }
+    Ok(Ending::Described(format!("it failed: {}", explain(&*why))))
+}

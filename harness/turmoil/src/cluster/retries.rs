@@ -1,0 +1,27 @@
+//! The second try of requests that have timed out.
+
+use ordalia::node::{Body, NodeId};
+use ordalia_store::record::Retry;
+
+use super::calls::{Call, RETRIES};
+use super::{Cluster, Result};
+
+impl Cluster<'_> {
+    /// Sends the requests that have timed out last once more, with ten times the timeout. That tells a slow node from one that hangs.
+    pub(super) fn retry_requests(&mut self) -> Result<Vec<Retry>> {
+        let client_timeout = self.settings.client_timeout;
+        let timeout = client_timeout.saturating_mul(10).min(self.settings.liveness).max(client_timeout);
+        let timed_out = std::mem::take(&mut self.blame.timed_out);
+        let retry = |((node, f), request): ((NodeId, &str), Body)| {
+            let begun_ns = self.log.now_ns();
+            self.clients.caller.begin(Call { thread: RETRIES, node, request, timeout });
+            self.wait_until(timeout.saturating_add(client_timeout), |cluster| {
+                cluster.blame.is_retry_answered.is_some()
+            })?;
+            let waited_ms = (self.log.now_ns() - begun_ns) / 1_000_000;
+            let answered = self.blame.is_retry_answered.take() == Some(true);
+            Ok(Retry { node: node.to_string(), f: f.to_owned(), waited_ms, answered, early: false })
+        };
+        timed_out.into_iter().map(retry).collect()
+    }
+}

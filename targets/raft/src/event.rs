@@ -1,0 +1,48 @@
+//! The inputs of the protocol.
+
+use ordalia_node::{NodeId, Ticket};
+
+use crate::message::{Message, Op};
+use crate::{Configuration, StateMachine};
+
+/// The timers of a Raft node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Timer {
+    /// The election time-out.
+    Election,
+    /// The leader's next round of heartbeats.
+    Heartbeat,
+    /// Checks the unanswered client requests.
+    Gateway,
+}
+
+/// An input of the protocol.
+#[derive(Clone, Debug)]
+pub enum Event<S: StateMachine> {
+    /// A peer's message.
+    Message(NodeId, Message<S>),
+    /// A client's request.
+    Request(Ticket, Op<S>),
+    /// A command of the node itself, without a client. Only a leader accepts it, and not during a leadership transfer;
+    /// otherwise it is dropped. It is never retried: the state machine shows whether it took effect.
+    Own(S::Command),
+    /// A timer fired.
+    Timer(Timer),
+}
+
+/// The reason for one step: an event, or an action of a leader for a membership change.
+pub(crate) enum Work<S: StateMachine> {
+    Event(Event<S>),
+    Action(Action),
+}
+
+/// What a leader does next for a change. Each action is a step of its own, so no step has two configurations.
+#[derive(Debug)]
+pub(crate) enum Action {
+    /// Begins or ends the replication to learners, or begins their next round.
+    UpdateLearners,
+    /// Appends a configuration.
+    Append(Configuration),
+    /// Answers the requests if the change is complete, and steps down if the leader is no member any more.
+    Conclude,
+}

@@ -1,0 +1,82 @@
+//! The requests of a node's clients that have no answer yet.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ordalia_node::{NodeId, Ticket, Time};
+
+use crate::StateMachine;
+use crate::message::{Op, SessionId};
+
+/// The unanswered requests of this node's clients.
+#[derive(Debug)]
+pub(crate) struct Gateway<S: StateMachine> {
+    pub session: SessionId,
+    pub last_seq: u64,
+    pub pending: BTreeMap<u64, Pending<S>>,
+    /// The numbers of the unanswered requests that are commands.
+    pub commands: BTreeSet<u64>,
+    /// The last command whose client got the state machine's response, for the invariants; 0 if there is none.
+    pub acknowledged: u64,
+    pub is_timer_set: bool,
+}
+
+#[derive(Debug)]
+pub(crate) struct Pending<S: StateMachine> {
+    pub ticket: Ticket,
+    pub op: Op<S>,
+    pub since: Time,
+    pub sent: Option<Sent>,
+}
+
+/// The last time that a request was sent, and to whom.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Sent {
+    pub at: Time,
+    pub to: NodeId,
+    pub term: u64,
+}
+
+impl<S: StateMachine> Gateway<S> {
+    pub fn new(session: SessionId) -> Self {
+        Self {
+            session,
+            last_seq: 0,
+            pending: BTreeMap::new(),
+            commands: BTreeSet::new(),
+            acknowledged: 0,
+            is_timer_set: false,
+        }
+    }
+
+    pub fn session(&self) -> SessionId {
+        self.session
+    }
+
+    pub fn acknowledged(&self) -> u64 {
+        self.acknowledged
+    }
+
+    /// The unanswered requests, for the rules: the number of each, and the term in which a leader last got it.
+    pub fn unanswered(&self) -> impl DoubleEndedIterator<Item = (u64, &Op<S>, Option<u64>)> {
+        self.pending.iter().map(|(seq, pending)| (*seq, &pending.op, pending.sent.map(|sent| sent.term)))
+    }
+
+    pub fn forget(&mut self, seq: u64) -> Option<Pending<S>> {
+        self.commands.remove(&seq);
+        self.pending.remove(&seq)
+    }
+
+    pub fn add(&mut self, ticket: Ticket, op: Op<S>, now: Time) -> u64 {
+        self.last_seq += 1;
+        if matches!(op, Op::Command(_)) {
+            self.commands.insert(self.last_seq);
+        }
+        self.pending.insert(self.last_seq, Pending { ticket, op, since: now, sent: None });
+        self.last_seq
+    }
+
+    /// The lowest command that is still unanswered.
+    pub fn oldest(&self) -> u64 {
+        self.commands.first().copied().unwrap_or(self.last_seq + 1)
+    }
+}

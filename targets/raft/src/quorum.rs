@@ -1,0 +1,47 @@
+//! The voters and the majority under a node's latest configuration (thesis §4.1).
+
+use std::collections::BTreeSet;
+
+use ordalia_node::NodeId;
+
+use crate::bugs::Bug;
+use crate::{Cx, Raft, StateMachine};
+
+impl<S: StateMachine> Raft<S> {
+    /// The members in the latest configuration of this node.
+    pub fn voters(&self) -> BTreeSet<NodeId> {
+        match self.log.configuration() {
+            Some(configuration) => configuration.voters.clone(),
+            None => self.peers.iter().copied().chain([self.id]).collect(),
+        }
+    }
+
+    pub(crate) fn is_voter(&self, node: NodeId) -> bool {
+        self.log.configuration().is_none_or(|configuration| configuration.voters.contains(&node))
+    }
+
+    pub(crate) fn voter_count(&self) -> usize {
+        self.log.configuration().map_or(self.peers.len() + 1, |configuration| configuration.voters.len())
+    }
+
+    /// The size of a majority.
+    pub(crate) fn quorum(&self, cx: &Cx<'_, S>) -> usize {
+        if self.settings.bugs.has(Bug::QuorumOfAlive) {
+            let window = self.settings.longest_timeout();
+            let alive = self.heard.values().filter(|heard| cx.now().since(**heard) < window).count();
+            return alive.div_ceil(2) + 1;
+        }
+        self.voter_count() / 2 + 1
+    }
+
+    /// Whether the node knows that its latest configuration is committed.
+    pub(crate) fn is_configuration_committed(&self) -> bool {
+        self.log.configuration_index() <= self.commit_index
+    }
+
+    /// Whether the node knows that it is no member. Until its removal is committed, it may be needed as the leader
+    /// (thesis §4.2.2).
+    pub(crate) fn is_removed(&self) -> bool {
+        !self.is_voter(self.id) && self.is_configuration_committed()
+    }
+}

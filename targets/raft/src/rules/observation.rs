@@ -1,0 +1,40 @@
+//! Runs one step of a node under the eyes of its monitor.
+
+use ordalia_node::{Effect, Violation};
+
+use super::Monitor;
+use super::cause::Cause;
+use super::step::{State, Step};
+use crate::event::Work;
+use crate::{Cx, Raft, StateMachine};
+
+impl Monitor {
+    /// Lets the node do one step, and checks what it did.
+    ///
+    /// # Errors
+    /// Fails if the node broke a rule. After that, the monitor's account no longer matches the node.
+    pub fn step<S: StateMachine>(
+        &mut self,
+        raft: &mut Raft<S>,
+        work: Work<S>,
+        cx: &mut Cx<'_, S>,
+    ) -> Result<(), Violation> {
+        let (from, cause) = Cause::new(&work, raft.id, &raft.log, &raft.role);
+        let earlier = cx.out.as_slice().len();
+        raft.handle(work, cx);
+        let after = State::new(raft);
+        let effects = &cx.out.as_slice()[earlier..];
+        let before = std::mem::replace(&mut self.state, after);
+        if matches!(effects, [Effect::Trace { event: "reject-message", .. }]) {
+            return Ok(());
+        }
+        let step = Step { raft, now: cx.now(), from, cause, before, after, effects };
+        self.check(&step).or_else(|Violation { invariant, facts }| {
+            let node = raft.id;
+            let role = before.role;
+            let term = before.term;
+            let cause = step.cause.describe(from);
+            invariant.violated(format!("{node}, {role} in term {term}, handled {cause} and {facts}"))
+        })
+    }
+}

@@ -1,0 +1,40 @@
+//! The effects of a sensor: its messages, its timers, and the slots of its events in the history.
+
+use std::convert::Infallible;
+
+use ordalia_coordination::Message;
+use ordalia_node::{Effects, Emits};
+
+/// The slot of a sensor's own round.
+pub(crate) const ROUND: u16 = 0;
+/// The slot of the leader's operations.
+pub(crate) const LEADER: u16 = 1;
+/// The slot of events without a duration.
+pub(crate) const EVENTS: u16 = 2;
+
+/// The timers of a sensor.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Timer {
+    /// The session has something to send.
+    Session,
+    /// The measurement is complete.
+    Measured,
+    /// The next attempt to increment the counter.
+    Count,
+    /// The time-out at the barrier; only a planted defect sets it.
+    BarrierTimeout,
+}
+
+/// The types in the effects of a sensor. It stores nothing and has no clients.
+#[derive(Debug)]
+pub struct SensorEffects;
+
+impl Emits for SensorEffects {
+    type Message = Message;
+    type Record = Infallible;
+    type Timer = Timer;
+    type Reply = Infallible;
+}
+
+/// The list that a sensor writes its effects to. The node takes them over with [`Effects::embed`].
+pub type Out = Effects<SensorEffects>;
