@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_checker::wording::{OfKey, at, by_key, describe, events, of_key, wrong};
+use ordalia_checker::wording::{OfKey, at, by_key, describe, events, key_prefix, wrong};
 use ordalia_checker::{
     Budget, Checker, CheckerInfo, Findings, Judgement, Measured, Metric, Unit, View, message,
 };
@@ -132,7 +132,7 @@ impl Checker for Durable {
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
         let mut findings = Findings::new(&["lost", "failed-but-applied"]);
         for of in by_key(&seen.operations) {
-            let key = || of_key(of.key);
+            let key = || key_prefix(of.key);
             let Some(fates) = fates(&of) else {
                 findings.unknown("nothing", || message!("{}it was not read at the end", key()));
                 continue;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_checker::wording::{at, by_key, describe, expected, of_key, wrong};
+use ordalia_checker::wording::{at, by_key, describe, expected, key_prefix, wrong};
 use ordalia_checker::{
     Budget, Checker, CheckerInfo, Judgement, Measured, Message, Metric, Unit, Verdict, View, message,
 };
@@ -149,8 +149,13 @@ fn lost_group(writes: &[(&Operation, &Operation)], fault: Option<&FaultWindow>) 
     let number = count(writes.len() as u64);
     let node = first.node.as_deref().unwrap_or("a node");
     let missed = message!(", which the final {} did not find", wrong(read));
-    let example =
-        message!("{}{} at {}{}", of_key(first.key.as_ref()), describe(first), at(first.invoked_ns), missed);
+    let example = message!(
+        "{}{} at {}{}",
+        key_prefix(first.key.as_ref()),
+        describe(first),
+        at(first.invoked_ns),
+        missed
+    );
     message!("{number} of them went to {node} {when}. The first: {}", example).with([expected(&first.input)])
 }
 
@@ -193,7 +198,7 @@ impl Checker for LostWrites {
         if let Some(read) = unexpected.first() {
             let reason = message!(
                 "{}{} found a value whose write had failed, or that nobody wrote",
-                of_key(read.key.as_ref()),
+                key_prefix(read.key.as_ref()),
                 wrong(read)
             );
             judgement.broken("unexpected", reason);

@@ -1,6 +1,5 @@
 //! The journal of a sweep, a search or a comparison. Unlike that of a campaign, it exists only while its batch is unfinished.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use ordalia_store::record::{ConfinedPath, Journal, RecordError, read_json_lines};
@@ -50,7 +49,6 @@ impl<T: Serialize + DeserializeOwned> Checkpoint<T> {
             Some(journal) => journal,
             None => {
                 let directory = ConfinedPath::new(&self.results).join(UNFINISHED);
-                fs::create_dir_all(&self.results).map_err(RecordError::at(&directory))?;
                 directory.create_dir_all().map_err(RecordError::at(&directory))?;
                 Journal::open(&self.path)?
             }
@@ -77,6 +75,8 @@ impl<T: Serialize + DeserializeOwned> Checkpoint<T> {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
 
     fn open(results: &Path, fresh: bool) -> (Checkpoint<u8>, Vec<u8>) {

@@ -81,7 +81,8 @@ impl FakeEngine {
 
     /// Lets the driver run a test.
     pub(crate) fn run(mut self) -> Self {
-        let driver = Driver::new(&mut self, &Reads, &Schedule::empty(NODES), Group::of_all(NODES), None);
+        let driver =
+            Driver::new(&mut self, &Reads, &Schedule::empty(NODES), Group::all_electing(NODES), None);
         let Ok(()) = driver.run_simulated();
         self
     }

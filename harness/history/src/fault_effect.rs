@@ -62,7 +62,7 @@ impl FaultEffect {
     /// The effects of a fault whose events record none, by the name of its kind. Empty if the name is unknown.
     ///
     /// A new kind of fault needs no row here, because its events record its effects.
-    pub fn of_unrecorded(kind: &str) -> &'static [Self] {
+    pub fn for_unrecorded(kind: &str) -> &'static [Self] {
         match kind {
             "kill" => &[Self::EndsProcess, Self::KeepsDown],
             "restart-all" => &[Self::EndsProcess, Self::StopsCluster],

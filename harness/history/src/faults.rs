@@ -126,7 +126,7 @@ impl FaultWindows {
         if at == self.windows.len() {
             let kind = event.f.to_string();
             let start_ns = event.time;
-            let effects = effects.unwrap_or_else(|| FaultEffect::of_unrecorded(&kind).to_vec());
+            let effects = effects.unwrap_or_else(|| FaultEffect::for_unrecorded(&kind).to_vec());
             self.windows.push(FaultWindow {
                 fault,
                 kind,

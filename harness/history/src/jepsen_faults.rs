@@ -115,7 +115,7 @@ impl<'a> Step<'a> {
     fn window(&self, fault: u64) -> FaultWindow {
         let kind = self.kind();
         let result = &self.1.value;
-        let effects = FaultEffect::of_unrecorded(kind).to_vec();
+        let effects = FaultEffect::for_unrecorded(kind).to_vec();
         // These operations return a result for each node that they have reached.
         let nodes: Vec<String> = match (kind, result) {
             ("kill" | "pause" | "clock", Value::Object(by_node)) => by_node.keys().cloned().collect(),

@@ -133,6 +133,8 @@ impl Draw {
     }
 
     /// Draws at most `limit` of these nodes, in ascending order. Any single node stands in for the leader.
+    ///
+    /// A minority has a random size below half of `members`, but at least one node, even if there are only one or two.
     pub(crate) fn select(&mut self, members: &[NodeId], selection: Selection, limit: usize) -> Vec<NodeId> {
         let count = match selection {
             Selection::One | Selection::Leader => 1,

@@ -98,7 +98,7 @@ mod tests {
     #[test]
     fn histories_without_effects_are_read_with_those_of_the_kind() {
         for kind in FaultKind::ALL {
-            let unrecorded = FaultEffect::of_unrecorded(kind.name());
+            let unrecorded = FaultEffect::for_unrecorded(kind.name());
             assert!(!kind.effects().is_empty(), "{kind}");
             assert!(unrecorded.is_empty() || unrecorded == kind.effects(), "{kind}");
         }

@@ -106,7 +106,7 @@ impl Scope {
             crash_limit: assumes.crash_limit(),
             is_beyond: false,
             has_links,
-            groups: Group::of_all(1),
+            groups: Group::all_electing(1),
             support: Support::default(),
         }
     }
@@ -345,7 +345,7 @@ mod tests {
         let all = |scope: &Scope| Profile::parse_for("all", scope).unwrap().kinds;
         let left_out =
             |scope| Vec::from_iter(FaultKind::ALL.iter().filter(|kind| !all(scope).contains_key(kind)));
-        let simulated = real().supporting(Support::of_simulator());
+        let simulated = real().supporting(Support::for_simulator());
         let real = real();
         use FaultKind::{Byzantine, ClientCut, Custom, Membership, PowerLoss, Upgrade};
         assert_eq!(left_out(&real), [&Byzantine, &ClientCut, &Membership, &Upgrade, &Custom]);
@@ -424,7 +424,7 @@ mod tests {
     fn faults_of_a_leader_need_a_leader() {
         let one = Kill { targets: Targets::Nodes(NodeId::all(1)) };
         let leader = TimedFault::new(0, 9, Kill { targets: Targets::Role(Role::Leader) });
-        let equals = real().with_groups(Group::of_equals(3));
+        let equals = real().with_groups(Group::all_leaderless(3));
         assert_eq!(equals.check_fault(&TimedFault::new(0, 9, one.clone())), Ok(()));
         for fault in [leader, TimedFault::new(0, 9, one).on(TimedFault::NEW_LEADER, 0)] {
             assert_eq!(real().check_fault(&fault), Ok(()));

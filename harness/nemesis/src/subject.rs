@@ -38,7 +38,7 @@ impl From<&Trigger> for DrawnTrigger {
 impl Subject {
     /// A cluster of one group with a leader, without triggers and election timeout.
     pub fn new(nodes: u16) -> Self {
-        let groups = Group::of_all(nodes);
+        let groups = Group::all_electing(nodes);
         Self { groups, within_first: true, triggers: Vec::new(), election_timeout: None, byzantine_nodes: 1 }
     }
 

@@ -55,7 +55,7 @@ impl Versions {
 
 impl Support {
     /// The support of the simulator. Its kills lose the unsynced data anyway, so `all` needs no power loss.
-    pub fn of_simulator() -> Self {
+    pub fn for_simulator() -> Self {
         Self { on_request: vec![FaultKind::PowerLoss], is_simulated: true, ..Self::default() }
     }
 

@@ -38,12 +38,12 @@ impl Group {
     }
 
     /// Creates a single group of all nodes, which take clients and elect a leader.
-    pub fn of_all(nodes: u16) -> Vec<Self> {
+    pub fn all_electing(nodes: u16) -> Vec<Self> {
         vec![Self { takes_clients: true, elects: true, ..Self::new("nodes", NodeId::all(nodes)) }]
     }
 
     /// Creates a single group of all nodes, which take clients and have no leader.
-    pub fn of_equals(nodes: u16) -> Vec<Self> {
+    pub fn all_leaderless(nodes: u16) -> Vec<Self> {
         vec![Self { takes_clients: true, ..Self::new("nodes", NodeId::all(nodes)) }]
     }
 

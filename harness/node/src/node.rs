@@ -108,7 +108,7 @@ pub trait Node: Sized + Debug + 'static {
     /// clients.
     fn groups(nodes: u16, options: &BTreeMap<String, String>) -> Vec<Group> {
         let _ = options;
-        Group::of_all(nodes)
+        Group::all_electing(nodes)
     }
 
     /// The peers that this node sends messages to. There are no links to others, and no link faults.

@@ -142,7 +142,7 @@ class Spins(Stack):
 )
 def test_a_faulty_model_gives_no_verdict(model, expected, tmp_path):
     with pytest.raises(ordalia.OrdaliaError, match=expected):
-        ordalia.check(history(2), model, results=tmp_path, time_limit="3s" if model is Spins else None)
+        ordalia.check(history(2), model, results=tmp_path, check_time="3s" if model is Spins else None)
 
 
 class PopsWhatWasPushed(ordalia.Checker):

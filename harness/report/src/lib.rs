@@ -6,7 +6,7 @@
 //! text. Both accept incomplete runs: a run that was killed before its verdict is drawn too, and the page lists what is
 //! missing.
 //!
-//! [`draw_campaign`] draws the page of a campaign from its summary.
+//! [`render_campaign`] draws the page of a campaign from its summary.
 //!
 //! The crate runs nothing. `load` reads the files; `statistics` are collected in one pass over the history, so a long one
 //! is never in memory; each plot and each section of the page has its own file. A workload can add a
@@ -47,8 +47,8 @@ mod violation;
 
 use std::path::PathBuf;
 
-pub use campaign::draw_campaign;
-pub use comparison::{draw_curves, render as draw_comparison};
+pub use campaign::render_campaign;
+pub use comparison::{render as render_comparison, render_curves};
 pub use error::ReportError;
 use error::write;
 pub use finding::Story;
@@ -69,15 +69,15 @@ impl Reporter<'_> {
     ///
     /// # Errors
     /// Fails if the report cannot be written, or if a plot cannot be drawn.
-    pub fn draw(&self, run: &RunDirectory) -> Result<PathBuf, ReportError> {
+    pub fn render(&self, run: &RunDirectory) -> Result<PathBuf, ReportError> {
         self.render_loaded(run, Loaded::read(run))
     }
 
-    /// [Draws](Self::draw) the report of a stored run and returns its [summary](Self::summary). The run is read only once.
+    /// [Renders](Self::render) the report of a stored run and returns its [summary](Self::summary). The run is read only once.
     ///
     /// # Errors
     /// Fails if the report cannot be written, or if a plot cannot be drawn.
-    pub fn draw_with_summary(&self, run: &RunDirectory) -> Result<String, ReportError> {
+    pub fn render_with_summary(&self, run: &RunDirectory) -> Result<String, ReportError> {
         let loaded = Loaded::read(run);
         let summary = summary::text(&loaded, self, &run.report().join("index.html"));
         self.render_loaded(run, loaded).map(|_| summary)

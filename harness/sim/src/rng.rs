@@ -31,7 +31,7 @@ impl Rng {
     }
 
     /// The generator for a single setting that a seed draws. So a new setting changes no other.
-    pub fn of_setting(seed: u64, name: &str) -> Self {
+    pub fn for_setting(seed: u64, name: &str) -> Self {
         // FNV-1a, because the stream must be the same on every machine.
         let add = |sum: u64, byte: u8| (sum ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3);
         Self::stream(seed, name.bytes().fold(0xcbf2_9ce4_8422_2325, add))

@@ -75,7 +75,7 @@ pub trait Service: 'static {
 pub(crate) fn groups<S: Service>(nodes: u16) -> Vec<Group> {
     let elects = S::ELECTION_TIMEOUT.is_some();
     let followers_refuse = S::FOLLOWERS_REFUSE;
-    Group::of_all(nodes).into_iter().map(|group| Group { elects, followers_refuse, ..group }).collect()
+    Group::all_electing(nodes).into_iter().map(|group| Group { elects, followers_refuse, ..group }).collect()
 }
 
 pub(crate) fn fault_model<S: Service>() -> FaultModel {

@@ -68,6 +68,8 @@ impl<S: StateMachine> Raft<S> {
     /// Asks the voters whether they would elect this node in the next term. Neither its term nor its vote changes.
     fn become_pre_candidate(&mut self, cx: &mut Cx<'_, S>) {
         cx.out.trace("become-pre-candidate", format!("term {}", self.term));
+        // A coverage assertion: the condition should be true in at least one run of a sweep. A node that is still a candidate
+        // here has timed out without winning or hearing from a winner.
         cx.sometimes("an election had no winner", matches!(self.role, Role::Candidate(_)));
         self.leader = None;
         self.role = Role::PreCandidate(BTreeSet::from([self.id]));

@@ -8,7 +8,7 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_checker::wording::{describe, expected, found, of_key, wrong};
+use ordalia_checker::wording::{describe, expected, found, key_prefix, wrong};
 use ordalia_checker::{Budget, Checker, Findings, Judgement, View};
 use ordalia_history::verdict::{Message, message};
 use ordalia_history::{Operation, Outcome, Value};
@@ -85,7 +85,7 @@ impl Checker for CommittedOffsets {
                 listed.entry(key.clone()).or_default().note(listing, offset);
                 shown += usize::from(log.shows_commit(listing, offset));
                 if let Some(why) = log.too_high(listing, offset) {
-                    let key = of_key(Some(&key.into()));
+                    let key = key_prefix(Some(&key.into()));
                     let offset = found(&offset.into());
                     findings.broken(TOO_HIGH, || {
                         message!("{}{} returned {}, but {}", key, wrong(listing), offset, why)

@@ -15,7 +15,7 @@
 
 use std::time::Duration;
 
-use ordalia_checker::wording::{OfKey, at, by_key, of_key, wrong};
+use ordalia_checker::wording::{OfKey, at, by_key, key_prefix, wrong};
 use ordalia_checker::{Budget, Checker, Findings, Judgement, View, message};
 use ordalia_history::{FaultEffect, FaultWindow, OpError, Operation, Outcome, Value, fault_windows, nanos};
 use ordalia_node::ErrorCode;
@@ -119,7 +119,7 @@ impl<'a> Granted<'a> {
             findings.broken("early", || {
                 let f = &renewal.f;
                 let ttl_ms = self.ttl_ms;
-                let of = of_key(self.of.key);
+                let of = key_prefix(self.of.key);
                 let what = wrong(miss);
                 let when = at(done_ns(miss));
                 let promised = begun(renewal);
@@ -136,7 +136,7 @@ impl<'a> Granted<'a> {
 
     fn check_late(&self, faults: &[FaultWindow], findings: &mut Findings) {
         let Some(read) = self.shown else { return };
-        let of = || of_key(self.of.key);
+        let of = || key_prefix(self.of.key);
         let what = || wrong(read);
         if let Some(missed) = self.missed.filter(|missed| done_ns(missed) < read.invoked_ns) {
             return findings.broken("returned", || {

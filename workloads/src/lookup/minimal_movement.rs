@@ -3,7 +3,7 @@
 //! Source: *monotonicity* in Karger et al., *Consistent Hashing and Random Trees*, STOC 1997, §4.1. A kill is a leave,
 //! and a restart is a join. Without this property, one node more or less moves almost all keys.
 
-use ordalia_checker::wording::{OfKey, at, by_key, describe, of_key, wrong};
+use ordalia_checker::wording::{OfKey, at, by_key, describe, key_prefix, wrong};
 use ordalia_checker::{Budget, Checker, Findings, Judgement, Measured, Metric, Unit, View, message};
 use ordalia_history::{Operation, Outcome};
 
@@ -40,7 +40,7 @@ impl Checker for MinimalMovement {
             for ((earlier, old), (later, new)) in owners.iter().zip(owners.iter().skip(1)) {
                 pairs += 1;
                 if old != new && !is_away(old, later) && !is_away(new, earlier) {
-                    let key = of_key(of.key);
+                    let key = key_prefix(of.key);
                     let before = at(earlier.invoked_ns);
                     let after = at(later.invoked_ns);
                     findings.broken("moved", || {

@@ -2,7 +2,7 @@
 //!
 //! During a fault and the repair after it, a lookup may miss a key (Stoica et al., *Chord*, SIGCOMM 2001, §5.1).
 
-use ordalia_checker::wording::{at, by_key, events, found, of_key, wrong};
+use ordalia_checker::wording::{at, by_key, events, found, key_prefix, wrong};
 use ordalia_checker::{Budget, Checker, Findings, Judgement, View, message};
 use ordalia_history::{Operation, Outcome, fault_windows};
 
@@ -39,7 +39,7 @@ impl Checker for NoLostKey {
                 let value = &lookup.output["value"];
                 let owner = lookup.output["owner"].as_str().unwrap_or("?");
                 let start = || {
-                    message!("{}at {} its owner {owner}", of_key(of.key), at(lookup.invoked_ns))
+                    message!("{}at {} its owner {owner}", key_prefix(of.key), at(lookup.invoked_ns))
                         .with([wrong(lookup)])
                 };
 

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
-use ordalia_checker::wording::{OfKey, by_key, describe, expected, found, of_key, wrong};
+use ordalia_checker::wording::{OfKey, by_key, describe, expected, found, key_prefix, wrong};
 use ordalia_checker::{
     Budget, Checker, Findings, Inputs, Judgement, Measured, Message, Metric, Unit, Verdict, View, message,
 };
@@ -82,7 +82,7 @@ fn anomalies<'a>(of: &OfKey<'a>, guarantee: Guarantee) -> Vec<Anomaly<'a>> {
 }
 
 fn sentence((read, witness): Anomaly<'_>) -> Message {
-    let start = message!("{}{} returned {}", of_key(read.key.as_ref()), wrong(read), found(value(read)));
+    let start = message!("{}{} returned {}", key_prefix(read.key.as_ref()), wrong(read), found(value(read)));
     match witness {
         None => message!("{}, which nobody had written", start),
         Some(witness) => message!(

@@ -81,7 +81,7 @@ impl OnlineChecker for OnlineAtomic {
         let Some(history) = reread(&Vec::from_iter(keys.into_keys())) else {
             let mut judgement = Judgement::new(Verdict::Unknown);
             judgement.unknown("unread", "the history could not be read again, to be checked as a whole");
-            return (judgement.of_property(checker.name()), Vec::new());
+            return (judgement.with_property(checker.name()), Vec::new());
         };
         (checker.check(&history, &budget), Vec::new())
     }

@@ -54,9 +54,13 @@ let read = cited(read).with(read.map(wrong));
 }
 
 /// Checks in each read the last message of each sender, whose causes include those of its earlier ones.
+///
+/// The causes of a message are what the last read at its sender returned before the broadcast. A read that has the message
+/// but lacks one of them is reported as `cause-missing`. The operations are visited in order of invocation.
 fn check_causes(seen: &View<'_>, findings: &mut Findings) {
     let outages = Outages::new(seen.events);
     let mut last_reads: BTreeMap<&str, (&Operation, &[Value])> = BTreeMap::new();
+    // For each sender, its messages in the order of their broadcasts, each with its causes.
     let mut sent: BTreeMap<&str, Vec<(&Value, &[Value])>> = BTreeMap::new();
     for operation in seen.operations.iter() {
         if operation.f == "read"

@@ -70,7 +70,7 @@ fn possible_sums(seen: &View<'_>) -> Option<BTreeSet<i64>> {
         seen.operations
             .iter()
             .filter(move |operation| operation.f == "add" && operation.outcome == outcome)
-            .filter_map(|add| add.input.as_i64())
+            .filter_map(|add| whole(&add.input))
     };
     let certain = BTreeSet::from([deltas(Outcome::Ok).fold(0, i64::saturating_add)]);
     deltas(Outcome::Info).try_fold(certain, |sums, delta| {

@@ -100,6 +100,6 @@ impl OnlineChecker for Online<'_> {
             Some(History { events, operations })
         });
         // The evidence would name operations that the history does not have.
-        (judgement.of_property(name), Vec::new())
+        (judgement.with_property(name), Vec::new())
     }
 }

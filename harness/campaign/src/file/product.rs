@@ -63,12 +63,15 @@ fn make(
     defaults: &Combination,
 ) -> Result<ParsedCell, FileError> {
     let mut merged = defaults.clone();
+    // A default gives way to a setting of the cell that excludes it.
+    merged.retain(|default, _| !given.keys().any(|key| conflict(*key, *default)));
     merged.extend(given.clone());
     let mut plan = TestPlan::default();
     let mut expect = None;
     for choice in merged.values() {
         choice.value.clone().apply(&mut plan, &mut expect);
     }
+    plan.check_conflicts().map_err(|error| reader.source.wrong(line, error.why))?;
     if let Some(rate) = given.get(&Key::ExpectRate)
         && expect.as_ref().is_some_and(|expectation| !expectation.violation)
     {
@@ -89,6 +92,14 @@ fn make(
     plan.time_limit = plan.time_limit.or(of_target.time_limit);
     plan.time_limit = Some(plan.time_limit());
     Ok(ParsedCell { line: *at, cell: Cell { name: name(&plan, given), plan, expect }, from: merged })
+}
+
+/// True if two keys are settings that exclude each other.
+fn conflict(first: Key, second: Key) -> bool {
+    match (first, second) {
+        (Key::Setting(first), Key::Setting(second)) => SETTINGS[first].conflicts_with(&SETTINGS[second]),
+        _ => false,
+    }
 }
 
 /// The name of the cell: its main settings, and all others that are not defaults.

@@ -200,6 +200,12 @@ fn invalid_values_are_refused_with_what_is_expected() {
 }
 
 #[test]
+fn settings_that_exclude_each_other_are_refused() {
+    let text = "[matrix]\ntarget = \"kv\"\nseeds = 1\ninvariant = \"one-leader\"\nno-invariants = true";
+    refused(text, 1, &["invariant cannot be combined with no-invariants"]);
+}
+
+#[test]
 fn a_file_of_another_version_is_refused_first() {
     let good = "[matrix]\ntarget = \"kv\"\nseeds = 1\n";
     assert_eq!(plan(&format!("version = 1\n{good}")), plan(good));

@@ -77,7 +77,7 @@ impl<M: Model> Linearizable<M> {
             Ok(keys) => keys,
             Err(unsupported) => {
                 judgement.add(unsupported.finding());
-                return Examination { judgement: judgement.of_property(self.name()), keys: Vec::new() };
+                return Examination { judgement: judgement.with_property(self.name()), keys: Vec::new() };
             }
         };
         progress.expect(keys.iter().map(|key| key.task.completed() as u64).sum());
@@ -95,7 +95,7 @@ impl<M: Model> Linearizable<M> {
             failure,
             ..found(key, finding, algorithm)
         });
-        Examination { judgement: judgement.of_property(self.name()), keys: keys.collect() }
+        Examination { judgement: judgement.with_property(self.name()), keys: keys.collect() }
     }
 }
 

@@ -92,6 +92,9 @@ fn setter<M: Model>(model: &M, key: &KeyTask<M>, counterexample: &Counterexample
 }
 
 /// Explains the state that the stuck call observed by the calls that wrote or overwrote that state.
+///
+/// Returns `None` if the call observed no state, if the state that some call leaves is unknown, or if the state may have been
+/// written in time and nothing proves that it was overwritten. `operations` is only searched for a failed writer.
 fn misread<'a, M: Model>(
     model: &M,
     key: &KeyTask<M>,
@@ -100,6 +103,7 @@ fn misread<'a, M: Model>(
 ) -> Option<Cause<'a>> {
     let calls = &key.task.calls;
     let observed = model.observes(&calls[stuck].op)?;
+    // The calls are in order of invocation, so the first writer is the one that began first.
     let mut first_writer = None;
     for (position, call) in calls.iter().enumerate() {
         match model.produces(&call.op) {

@@ -1,6 +1,6 @@
 //! Explains in words why a history is not linearizable.
 
-use ordalia_history::verdict::wording::{actor, at_event, events, expected, found, of_key, span, wrong};
+use ordalia_history::verdict::wording::{actor, at_event, events, expected, found, key_prefix, span, wrong};
 use ordalia_history::verdict::{Finding, Message, Verdict, message};
 use ordalia_history::{Operation, Operations, Value};
 use serde_json::json;
@@ -84,7 +84,8 @@ impl<'a> FailureContext<'a> {
         };
         let observed = self.diagnosis.observed.as_ref().unwrap_or(&stuck.output);
         let legal = self.diagnosis.state_values.iter().map(expected);
-        let message = message!("{}{} {claim}, but {}", of_key(self.key.key().as_ref()), wrong(stuck), why);
+        let message =
+            message!("{}{} {claim}, but {}", key_prefix(self.key.key().as_ref()), wrong(stuck), why);
         Finding::new(Verdict::Invalid, kind, message.with([found(observed)]).with(legal))
     }
 

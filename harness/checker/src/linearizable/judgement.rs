@@ -10,7 +10,7 @@ use super::partition::sorted_by;
 use super::searched::SearchedKey;
 use super::task::peak_concurrency;
 use super::{Call, Failure, Limit, Reached};
-use crate::wording::{self, of_key};
+use crate::wording::{self, key_prefix};
 use crate::{Judgement, Message, message};
 
 /// The kind of finding for a history in which no result depends on the state.
@@ -138,7 +138,7 @@ fn unknowns(keys: &Keys<'_>, judgement: &mut Judgement) {
         }
         names.push(key.key());
         if names.len() <= MAX_KEYS {
-            let of = of_key(key.key().as_ref());
+            let of = key_prefix(key.key().as_ref());
             let total = key.completed();
             let stood = at.map_or_else(Message::default, |Reached { event, configurations }| {
                 message!(", at {} with {configurations} configurations", wording::event(event))
@@ -196,7 +196,7 @@ pub(super) fn also_failing<'a>(keys: impl Iterator<Item = &'a Option<Value>>) ->
     let keys: Vec<&Option<Value>> = keys.collect();
     let listed = wording::values(keys.iter().map(|key| key.as_ref().unwrap_or(&Value::Null)));
     match keys[..] {
-        [key] => message!("also not linearizable: key {}", listed).with([of_key(key.as_ref())]),
+        [key] => message!("also not linearizable: key {}", listed).with([key_prefix(key.as_ref())]),
         _ => message!("also not linearizable: keys {}", listed),
     }
 }

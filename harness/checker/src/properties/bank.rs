@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 
 use ordalia_history::{Operation, Outcome, Value};
 
-use crate::wording::{OfKey, by_key, describe, found, listed, of_key, show, wrong};
+use crate::wording::{OfKey, by_key, describe, found, key_prefix, listed, show, wrong};
 use crate::{Budget, Checker, Findings, Judgement, Message, View, message, wording};
 
 /// Checks the total and the balances.
@@ -91,7 +91,7 @@ impl Bank {
         check_movement(of, &reads, findings);
         for (read, balances) in &reads {
             let mut broken = |kind, what: Message| {
-                findings.broken(kind, || message!("{}{} {}", of_key(of.key), wrong(read), what));
+                findings.broken(kind, || message!("{}{} {}", key_prefix(of.key), wrong(read), what));
             };
             if let Some(what) = other_accounts(balances, expected) {
                 broken("wrong-accounts", message!("{} (as {} did)", what, describe(first)));
@@ -155,7 +155,7 @@ fn without_nil(
         return Some(balances);
     }
     findings.broken("nil-balance", || {
-        message!("{}{} found nil in {}, expected a balance", of_key(key), wrong(read), listed(lacking))
+        message!("{}{} found nil in {}, expected a balance", key_prefix(key), wrong(read), listed(lacking))
     });
     None
 }

@@ -14,7 +14,7 @@ use std::collections::{HashMap, HashSet};
 
 use ordalia_history::{Operation, Outcome, Value};
 
-use crate::wording::{OfKey, by_key, describe, expected, found, of_key, show, wrong};
+use crate::wording::{OfKey, by_key, describe, expected, found, key_prefix, show, wrong};
 use crate::{Budget, Checker, Findings, Judgement, View, message, wording};
 
 /// Checks that writes become visible in the order of real time.
@@ -96,7 +96,7 @@ impl<'a> Writes<'a> {
 
     fn check(&self, read: &Operation, findings: &mut Findings) {
         let elements = read.output.as_array().map_or(&[][..], Vec::as_slice);
-        let key = || of_key(read.key.as_ref());
+        let key = || key_prefix(read.key.as_ref());
         let mut latest: Option<&Operation> = None;
         for element in elements {
             match self.by_element.get(element).filter(|write| Some(write.invoke_index) < read.complete_index)

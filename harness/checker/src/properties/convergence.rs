@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_history::{Operation, Outcome, Value};
 
-use crate::wording::{OfKey, at_event, by_key, events, found, listed, of_key};
+use crate::wording::{OfKey, at_event, by_key, events, found, key_prefix, listed};
 use crate::{Budget, Checker, Findings, Judgement, Message, View, message, wording};
 
 /// Checks that the last reads of all nodes agree.
@@ -67,7 +67,7 @@ impl Convergence {
         };
         let end = changes().map(|change| change.complete_index.unwrap_or(change.invoke_index)).max();
         let Some(end) = end else {
-            findings.unknown("unchanged", || message!("{}nothing was written", of_key(of.key)));
+            findings.unknown("unchanged", || message!("{}nothing was written", key_prefix(of.key)));
             return false;
         };
 
@@ -83,7 +83,7 @@ impl Convergence {
         let unread: Vec<&str> = nodes.iter().filter(|node| !last.contains_key(**node)).copied().collect();
         if !unread.is_empty() {
             findings.unknown("unread", || {
-                let key = of_key(of.key);
+                let key = key_prefix(of.key);
                 let names = listed(&unread);
                 message!("{}not read after the last write ({}): {}", key, wording::event(end), names)
             });
@@ -106,7 +106,12 @@ impl Convergence {
         let crashed: Vec<&Value> =
             changes().filter(|change| change.outcome == Outcome::Info).map(|change| &change.input).collect();
         let sentence = || {
-            message!("{}after the last write{} {}", of_key(of.key), at_event(end), differences(&shown, &last))
+            message!(
+                "{}after the last write{} {}",
+                key_prefix(of.key),
+                at_event(end),
+                differences(&shown, &last)
+            )
         };
         if explained(&shown, &crashed) {
             findings.unknown("perhaps-diverged", || {

@@ -17,7 +17,7 @@
 use ordalia_history::{Operation, Outcome, Value};
 
 use crate::models::{change, integer, returned};
-use crate::wording::{OfKey, by_key, of_key, show, wrong};
+use crate::wording::{OfKey, by_key, key_prefix, show, wrong};
 use crate::{Budget, Checker, Findings, Inputs, Judgement, Message, View, message, wording};
 
 /// Checks the bounds of all reads.
@@ -161,7 +161,7 @@ impl Counter {
                 } else {
                     "this is more than everything that was added before it completed"
                 };
-                let of = of_key(key);
+                let of = key_prefix(key);
                 let what = wrong(read);
                 message!("{}{} returned {found}, expected {low} to {high}: {why}", of, what)
                     .with([wording::found(&read.output)])

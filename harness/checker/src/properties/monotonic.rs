@@ -18,7 +18,7 @@ use std::collections::HashMap;
 
 use ordalia_history::{Operation, Outcome, Process, Value};
 
-use crate::wording::{OfKey, by_key, describe, expected, found, of_key, show, wrong};
+use crate::wording::{OfKey, by_key, describe, expected, found, key_prefix, show, wrong};
 use crate::{Budget, Checker, Findings, Judgement, Message, View, message, wording};
 
 /// Checks that nothing goes backwards.
@@ -72,7 +72,7 @@ fn observations<'a>(of: &OfKey<'a>, findings: &mut Findings) -> Vec<Observation<
             Ok(Some(numbers)) => {
                 if let Some(pair) = numbers.windows(2).find(|pair| pair[0] >= pair[1]) {
                     findings.broken("backwards-in-list", || {
-                        let key = of_key(of.key);
+                        let key = key_prefix(of.key);
                         let what = wrong(operation);
                         message!(
                             "{}{} lists {} before {}; expected increasing numbers",
@@ -160,7 +160,7 @@ fn backwards(key: Option<&Value>, later: &Observation<'_>, earlier: &Observation
     let number = |observation: &Observation<'_>| {
         observation.1.and_then(|number| i64::try_from(number).ok()).map(Value::from)
     };
-    let of = of_key(key);
+    let of = key_prefix(key);
     let what = wrong(later.0);
     let before = describe(earlier.0);
     let seen = number(later).map_or("nothing".into(), |number| found(&number));

@@ -25,7 +25,7 @@ use ordalia_history::{Operation, Outcome, Value};
 use serde::Serialize;
 
 use crate::models::returned_false;
-use crate::wording::{OfKey, by_key, describe, expected, found, of_key, show, wrong};
+use crate::wording::{OfKey, by_key, describe, expected, found, key_prefix, show, wrong};
 use crate::{Budget, Checker, Findings, Judgement, Message, View, message, wording};
 
 /// Checks that no element is lost, duplicated or made up.
@@ -279,7 +279,7 @@ fn lacking(
         Outcome::Ok => "acknowledged",
         _ => "shown by a read",
     };
-    let of = of_key(key);
+    let of = key_prefix(key);
     let value = expected(value);
     let added = describe(added);
     let read = wrong(read);
@@ -311,7 +311,7 @@ fn note_read<'a>(
         let element = elements.entry(value).or_default();
         if element.shown_by.last() == Some(&at) {
             tally.broken("duplicated", value, || {
-                message!("{}{} shows element {} more than once", of_key(key), wrong(read), found(value))
+                message!("{}{} shows element {} more than once", key_prefix(key), wrong(read), found(value))
             });
             continue;
         }
@@ -325,7 +325,7 @@ fn note_read<'a>(
                     (None, Some(failed)) => message!("{} failed", describe(failed)),
                     (None, None) => "nobody added it".into(),
                 };
-                message!("{}{} shows element {}, but {}", of_key(key), wrong(read), found(value), why)
+                message!("{}{} shows element {}, but {}", key_prefix(key), wrong(read), found(value), why)
             });
         }
     }

@@ -18,7 +18,7 @@ use std::collections::HashMap;
 use ordalia_history::{Operation, Outcome, Value};
 
 use crate::models::returned_false;
-use crate::wording::{OfKey, by_key, describe, expected, found, listed, of_key, show, values, wrong};
+use crate::wording::{OfKey, by_key, describe, expected, found, key_prefix, listed, show, values, wrong};
 use crate::{Budget, Checker, Findings, Judgement, Message, View, message, wording};
 
 /// Checks that no value is lost, unexpected or duplicated.
@@ -166,7 +166,7 @@ impl TotalQueue {
             };
             if let Some(why) = why {
                 findings.broken("unexpected", || {
-                    message!("{}{} returned {}, which {}", of_key(key), wrong(taker), found(value), why)
+                    message!("{}{} returned {}, which {}", key_prefix(key), wrong(taker), found(value), why)
                 });
             }
             if duplicated_of(history) > 0 && !self.at_least_once {
@@ -178,7 +178,7 @@ impl TotalQueue {
 
 fn twice(key: Option<&Value>, value: &Value, history: &ValueHistory<'_>) -> Message {
     let takers = listed(history.taken.iter().map(|taker| describe(taker)));
-    let of = of_key(key);
+    let of = key_prefix(key);
     let value = found(value);
     let times = history.taken.len();
     let allowed = history.attempts;
@@ -211,7 +211,7 @@ impl TotalQueue {
         if lost.len() > queue.crashed && !queue.crashed_drain {
             for (value, enqueue) in lost {
                 findings.broken("lost", || {
-                    let of = of_key(key);
+                    let of = key_prefix(key);
                     let value = expected(value);
                     let what = describe(enqueue);
                     message!(
@@ -226,7 +226,7 @@ impl TotalQueue {
         } else if !lost.is_empty() && !self.crashed_take {
             findings.unknown("perhaps-lost", || {
                 let names = values(lost.iter().map(|(value, _)| *value));
-                let of = of_key(key);
+                let of = key_prefix(key);
                 message!(
                     "{}{}: acknowledged and never dequeued, unless by a dequeue with unknown outcome",
                     of,
@@ -236,7 +236,7 @@ impl TotalQueue {
         }
         if !waiting.is_empty() {
             findings.unknown("not-drained", || {
-            let of = of_key(key);
+            let of = key_prefix(key);
             let names = values(waiting.iter().copied());
             message!("{}{}: acknowledged and not dequeued, and nothing shows that the queue was drained afterwards", of, names)
         });

@@ -36,6 +36,7 @@ pub struct Analysis<'h> {
     pub(crate) held: Vec<(Level, Vec<Id>)>,
     /// Whether nobody has asked even for `level`.
     is_side: bool,
+    /// Whether any level needed a search. It is only reported, as the detail `searched`.
     pub(crate) has_searched: bool,
     /// Why `level` is not decided.
     pub(crate) gave_up: Option<&'static str>,
@@ -230,6 +231,11 @@ impl<'h> Analysis<'h> {
         })
     }
 
+    /// Tries to decide a level and records the result, unless the results so far already imply its verdict. The level stays
+    /// unknown if a search gives up, which it does early for any level but `self.level`.
+    ///
+    /// An open read is one that found no row or nil, where several versions explain that absence. The level is first decided
+    /// without these reads. If it holds, `Cases` looks for a version for each of them with which it still holds.
     fn decide(&mut self, level: Level) {
         if self.verdict(level) != Verdict::Unknown {
             return;

@@ -134,7 +134,7 @@ impl Analysis<'_> {
                 (self.subject(proof), proof.cycle.iter().map(|edge| edge.from).collect())
             }
         };
-        let key = (key != NONE).then(|| wording::of_key(Some(&history.key_value(key))));
+        let key = (key != NONE).then(|| wording::key_prefix(Some(&history.key_value(key))));
         let found = (found != NONE).then(|| wording::found(&history.value(found)));
         let mut message = Message::default().with(key.into_iter().chain(found));
         let facts = &mut message.facts;

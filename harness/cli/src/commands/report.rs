@@ -55,7 +55,7 @@ pub fn show(
     verdict: &TestVerdict,
     json: bool,
 ) -> anyhow::Result<()> {
-    let summary = catalog.reporter(directory).draw_with_summary(directory)?;
+    let summary = catalog.reporter(directory).render_with_summary(directory)?;
     if json {
         return print_json(verdict);
     }

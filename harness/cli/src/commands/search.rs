@@ -73,12 +73,12 @@ fn conclude(catalog: &Catalog, plan: &TestPlan, searched: &Searched, outputs: &O
     // A test that could not be completed may have no history.
     let open = |tested: &Tested| RunDirectory::open(tested.run.as_ref()?).ok();
     for run in searched.unknown.iter().filter_map(open) {
-        catalog.draw(&run)?;
+        catalog.render(&run)?;
     }
     let mut summary = text(searched);
     let finding = searched.finding.as_ref().and_then(open);
     if let Some(run) = &finding {
-        summary += &catalog.reporter(run).draw_with_summary(run)?;
+        summary += &catalog.reporter(run).render_with_summary(run)?;
     }
 
     if outputs.json {

@@ -19,7 +19,7 @@ fn a_deposed_leader_is_asked_for_what_its_successor_has_written() {
     // Among so many keys, the load alone does not ask for the right one.
     expect_in(results.path(), &format!("{LIGHT_LOAD} --keys 1000 --bug stale-read"), 1, counted);
     expect_in(results.path(), &format!("{LIGHT_LOAD} --keys 4"), 0, counted);
-    assert_eq!(json(&latest(results.path()).join("run.json"))["aimed_reads"], true);
+    assert_eq!(json(&latest(results.path()).join("run.json"))["plan"]["aimed-reads"], true);
 }
 
 #[second_tier]

@@ -106,7 +106,7 @@ fn damaged_lines(whole: &str, hostile: &[Value]) -> Vec<(String, String)> {
 fn read(directory: &RunDirectory) -> Result<(), Box<dyn Error>> {
     let info = info_of(directory).map_err(|failure| failure.to_string())?;
     ordalia::report::Reporter { sections: ordalia_workloads::SECTIONS, ..Default::default() }
-        .draw(directory)?;
+        .render(directory)?;
     ordalia::report::Reporter::default().summary(directory);
     metrics_of(directory)?;
     let settings = WorkloadSettings {

@@ -27,7 +27,11 @@ fn the_first_stale_read_ends_a_long_run() {
     let run = latest(results.path());
     let info = json(&run.join("run.json"));
     let verdict = json(&run.join("verdict.json"));
-    assert_eq!((info["phases"].as_array().unwrap().len(), &info["fail_fast"]), (1, &true.into()), "{info:#}");
+    assert_eq!(
+        (info["phases"].as_array().unwrap().len(), &info["plan"]["fail-fast"]),
+        (1, &true.into()),
+        "{info:#}"
+    );
     for (name, judgement) in verdict["checkers"].as_object().unwrap() {
         assert!(judgement["valid"] == (name != "linearizable"), "{name}: {judgement:#}");
     }

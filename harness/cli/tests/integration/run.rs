@@ -192,7 +192,14 @@ fn a_stored_run_is_repeated_with_the_same_settings_and_faults() {
     assert_ne!(status(&again), 254, "{}", stderr_of(&again));
     let repeated = fs::canonicalize(latest(results.path())).unwrap();
     assert_ne!(run, repeated);
-    for setting in ["target", "workload", "seed", "nodes", "plan"] {
+    let plans = [&run, &repeated].map(|run| json(&run.join("run.json"))["plan"].take());
+    for setting in ["concurrency", "rate", "time-limit", "liveness"] {
+        assert!(
+            !plans[0][setting].is_null() && plans[0][setting] == plans[1][setting],
+            "{setting}: {plans:?}"
+        );
+    }
+    for setting in ["target", "workload", "seed", "nodes"] {
         assert_eq!(
             json(&run.join("run.json"))[setting],
             json(&repeated.join("run.json"))[setting],

@@ -28,7 +28,7 @@ x-ordalia:
   name: etcd-in-containers
   nodes: [etcd1, etcd2, etcd3]
   port: 2379
-  defaults: { rate: 200, fault_interval: 3s }
+  defaults: { rate: 200, fault-interval: 3s }
   client: { protocol: etcd }
   options:
     reads: { values: [linearizable, serializable], about: the kind of reads; serializable reads may be stale }

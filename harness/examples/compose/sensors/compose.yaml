@@ -34,7 +34,7 @@ x-ordalia:
   nodes: [zoo1, zoo2, zoo3]
   port: 2181
   start_timeout: 60s
-  defaults: { rate: 200, fault_interval: 4s }
+  defaults: { rate: 200, fault-interval: 4s }
   node:
     healthy: { send: srvr, contains: "Mode:" }
   leader: { send: srvr, contains: "Mode: leader" }

@@ -71,6 +71,6 @@ impl Node for Ids {
     }
 
     fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
-        Group::of_equals(nodes)
+        Group::all_leaderless(nodes)
     }
 }

@@ -71,7 +71,7 @@ impl Node for Store {
     }
 
     fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
-        Group::of_equals(nodes)
+        Group::all_leaderless(nodes)
     }
 
     fn sizes() -> &'static [u16] {

@@ -72,7 +72,12 @@ fn finding(reported: &Reported, history: &[Operation]) -> Result<Finding, String
         Some((last, others)) => {
             let descriptions =
                 others.iter().map(|operation| wording::describe(operation)).chain([wording::wrong(last)]);
-            message!("{}{}: see {}", wording::of_key(last.key.as_ref()), text, wording::listed(descriptions))
+            message!(
+                "{}{}: see {}",
+                wording::key_prefix(last.key.as_ref()),
+                text,
+                wording::listed(descriptions)
+            )
         }
         None => text,
     };

@@ -212,9 +212,14 @@ impl Switch {
         (call, answer)
     }
 
-    /// Notes the end of a request. The answer to a topology says which one the node has really got.
+    /// Records the end of a client's request in the trace, and counts it for `--availability`. `call` is the number that `ask`
+    /// has returned.
+    ///
+    /// Returns the reply for the workload, which is unchanged except for `topology_ok`. `ask` replaces the client's topology by
+    /// that of the settings, so this answer gets the topology that the node was really told, and the history records that one.
     pub fn end(&mut self, thread: usize, call: u64, reply: Reply) -> Reply {
         let (outcome, text) = match &reply {
+            // The diagram shows no result for "null". The answer itself is traced as `Happened::Replied`.
             Reply::Answer(_) => (EventType::Ok, "null".to_owned()),
             Reply::Refused(refusal) if refusal.code.is_definite() => (EventType::Fail, refusal.to_string()),
             Reply::Refused(refusal) => (EventType::Info, refusal.to_string()),

@@ -43,7 +43,7 @@ fn probe(
     let mut interpreter = Interpreter::new(1);
     let mut now = 0;
     let mut values = Vec::new();
-    let groups = [Group { followers_refuse, ..Group::of_all(3).remove(0) }];
+    let groups = [Group { followers_refuse, ..Group::all_electing(3).remove(0) }];
     interpreter.begin(workload.load(), now);
     loop {
         match interpreter.poll(now) {

@@ -16,9 +16,13 @@ pub fn replace_by_nil(f: &str, value: &mut Value, word: &str) -> bool {
     }
 }
 
+/// Finds the places that hold values from the shape of `value` and the operation name `f`, and replaces `word` by null in all
+/// of them. Returns whether anything was replaced. An array of an unknown shape is left as it is.
 fn replace_in_places(f: &str, value: &mut Value, word: &str) -> bool {
     let Value::Array(parts) = value else { return replace(value, word) };
     let places = match &mut parts[..] {
+        // The steps of a transaction, each `[verb key value]`. An appended element is not the value of an object, and must
+        // stay as it is in the lists that are read.
         steps @ [Value::Array(_), ..] => {
             return steps
                 .iter_mut()
@@ -29,7 +33,9 @@ fn replace_in_places(f: &str, value: &mut Value, word: &str) -> bool {
                 .count()
                 > 0;
         }
+        // `[key [from to]]` or `[key steps]`.
         [_, inner @ Value::Array(_)] if f == "cas" || f == "txn" => return replace_in_places(f, inner, word),
+        // `[from to]` or `[key from to]`.
         both @ [_, _] if f == "cas" => both,
         [_, both @ ..] if both.len() == 2 && f == "cas" => both,
         [_, value] => std::slice::from_mut(value),

@@ -127,7 +127,7 @@ impl PackedEvents {
     }
 
     /// The number of events of nodes and services.
-    pub fn of_system(&self) -> u64 {
+    pub fn count_system_events(&self) -> u64 {
         self.of_system
     }
 

@@ -66,7 +66,7 @@ pub trait Checker: Send + Sync {
 
     /// Checks a history within the budget.
     fn check(&self, history: &History, budget: &Budget) -> Judgement {
-        self.judge(&history.view(self.scope()), budget).of_property(self.name())
+        self.judge(&history.view(self.scope()), budget).with_property(self.name())
     }
 
     /// A checker of the same property that follows a history while it grows; `None` if this one needs the whole history.
@@ -158,14 +158,14 @@ impl TestVerdict {
     /// Combines the judgements of checkers, by name, into the verdict of a test.
     pub fn compose(checkers: BTreeMap<String, Judgement>) -> Self {
         let valid = checkers.values().map(|judgement| judgement.valid).max().unwrap_or(Verdict::Unknown);
-        let named = |(name, judgement): (String, Judgement)| (name.clone(), judgement.of_property(&name));
+        let named = |(name, judgement): (String, Judgement)| (name.clone(), judgement.with_property(&name));
         Self { valid, checkers: checkers.into_iter().map(named).collect(), metrics: Vec::new() }
     }
 
     /// Adds a judgement to the others.
     pub fn add(&mut self, name: &str, judgement: Judgement) {
         self.valid = self.valid.max(judgement.valid);
-        self.checkers.insert(name.to_owned(), judgement.of_property(name));
+        self.checkers.insert(name.to_owned(), judgement.with_property(name));
     }
 }
 

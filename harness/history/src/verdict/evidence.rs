@@ -29,6 +29,9 @@ pub fn examine_with_evidence(
 }
 
 /// The files [`LINEARIZATION`] and [`MINIMAL`] for the result of a check. They have no content unless it is invalid.
+///
+/// Both files are always returned, because one without content removes the file of an earlier verdict. `found` is the result of
+/// examining `history`, and `budget` limits the search for the minimal history.
 pub fn evidence(
     linearizability_checker: &dyn LinearizabilityChecker,
     history: &History,
@@ -36,6 +39,8 @@ pub fn evidence(
     budget: &Budget,
 ) -> Vec<EvidenceFile> {
     let (visualization, minimal) = match found.judgement.valid {
+        // An online check can be invalid without any keys, if it could not read the failing ones again. Then there is nothing
+        // to show.
         Verdict::Invalid if !found.keys.is_empty() => show(linearizability_checker, history, found, budget),
         _ => (None, None),
     };

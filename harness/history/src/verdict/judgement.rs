@@ -61,7 +61,7 @@ impl Judgement {
 
     /// Names the property in all findings.
     #[must_use]
-    pub fn of_property(mut self, name: &str) -> Self {
+    pub fn with_property(mut self, name: &str) -> Self {
         for finding in &mut self.findings {
             name.clone_into(&mut finding.property);
         }

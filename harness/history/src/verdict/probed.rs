@@ -89,7 +89,7 @@ pub struct Probed {
 
 impl Probed {
     /// The outcomes of one kind of operation at all nodes together.
-    pub fn of_kind(&self, kind: &str) -> Attempts {
+    pub fn attempts_of(&self, kind: &str) -> Attempts {
         Attempts::sum(self.nodes.iter().filter_map(|node| node.attempts.get(kind)))
     }
 

@@ -88,7 +88,7 @@ pub fn at_event(index: u64) -> Message {
 }
 
 /// The start of a sentence about a key: `key k7: `, or nothing in a test of a single object.
-pub fn of_key(key: Option<&Value>) -> Message {
+pub fn key_prefix(key: Option<&Value>) -> Message {
     let part = |key| with_facts(Part::Key(bounded(key)), |facts| facts.key = Some(bounded(key)));
     key.map(part).unwrap_or_default()
 }

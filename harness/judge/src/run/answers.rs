@@ -1,7 +1,7 @@
 //! `answers`: every answer of an external system has the form that its other answers have.
 
 use ordalia_history::verdict::text::many;
-use ordalia_history::verdict::wording::{of_key, wrong};
+use ordalia_history::verdict::wording::{key_prefix, wrong};
 use ordalia_history::verdict::{Judgement, Message, OperationSource, Verdict, message};
 use ordalia_history::{Operation, Outcome, Value};
 
@@ -77,5 +77,5 @@ fn matched_answers(history: &dyn OperationSource) -> MatchedAnswers {
 
 fn describe(op: &Operation) -> Message {
     let why = op.error.as_ref().and_then(|error| error.text.as_deref()).unwrap_or_default();
-    message!("{}{} got a malformed answer: {why}", of_key(op.key.as_ref()), wrong(op))
+    message!("{}{} got a malformed answer: {why}", key_prefix(op.key.as_ref()), wrong(op))
 }

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use ordalia_history::verdict::text::{many, one_line, shorten};
-use ordalia_history::verdict::wording::{describe, of_key, wrong};
+use ordalia_history::verdict::wording::{describe, key_prefix, wrong};
 use ordalia_history::verdict::{Judgement, OperationSource, Verdict, message};
 use ordalia_history::{Name, Operation, Process};
 
@@ -80,7 +80,7 @@ fn judge_assertions(history: &dyn OperationSource, judgement: &mut Judgement) {
         let times = many(count, "time");
         let failure = message!(
             "{}{} failed an assertion of the client: {why}",
-            of_key(first.key.as_ref()),
+            key_prefix(first.key.as_ref()),
             wrong(&first)
         );
         if answered.contains(&f) {

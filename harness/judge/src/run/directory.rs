@@ -55,7 +55,7 @@ pub fn judge_directory(
     if !info.reported.is_empty() && directory.status().exists() {
         let mut judge = StatusJudge::new(&info, history.faults());
         each_json_line(&directory.status(), "the status of a node", |sample| judge.add(sample))?;
-        judgements.insert(STATUS.to_owned(), judge.finish().of_property(STATUS));
+        judgements.insert(STATUS.to_owned(), judge.finish().with_property(STATUS));
     }
 
     let verdict = conclude(&run, history.in_memory(), checkers, judgements);
@@ -137,7 +137,8 @@ mod tests {
         let long = stored(&directory, 7);
         let stats = Stats::default().observing(&["write"], |_| true);
         for checker in [&stats as &dyn Checker, &Availability::default(), &Recovery::default()] {
-            let judged = |history| check(checker, history, &Budget::default()).0.of_property(checker.name());
+            let judged =
+                |history| check(checker, history, &Budget::default()).0.with_property(checker.name());
             assert_eq!(judged(&long), judged(&short));
         }
         assert!(short.in_memory().is_some() && long.in_memory().is_none());

@@ -2,7 +2,7 @@
 
 use ordalia_history::Operation;
 use ordalia_history::verdict::text::{many, one_line, shorten};
-use ordalia_history::verdict::wording::{describe, listed, of_key, span};
+use ordalia_history::verdict::wording::{describe, key_prefix, listed, span};
 use ordalia_history::verdict::{Judgement, Message, OperationSource, Verdict, message};
 use ordalia_node::ErrorCode;
 
@@ -94,7 +94,7 @@ fn judge_heal(heal: &HealInfo, limit_ms: u64, judgement: &mut Judgement) {
 /// keys work.
 fn judge_final_reads(final_phase: &FinalPhase, judgement: &mut Judgement) {
     let Some((last, times)) = final_phase.failed_read() else { return };
-    let key = of_key(last.key.as_ref());
+    let key = key_prefix(last.key.as_ref());
     let times = many(*times, "attempt");
     let error = last.error.as_ref().map_or("no answer", |error| &error.kind);
     let why = message!(

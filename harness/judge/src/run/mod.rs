@@ -57,7 +57,7 @@ fn conclude(
 ) -> TestVerdict {
     if run.info.phases.is_empty() && !run.info.unresponsive.is_empty() {
         // There was no load, so all other judgements could only say that they have nothing to judge.
-        let judgement = completion::judge_start(run.info).of_property("run");
+        let judgement = completion::judge_start(run.info).with_property("run");
         return TestVerdict::compose([("run".to_owned(), judgement)].into());
     }
     let mut verdict = TestVerdict::compose(judgements);

@@ -19,7 +19,7 @@ pub(super) const ERROR_LENGTH: usize = 120;
 pub(super) fn judge_probe(probed: &Probed, history: &dyn OperationSource, judgement: &mut Judgement) {
     let failing: Vec<&str> = probed.failing_kinds().collect();
     let (proven, untried): (Vec<&str>, Vec<&str>) =
-        failing.iter().partition(|kind| probed.of_kind(kind).always_failed());
+        failing.iter().partition(|kind| probed.attempts_of(kind).always_failed());
     for kind in proven {
         judge_kind(kind, probed, history, judgement);
     }
@@ -50,7 +50,7 @@ pub(super) fn judge_probe(probed: &Probed, history: &dyn OperationSource, judgem
 
 /// Judges a kind of operation that always failed.
 fn judge_kind(kind: &str, probed: &Probed, history: &dyn OperationSource, judgement: &mut Judgement) {
-    let tried = failures(&probed.of_kind(kind), probed);
+    let tried = failures(&probed.attempts_of(kind), probed);
     let is_of_kind = |operation: &Operation| operation_kind(&operation.f, &operation.input) == kind;
     match last_success(history, is_of_kind) {
         Some(last) => judgement.broken(

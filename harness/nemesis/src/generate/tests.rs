@@ -147,7 +147,7 @@ fn some_faults_begin_at_triggers() {
 
 #[test]
 fn without_a_leader_no_fault_targets_the_leader() {
-    let subject = Subject { groups: Group::of_equals(5), ..Subject::electing(5) };
+    let subject = Subject { groups: Group::all_leaderless(5), ..Subject::electing(5) };
     let profile = Profile::parse("all,triggers,vote-storm").unwrap();
     for seed in 0..10 {
         let schedule = generate_for(seed, &subject, 60_000, &profile);

@@ -92,7 +92,8 @@ impl<Driver> Test<Driver> {
     /// Panics if there is no such setting, or if it cannot have this value.
     #[track_caller]
     pub fn set(mut self, name: &str, value: impl std::fmt::Display) -> Self {
-        if let Err(error) = self.plan.set(name, &value.to_string()) {
+        if let Err(error) = self.plan.set(name, &value.to_string()).and_then(|()| self.plan.check_conflicts())
+        {
             panic!("{error}");
         }
         self
@@ -140,7 +141,7 @@ impl<Driver> Test<Driver> {
     fn report(&self, run: &RunDirectory, seed: u64) -> Result<String, Failure> {
         let reporter =
             Reporter { commands: vec![("repeat", self.repeat_command(seed))], ..self.catalog.reporter(run) };
-        Ok(reporter.draw_with_summary(run)?)
+        Ok(reporter.render_with_summary(run)?)
     }
 }
 

@@ -140,7 +140,7 @@ impl<'a> LocalExecutor<'a> {
             test = test.with(&shrink(&test, &[&worst.checker], budget, time)?.settings);
         }
         let kept = keep(self.campaign.catalog, &test, &self.directory, budget, on_directory)?;
-        self.campaign.catalog.draw(&kept.directory)?;
+        self.campaign.catalog.render(&kept.directory)?;
         kept.directory.compress()?;
         Ok(self.relative(kept.directory.root()))
     }
@@ -191,7 +191,7 @@ impl<'a> LocalExecutor<'a> {
         let (directory, verdict) = ran?;
         let metrics = metrics_of(&directory)?;
         let assertions = RunInfo::read(&directory.run_json())?.assertions;
-        self.campaign.catalog.draw(&directory)?;
+        self.campaign.catalog.render(&directory)?;
         directory.compress()?;
         let directory = Some(self.relative(directory.root()));
         Ok(Some(TestResult { verdict, metrics: Some(metrics), assertions, directory, repeat }))

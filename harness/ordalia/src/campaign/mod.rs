@@ -107,7 +107,7 @@ impl Campaign<'_> {
         let worked = work.run(&self.order, journal, &past, self.limits)?;
         let summary = Summary::new(self.plan, &record, &worked);
         directory.write_summary(&summary)?;
-        ordalia_report::draw_campaign(&summary, &directory.page())?;
+        ordalia_report::render_campaign(&summary, &directory.page())?;
         Ok((directory, summary))
     }
 

@@ -190,7 +190,7 @@ pub fn merge(
         CampaignDirectory::create(results, &time_stamp(), &record, &String::from_utf8_lossy(&text))?;
     let _lock = DirectoryLock::new(directory.root())?;
     directory.write_summary(&summary)?;
-    ordalia_report::draw_campaign(&summary, &directory.page())?;
+    ordalia_report::render_campaign(&summary, &directory.page())?;
     Ok(MergedCampaign { directory, summary, again, machines })
 }
 

@@ -11,8 +11,8 @@ use crate::run::{info_of, repeat_command, repeated};
 
 impl Catalog {
     /// Writes the report of a run, and returns the path of its page.
-    pub fn draw(&self, run: &RunDirectory) -> Result<PathBuf, ReportError> {
-        self.reporter(run).draw(run)
+    pub fn render(&self, run: &RunDirectory) -> Result<PathBuf, ReportError> {
+        self.reporter(run).render(run)
     }
 
     /// The reporter for a run, with the promises of its checkers and the commands that repeat it.

@@ -56,7 +56,7 @@ impl Simulator for NodeSimulator {
     fn abilities(&self) -> Abilities {
         Abilities {
             faults: Injector::kinds(&[Injector::Simulator]),
-            support: Support::of_simulator(),
+            support: Support::for_simulator(),
             triggers: &TimedFault::SIMULATED_TRIGGERS,
             has_clock_drift: true,
             is_in_process: true,

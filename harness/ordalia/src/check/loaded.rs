@@ -65,7 +65,7 @@ impl Loaded {
             Self::Listed(history) => {
                 history.events.iter().filter(|event| event.process.is_of_system()).count() as u64
             }
-            Self::Packed(history) => history.events().of_system(),
+            Self::Packed(history) => history.events().count_system_events(),
         }
     }
 

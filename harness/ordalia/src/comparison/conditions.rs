@@ -82,7 +82,7 @@ fn common_groups(sides: &[Side], nodes: u16, notes: &mut Vec<String>) -> Vec<Gro
         );
     }
     let have_leaders = groups_by_side.iter().all(|groups| !Group::electing(groups).is_empty());
-    if have_leaders { Group::of_all(nodes) } else { Group::of_equals(nodes) }
+    if have_leaders { Group::all_electing(nodes) } else { Group::all_leaderless(nodes) }
 }
 
 /// The faults that all sides support.

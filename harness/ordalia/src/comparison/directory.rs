@@ -85,13 +85,13 @@ impl Directory {
         for ((side, seed), run) in runs {
             self.link(*side, *seed, run)?;
         }
-        Ok(ordalia_report::draw_comparison(comparison, runs, &self.page())?)
+        Ok(ordalia_report::render_comparison(comparison, runs, &self.page())?)
     }
 
     /// Writes `compare.json` and the page of curves.
     pub(super) fn write_curves(&self, curves: &Curves) -> Result<(), Failure> {
         write_json(&self.json(), curves)?;
-        Ok(ordalia_report::draw_curves(curves, &self.page())?)
+        Ok(ordalia_report::render_curves(curves, &self.page())?)
     }
 
     /// Links `results/comparisons/latest` to this directory. The link is replaced atomically.

@@ -30,7 +30,7 @@ impl Sides<'_> {
         let test = RealTest::new(self.catalog, &plan, self.results)?;
         let (directory, _) = test.run(observer, interrupted.clone())?;
         observer.phase("writing the report");
-        self.catalog.draw(&directory)?;
+        self.catalog.render(&directory)?;
         // It is not locked any more: each lock is an open file, and there may be many runs.
         Ok(RunDirectory::open(directory.root())?)
     }
@@ -83,7 +83,7 @@ impl Sides<'_> {
     /// Runs a simulated test, and stores it with its report.
     pub(super) fn store(&self, test: &SimTest) -> Result<RunDirectory, Failure> {
         let kept = keep(self.catalog, test, self.results, &self.plan.budget(), &|_| {})?;
-        self.catalog.draw(&kept.directory)?;
+        self.catalog.render(&kept.directory)?;
         Ok(RunDirectory::open(kept.directory.root())?)
     }
 }

@@ -91,7 +91,7 @@ impl Side {
         match (&self.real, &self.entry) {
             (Some(real), _) => real.layout().groups(nodes),
             (None, Startable::Own(entry)) => (entry.topology.groups)(nodes, &self.own.options),
-            (None, _) => Group::of_all(nodes),
+            (None, _) => Group::all_electing(nodes),
         }
     }
 }

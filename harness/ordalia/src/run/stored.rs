@@ -55,13 +55,9 @@ pub fn plan_of(info: &RunInfo) -> TestPlan {
         seeds: info.seed.into(),
         // The seed has drawn its settings already, and the schedule of the run has its faults.
         draw: false,
-        faults: None,
-        fault_interval: None,
-        byzantine_nodes: None,
-        schedule: None,
         schedule_checksum: None,
         beyond_assumptions: !info.beyond_assumptions.is_empty(),
-        ..info.plan.clone()
+        ..info.plan.without_conflicts_of("schedule")
     }
 }
 

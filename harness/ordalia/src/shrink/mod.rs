@@ -144,7 +144,7 @@ impl<'a> Shrink<'a> {
             )));
         }
         // The finding is the one with which the report begins.
-        catalog.draw(run)?;
+        catalog.render(run)?;
         let Story { checker, .. } = read_json(&run.file(Story::FILE), "a finding")?;
         // Each trial has its final phase, in which a checker may find what the run has found earlier.
         let plan = TestPlan { fail_fast: false, ..plan };
@@ -273,7 +273,7 @@ impl<'a> Shrink<'a> {
     fn write(&self, run: &RunDirectory, experiment: &Experiment) -> Result<(), Failure> {
         let run = run.locked()?;
         write_json(&run.file(Experiment::FILE), experiment)?;
-        Ok(self.catalog.draw(&run).map(drop)?)
+        Ok(self.catalog.render(&run).map(drop)?)
     }
 }
 

@@ -20,7 +20,7 @@ const OWN_STYLE: &str = include_str!("style.css");
 ///
 /// # Errors
 /// Fails if the page cannot be written.
-pub fn draw_campaign(summary: &Summary, path: &ConfinedPath) -> Result<(), ReportError> {
+pub fn render_campaign(summary: &Summary, path: &ConfinedPath) -> Result<(), ReportError> {
     crate::error::write(path, &render(summary).into_string())
 }
 

@@ -17,7 +17,7 @@ use crate::{ReportError, format};
 ///
 /// # Errors
 /// Fails if the page cannot be written, or if a plot cannot be drawn.
-pub fn draw_curves(curves: &Curves, path: &ConfinedPath) -> Result<(), ReportError> {
+pub fn render_curves(curves: &Curves, path: &ConfinedPath) -> Result<(), ReportError> {
     let title = format!("{}, by {}", format::shorten(&curves.sides.join(" vs "), 160), curves.setting);
     let body = html! {
         header {

@@ -7,7 +7,7 @@ mod table;
 
 use std::collections::BTreeMap;
 
-pub use curves::draw_curves;
+pub use curves::render_curves;
 use ordalia_store::metrics::comparison::Comparison;
 use ordalia_store::record::{ConfinedPath, RunDirectory};
 

@@ -89,8 +89,9 @@ pub(crate) fn render(
     )
 }
 
-/// The heading of the page.
+/// The heading of the page: the title and, if the settings of the run are known, a line with the main ones.
 fn header(loaded: &Loaded, title: &str) -> Markup {
+    // If the target has more options than this, those with a numeric value are left out.
     const MAX_OPTIONS: usize = 3;
     html! {
         header {
@@ -101,7 +102,7 @@ fn header(loaded: &Loaded, title: &str) -> Markup {
                     (format::many(info.nodes, "node")) " · " (format::many(loaded.statistics.active_clients.len(), "client")) " · seed " (info.seed)
                     @if !info.target.bugs.is_empty() { " · planted bugs: " strong { (info.target.bugs.join(", ")) } }
                     @for (name, value) in &info.target.options {
-                        // The simulator draws many numbers. They are in the settings.
+                        // The simulator picks many numeric options at random. The section of settings lists them.
                         @if info.target.options.len() <= MAX_OPTIONS || value.parse::<f64>().is_err() { " · " (name) " " (value) }
                     }
                     " · " (info.started)

@@ -13,7 +13,7 @@ const SECTIONS: [&str; 10] =
 
 /// Draws the run and returns its page.
 fn page(run: &RunDirectory) -> String {
-    fs::read_to_string(Reporter::default().draw(run).unwrap()).unwrap()
+    fs::read_to_string(Reporter::default().render(run).unwrap()).unwrap()
 }
 
 /// Checks that every element is closed, in the right order. `void` elements have no end tag in HTML.

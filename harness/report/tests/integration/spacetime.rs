@@ -74,7 +74,7 @@ fn trace(rounds: u64, text: impl Fn(u64) -> String) -> Vec<Value> {
 fn drawn(trace: &[Value]) -> (String, String) {
     let directory = tempfile::tempdir().unwrap();
     let run = store(directory.path(), trace);
-    let index = fs::read_to_string(Reporter::default().draw(&run).unwrap()).unwrap();
+    let index = fs::read_to_string(Reporter::default().render(&run).unwrap()).unwrap();
     assert!(index.contains("href=\"space-time.html\""), "the report should link to the diagram");
     let read = |file: &str| fs::read_to_string(run.report().join(file)).unwrap();
     (read("space-time.html"), read("shiviz.log"))
@@ -194,7 +194,7 @@ fn a_damaged_trace_is_listed_and_the_report_is_drawn() {
     let directory = tempfile::tempdir().unwrap();
     let run = store(directory.path(), &trace(2, |_| "Vote".to_owned()));
     fs::write(run.trace(), "{\"at\": 1, \"what\": \"up\"}\n{}\n").unwrap();
-    let index = fs::read_to_string(Reporter::default().draw(&run).unwrap()).unwrap();
+    let index = fs::read_to_string(Reporter::default().render(&run).unwrap()).unwrap();
     assert!(index.contains("trace.jsonl cannot be read") && index.contains("trace.jsonl:1"));
     assert!(!run.report().join("space-time.html").exists() && !index.contains("space-time.html"));
 }

@@ -15,7 +15,7 @@ use crate::target::{Async, ClientKind, Companion, NodePlace};
 pub trait Layout: Sync {
     /// The groups of a cluster of this size. See [`Node::groups`](ordalia_node::Node::groups).
     fn groups(&self, nodes: u16) -> Vec<Group> {
-        Group::of_all(nodes)
+        Group::all_electing(nodes)
     }
 
     /// The peers with which a node exchanges messages, out of all nodes of its cluster.

@@ -249,7 +249,7 @@ mod tests {
             sizes: vec![3, 3, 5, 5, 5, 7],
             scope: Scope::everything(),
             options: &[],
-            groups: |nodes, _| Group::of_all(nodes),
+            groups: |nodes, _| Group::all_electing(nodes),
             fault_model: |_| FaultModel::default(),
         }
     }

@@ -20,7 +20,7 @@ const SHORTEST_LOAD: Duration = Duration::from_secs(20);
 impl Swarm {
     /// What a seed draws from its profile. `None` if it has none, or if the target or the plan does not allow it.
     pub(super) fn correlated(&self, seed: u64, independent: &Draws) -> Option<Draws> {
-        let mut rng = Rng::of_setting(seed, "profile");
+        let mut rng = Rng::for_setting(seed, "profile");
         let share = *rng.pick(&SIMULATED_SHARES);
         let profiles = Vec::from_iter(share.iter().filter_map(|name| TestProfile::find(name)));
         let load = profiles.first()?.simulated.as_ref()?;

@@ -21,6 +21,9 @@ const EXTREME: f64 = 0.35;
 
 impl Swarm {
     /// The options of the target: those that are given and those that the seed draws, and the names of the latter.
+    ///
+    /// With `has_extremes`, an option may also get one of its extremes: a value that reaches rare code, but is too slow for a
+    /// high load. Only tests with a light load allow that.
     pub(super) fn target_options(
         &self,
         seed: u64,
@@ -83,15 +86,15 @@ impl Swarm {
 
 /// The random numbers of a setting, if the seed draws it.
 fn setting_rng(seed: u64, name: &str) -> Option<Rng> {
-    if Rng::of_setting(seed, "usual").chance(USUAL) {
+    if Rng::for_setting(seed, "usual").chance(USUAL) {
         return None;
     }
-    let mut rng = Rng::of_setting(seed, name);
+    let mut rng = Rng::for_setting(seed, name);
     rng.chance(DRAWN).then_some(rng)
 }
 
 fn extreme(seed: u64, option: &OptionInfo) -> Option<String> {
-    let mut rng = Rng::of_setting(seed, &format!("extreme {}", option.name));
+    let mut rng = Rng::for_setting(seed, &format!("extreme {}", option.name));
     (!option.extremes.is_empty() && rng.chance(EXTREME)).then(|| (*rng.pick(option.extremes)).to_owned())
 }
 

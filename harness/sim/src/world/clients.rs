@@ -222,17 +222,24 @@ impl World<'_> {
     }
 
     /// Completes an operation of a client. Later results of the same request are ignored.
+    ///
+    /// `number` identifies the request. `reply` is the node's reply, or the reason why there is none. The workload turns it
+    /// into `ok`, `fail` or `info`, which is recorded in the history, and the thread is free for its next operation.
     pub(super) fn complete_call(&mut self, thread: Thread, number: u64, reply: Reply) {
         if self.clients.call(thread, number).is_none() {
             return;
         }
         let Some(call) = self.clients.calls[thread].take() else { return };
         let now = self.load_ns();
+        // If the node has not handled the request, the routing prefers another one for this thread. A refusal counts as
+        // handled if it is about the request or the data, but not if it is about the state of the node.
         if !reply.is_answered() {
             self.clients.routing.failed(thread, now);
         }
+        // For the trace, any refusal counts as a reply.
         let replied = matches!(reply, Reply::Answer(_) | Reply::Refused(_));
         let completion = self.workload.complete(&call.op, &call.request, reply);
+        // The digest is a checksum that shows whether two runs differ. 7 is the tag of a completion.
         self.digest.add([7, self.now_ns, thread as u64, completion.kind as u64]);
         self.tracer.note(self.now_ns, || Happened::Ended {
             thread,

@@ -75,7 +75,7 @@ impl Node for Ticks {
     }
 
     fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
-        Group::of_equals(nodes)
+        Group::all_leaderless(nodes)
     }
 
     fn invariants() -> Vec<Invariant<Self>> {

@@ -135,7 +135,7 @@ pub fn metrics(run: &RunRecord<'_>) -> Metrics {
         after: after(&faults, &answers, &outages, length_ns),
         heal_ms: run.info.heal.as_ref().map(|heal| heal.took_ms),
         messages_per_op: match run.info.traffic {
-            Some(traffic) => traffic.of_servers_per_op(),
+            Some(traffic) => traffic.server_messages_per_op(),
             None => per_op(run.links.iter().map(|link| link.messages).sum()),
         },
         bytes_per_op: per_op(run.links.iter().map(|link| link.bytes).sum()),

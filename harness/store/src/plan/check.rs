@@ -36,6 +36,25 @@ impl TestPlan {
         self.check_hosts().map_err(|why| PlanError::new("target", format!("--hosts: {why}")))
     }
 
+    /// Checks that the user has not given two settings that exclude each other, such as `schedule` and `faults`.
+    ///
+    /// # Errors
+    /// Fails at the first such pair, and names both settings.
+    pub fn check_conflicts(&self) -> Result<(), PlanError> {
+        for (setting, _) in self.given() {
+            if let Some((other, _)) =
+                self.given().find(|(other, _)| setting.spec.excludes.contains(&other.spec.name))
+            {
+                let name = setting.spec.name;
+                return Err(PlanError::new(
+                    name,
+                    format!("{name} cannot be combined with {}", other.spec.name),
+                ));
+            }
+        }
+        Ok(())
+    }
+
     /// A host is an argument of `ssh`, so it must not look like an option.
     fn check_hosts(&self) -> Result<(), String> {
         if self.mode == Mode::Sim && !self.hosts.is_empty() {

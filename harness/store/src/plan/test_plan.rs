@@ -42,6 +42,19 @@ impl TestPlan {
         plan
     }
 
+    /// A copy of the plan without the setting `name`, and without the settings that conflict with it.
+    #[must_use]
+    pub fn without_conflicts_of(&self, name: &str) -> Self {
+        let mut plan = self.clone();
+        let Some(named) = Setting::find(name) else { return plan };
+        for setting in SETTINGS {
+            if setting.spec.name == name || setting.conflicts_with(named) {
+                setting.copy(&mut plan, &Self::default());
+            }
+        }
+        plan
+    }
+
     /// The same test in another mode, without the settings that this mode cannot honour.
     #[must_use]
     pub fn in_mode(&self, mode: Mode) -> Self {

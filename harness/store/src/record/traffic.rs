@@ -19,7 +19,7 @@ pub struct Traffic {
 
 impl Traffic {
     /// The messages of nodes and services per operation; `None` without operations.
-    pub fn of_servers_per_op(&self) -> Option<f64> {
+    pub fn server_messages_per_op(&self) -> Option<f64> {
         self.per_op(self.between_nodes.saturating_add(self.with_services))
     }
 
@@ -29,7 +29,8 @@ impl Traffic {
 
     /// The messages per operation, without and with those of clients. Empty without operations.
     pub fn metrics(&self) -> Vec<Metric> {
-        let Some((servers, clients)) = self.of_servers_per_op().zip(self.per_op(self.with_clients)) else {
+        let Some((servers, clients)) = self.server_messages_per_op().zip(self.per_op(self.with_clients))
+        else {
             return Vec::new();
         };
         let metric = |name, title, value| Metric::cost(name, title, Unit::PerOperation, value);

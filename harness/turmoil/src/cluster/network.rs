@@ -69,7 +69,7 @@ impl Network {
             }
         }
         let environment = settings.environment;
-        let rng = Rng::of_setting(settings.seed, "network");
+        let rng = Rng::for_setting(settings.seed, "network");
         Self { held, paths: Paths { nodes, links: BTreeMap::new(), environment, rng, last_number: 0 } }
     }
 

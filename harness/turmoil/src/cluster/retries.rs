@@ -7,7 +7,13 @@ use super::calls::{Call, RETRIES};
 use super::{Cluster, Result};
 
 impl Cluster<'_> {
-    /// Sends the requests that have timed out last once more, with ten times the timeout. That tells a slow node from one that hangs.
+    /// Repeats the last request for each node and kind of operation, if it timed out. That tells a slow node from one that hangs.
+    ///
+    /// This runs after the history is closed, so the retries are not part of it. They are sent one at a time, with ten times
+    /// the client timeout, limited to `liveness` but never less than the client timeout.
+    ///
+    /// Returns one record for each retry; none is `early`, which means sent during the run. An unanswered retry is no error:
+    /// this fails only if a step of the simulation does.
     pub(super) fn retry_requests(&mut self) -> Result<Vec<Retry>> {
         let client_timeout = self.settings.client_timeout;
         let timeout = client_timeout.saturating_mul(10).min(self.settings.liveness).max(client_timeout);

@@ -51,7 +51,7 @@ pub(crate) fn run<T: Send>(
     panics::record();
     let inside = || {
         watchdog::watch_this_thread(step_limit)?;
-        RANDOM.set(Some(Rng::of_setting(seed, "getrandom")));
+        RANDOM.set(Some(Rng::for_setting(seed, "getrandom")));
         NOW.set(Some(Duration::ZERO));
         let result = check_linked().and_then(|()| panics::catch(simulate));
         NOW.set(None);

@@ -138,6 +138,11 @@ impl NameNode {
         self.reports[&node].1.contains(block)
     }
 
+    /// Orders a copy for each block that a node should have, but has lacked at this tick and the one before. Waiting for a tick
+    /// gives the node time to report a new block.
+    ///
+    /// Any live node that has reported the block can be the source. The order is repeated at each tick until the copy is
+    /// reported, so it may get lost.
     fn order_copies(&mut self, out: &mut Out) {
         let mut missing = BTreeSet::new();
         for block in self.files.values().flat_map(File::blocks) {

@@ -169,7 +169,7 @@ impl Node for Broadcast {
     }
 
     fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
-        Group::of_equals(nodes)
+        Group::all_leaderless(nodes)
     }
 
     fn status(&self) -> Status {

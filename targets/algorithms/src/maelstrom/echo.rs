@@ -65,7 +65,7 @@ impl Node for Echo {
     }
 
     fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
-        Group::of_equals(nodes)
+        Group::all_leaderless(nodes)
     }
 
     fn neighbours(_: &NodeConfig) -> Vec<NodeId> {

@@ -426,10 +426,14 @@ impl Owner {
     }
 
     /// Replies to the clients whose resources are acquired, unless the session may have ended.
+    ///
+    /// A session is suspended, and so not live, once its heartbeats have gone unanswered for its time-out. The ensemble may then
+    /// have given its resources to others, so the requests keep waiting.
     fn reply_acquired(&mut self, replies: &mut Vec<ClientReply>) {
         if !self.session.is_live() {
             return;
         }
+        // A live session always has a number. The answer to a hold names it.
         let Some(number) = self.session.number() else { return };
         let resources = std::mem::take(&mut self.resources);
         self.end_tasks(replies, |task| match task {

@@ -143,8 +143,11 @@ impl Contender {
         }
     }
 
-    /// A plain read is enough: numbers only increase, so a list with the own node includes all lower nodes that still
-    /// exist.
+    /// Handles the list of contenders. Returns `First` if no node is lower than the own one, `Failed` after an error, and
+    /// `None` if the contender goes on: it watches its predecessor, or checks whether its own node still exists.
+    ///
+    /// The list comes from a plain read, which sets no watch and may be stale. That is enough: numbers only increase, so a list
+    /// with the own node includes all lower nodes that still exist.
     fn on_list(
         &mut self,
         result: &Result<CoordinationAnswer, Refusal>,
@@ -164,6 +167,8 @@ impl Contender {
         match predecessor {
             _ if !is_listed => {
                 let path = self.path().unwrap_or_default();
+                // A read that sets a watch goes through the log, so this answer cannot be stale. The client fills
+                // in `session` when it sends the request.
                 let watch = Some(WatchMode::Once);
                 let call = session.ask(CoordinationRequest::Exists { path, watch, session: None });
                 self.step = Step::Finding(call);

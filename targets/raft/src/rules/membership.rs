@@ -65,6 +65,8 @@ impl Members {
         Ok(())
     }
 
+    /// Checks that the leader was allowed to append the configuration `new` in this step. `self` still describes the previous
+    /// configuration, and `first` is the index of the first entry of the term.
     fn check_change<S: StateMachine>(
         &self,
         step: &Step<'_, S>,
@@ -74,9 +76,11 @@ impl Members {
         let before = &step.before;
         let members = names(&new.voters);
         for (holds, objection) in [
+            // `before.configuration` is the log index of the previous configuration.
             (before.commit >= before.configuration, "before the last configuration was committed"),
             (before.commit >= first, "before it had committed an entry of its term"),
             (self.voters.symmetric_difference(&new.voters).count() <= 1, "by more than one server at once"),
+            // A requested change can take several configurations, which all have its number.
             (new.number >= self.number, "for a change that is superseded"),
         ] {
             ensure!(CHANGE, holds, "changed the members to {members} {objection}");

@@ -17,7 +17,7 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_checker::wording::{OfKey, by_key, describe, of_key, wrong};
+use ordalia_checker::wording::{OfKey, by_key, describe, key_prefix, wrong};
 use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, View, message};
 use ordalia_history::{Operation, Outcome};
 
@@ -113,7 +113,7 @@ impl<'a> Record<'a> {
 
     fn judge(&self, of: &OfKey<'_>, reading: &Operation, findings: &mut Findings) {
         let named = epoch(reading);
-        let say = |rest: Message| message!("{}{} {}", of_key(of.key), wrong(reading), rest);
+        let say = |rest: Message| message!("{}{} {}", key_prefix(of.key), wrong(reading), rest);
         let begun = self.known.partition_point(|(end, ..)| *end < reading.invoke_index);
         let known = begun.checked_sub(1).and_then(|at| self.known.get(at));
         if let (Some(named), Some((_, greatest, by))) = (named, known)

@@ -12,7 +12,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use ordalia_checker::wording::{OfKey, at, by_key, of_key, wrong};
+use ordalia_checker::wording::{OfKey, at, by_key, key_prefix, wrong};
 use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message, wording};
 use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome, Value, fault_windows, nanos};
 
@@ -226,7 +226,7 @@ impl Presence {
                 judged += 1;
                 if !observation.seen.contains(stay.who) {
                     findings.broken("missing", || {
-                        let of = of_key(key);
+                        let of = key_prefix(key);
                         let what = wrong(observation.list);
                         let then = ended(stay.entered);
                         let who = stay.who;
@@ -287,13 +287,13 @@ impl Presence {
                     let list = wrong(observation.list);
                     let enter = self.enter;
                     findings.broken("made-up", || {
-                        message!("{}{} showed {who}, which never invoked {enter}", of_key(key), list)
+                        message!("{}{} showed {who}, which never invoked {enter}", key_prefix(key), list)
                     });
                     continue;
                 };
                 if let Some((by, why)) = gone.filter(|(by, _)| calm && *by < begin) {
                     findings.broken("lingering", || {
-                        let of = of_key(key);
+                        let of = key_prefix(key);
                         let list = wrong(observation.list);
                         let when = seconds(begin);
                         let why = why.to_message();

@@ -14,7 +14,7 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_checker::wording::{by_key, of_key, wrong};
+use ordalia_checker::wording::{by_key, key_prefix, wrong};
 use ordalia_checker::{Budget, Checker, Findings, Judgement, View, message};
 use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome, Value, fault_windows};
 
@@ -111,7 +111,7 @@ fn check_read(
         return;
     }
     findings.broken("stale", || {
-        let of = of_key(key);
+        let of = key_prefix(key);
         let what = wrong(read);
         let node = read.node.as_deref().unwrap_or("a node");
         let found = seen.map_or("nothing".to_owned(), |seen| format!("version {seen}"));

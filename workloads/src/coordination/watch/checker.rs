@@ -19,7 +19,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ordalia_checker::wording::{OfKey, by_key, describe, listed, of_key, wrong};
+use ordalia_checker::wording::{OfKey, by_key, describe, key_prefix, listed, wrong};
 use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message, wording};
 use ordalia_history::{FaultWindow, Operation, Outcome, Value, fault_windows, nanos};
 
@@ -150,7 +150,7 @@ impl Watch {
                 findings.broken("out-of-order", || {
                     message!(
                         "{}{} of {} has version {} directly after {}",
-                        of_key(of.key),
+                        key_prefix(of.key),
                         wrong(log.operation),
                         log.owner,
                         pair[1],
@@ -177,7 +177,7 @@ impl Watch {
                 findings.broken("rewritten", || {
                     message!(
                         "{}{} of {} does not continue {}, which had the versions {}",
-                        of_key(of.key),
+                        key_prefix(of.key),
                         wrong(log.operation),
                         log.owner,
                         describe(last.operation),
@@ -216,7 +216,7 @@ impl Watch {
             required().filter(|(_, version)| !reported.contains(version)).collect();
         if let Some((write, number)) = lost.first() {
             findings.broken("lost", || {
-                let key = of_key(of.key);
+                let key = key_prefix(of.key);
                 let since = seconds(set);
                 let written = ended(write);
 let others = listed(lost[1..].iter().map(|(_, version)| version.to_string()));

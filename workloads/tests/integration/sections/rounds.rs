@@ -20,7 +20,7 @@ fn drawn(events: &[Event], verdict: Option<&TestVerdict>) -> (String, String, Op
         write_json(&run.verdict(), verdict).unwrap();
     }
     let page = fs::read_to_string(
-        Reporter { sections: ordalia_workloads::SECTIONS, ..Reporter::default() }.draw(&run).unwrap(),
+        Reporter { sections: ordalia_workloads::SECTIONS, ..Reporter::default() }.render(&run).unwrap(),
     )
     .unwrap();
     let file = |run: &RunDirectory, name: &str| fs::read_to_string(run.report().join(name)).ok();
@@ -251,6 +251,6 @@ fn plots_to_look_at() {
         if let Some(verdict) = verdict {
             write_json(&run.verdict(), &verdict).unwrap();
         }
-        Reporter { sections: ordalia_workloads::SECTIONS, ..Reporter::default() }.draw(&run).unwrap();
+        Reporter { sections: ordalia_workloads::SECTIONS, ..Reporter::default() }.render(&run).unwrap();
     }
 }

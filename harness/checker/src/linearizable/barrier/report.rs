@@ -7,7 +7,7 @@ use serde_json::json;
 use super::super::judgement::also_failing;
 use super::super::{Examination, Failure, KeyExamination, Limit, Unsupported, ValueId, Values};
 use super::generation::{Generation, KeyVisits, TooEarly, Why};
-use crate::wording::{describe, of_key, wrong};
+use crate::wording::{describe, key_prefix, wrong};
 use crate::{Judgement, Message, Verdict, message};
 
 /// The name of the model, and of the only algorithm for it beside `auto`.
@@ -128,7 +128,7 @@ impl Report<'_> {
                 KIND,
                 message!(
                     "{}{} passed in generation {number}, but {}",
-                    of_key(key.as_ref()),
+                    key_prefix(key.as_ref()),
                     wrong(stuck),
                     why
                 ),

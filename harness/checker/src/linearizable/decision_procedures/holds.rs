@@ -77,6 +77,10 @@ impl DecisionProcedure<FencedLock> for Holds {
     }
 }
 
+/// Puts the holds in the order of their tokens, and returns the positions of their calls in `task.calls`, in that order.
+///
+/// # Errors
+/// Fails if the history is illegal, if this procedure cannot decide it, or if the time or the memory runs out.
 fn arrange(
     task: &Task<FencedLock>,
     tracker: &BudgetTracker,
@@ -105,6 +109,8 @@ fn arrange(
         holds.sort_by_key(|hold| hold.token);
     }
     let order = chain(calls, &holds)?;
+    // Refused operations do not change the lock, so a history that is illegal without them is also illegal with them. But
+    // a legal order would have to include them, and this procedure does not place them.
     if gathered.observations {
         return Err(Stop::Abstain("there are refused operations"));
     }
@@ -119,6 +125,7 @@ struct Gathered {
     holds: Vec<Hold>,
     /// Indexed by the number of the process.
     processes: Vec<Process>,
+    /// Whether an acquire was refused because the lock was held, or a release because its process did not hold the lock.
     observations: bool,
     /// The first release without a hold. It counts only if each process does one thing at a time.
     failure: Option<Vec<u32>>,

@@ -40,7 +40,7 @@ impl<'a> Online<'a> {
             self.complete(&mut found.judgement, is_unread);
             count(&mut found.judgement, &counted, unexplained.len());
         }
-        found.judgement = found.judgement.of_property(self.checker.name());
+        found.judgement = found.judgement.with_property(self.checker.name());
         let files = evidence(self.checker, &history, &found, &self.budget);
         (found.judgement, files)
     }

@@ -2,7 +2,7 @@
 
 use ordalia_history::Operation;
 use ordalia_history::verdict::text::shorten;
-use ordalia_history::verdict::wording::{of_key, wrong};
+use ordalia_history::verdict::wording::{key_prefix, wrong};
 use ordalia_history::verdict::{Failure, Finding, Verdict, message};
 
 use super::object::{Found, Object, Role};
@@ -318,6 +318,7 @@ impl<'a> Window<'a> {
 /// The finding for an operation that no order passes. Its causes may be forgotten, so only the final verdict explains it.
 fn violated(context: &Context<'_>, stuck: &Operation) -> Stop {
     let claim = shorten(&context.initial.claim(stuck), SHOWN);
-    let why = message!("{}{} {claim}, which no legal order allows", of_key(stuck.key.as_ref()), wrong(stuck));
+    let why =
+        message!("{}{} {claim}, which no legal order allows", key_prefix(stuck.key.as_ref()), wrong(stuck));
     Stop::Violated(completion(stuck), Box::new(Finding::new(Verdict::Invalid, Failure::UNEXPLAINED, why)))
 }

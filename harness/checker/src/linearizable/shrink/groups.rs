@@ -68,7 +68,11 @@ impl Groups {
         Some(Self { always, ..Self::ranked(links, &suspects(), groups.into_values().collect()) })
     }
 
-    /// Sorts the groups: first those with a value of the failure, then by distance in time.
+    /// Sorts the groups in `members`: first those that share a value with a suspect, then by distance from the failure. The
+    /// order matters because `minimal` looks for the shortest prefix that fails. The result has an empty `always`.
+    ///
+    /// `suspects` are the stuck piece and those that a decision procedure names as the reason. Like the pieces in `members`,
+    /// they are positions in `links`.
     fn ranked(links: &[Link<'_>], suspects: &[usize], mut members: Vec<Vec<usize>>) -> Self {
         let spoken_of: HashSet<&ValueId> =
             suspects.iter().flat_map(|at| named(links[*at].dependency)).collect();

@@ -43,7 +43,7 @@ impl Timeline {
         };
         let opened = opens.iter().map(entry_before).collect();
 
-        // Link the entries in a ring that includes `ENDS`, and record where the two entries of each call are.
+        // Link the entries in a circular list that includes `ENDS`, and record where the two entries of each call are.
         let size = marks.len() as u32 + 1;
         let mut list = Self {
             next: (0..size).map(|at| (at + 1) % size).collect(),

@@ -10,7 +10,7 @@
 use foldhash::HashMap;
 use ordalia_history::{Operation, Outcome, Value};
 
-use crate::wording::{event, of_key, show};
+use crate::wording::{event, key_prefix, show};
 use crate::{Message, message};
 
 /// Operations of the workloads that neither send nor poll.
@@ -91,7 +91,7 @@ impl<'a> Transactions<'a> {
 
     /// The start of a sentence about a key.
     pub fn key_prefix(&self, key: usize) -> Message {
-        of_key(self.keys.get(key))
+        key_prefix(self.keys.get(key))
     }
 
     /// The position of the key with this name, if the history has it.

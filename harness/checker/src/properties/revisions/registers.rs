@@ -16,7 +16,7 @@ use ordalia_history::{Operation, Value};
 use super::floors::{Floors, Shown};
 use crate::linearizable::{Model, Parsed, Values};
 use crate::models::{RevisionOp, RevisionRegister};
-use crate::wording::{of_key, wrong};
+use crate::wording::{key_prefix, wrong};
 use crate::{Budget, Checker, Findings, Judgement, View, message};
 
 /// Checks that the revisions of all keys together follow real time.
@@ -120,7 +120,7 @@ fn check(
     };
     if let Some(revision) = revision.filter(|revision| *revision <= floor.revision) {
         findings.broken("stale-revision", || {
-            let key = of_key(operation.key.as_ref());
+            let key = key_prefix(operation.key.as_ref());
             message!("{}{} {verb} revision {revision}, but {}", key, wrong(operation), floor.before_it())
         });
     }

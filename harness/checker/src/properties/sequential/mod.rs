@@ -27,7 +27,7 @@ use search::{Answer, Program, Search};
 use super::{Guarantee, SessionGuarantee};
 use crate::linearizable::{BudgetTracker, Model, Values};
 use crate::models::Register;
-use crate::wording::{describe, listed, of_key};
+use crate::wording::{describe, key_prefix, listed};
 use crate::{Budget, Checker, Inputs, Judgement, Message, Verdict, View, message};
 
 /// Checks sequential consistency against a model.
@@ -72,7 +72,7 @@ impl<M: Model> Sequential<M> {
         let next = search.deepest();
         let stuck = next.iter().map(|(step, state)| {
             let operation = step.operation;
-            let of = of_key(operation.key.as_ref());
+            let of = key_prefix(operation.key.as_ref());
             let claim = self.model.claim(&step.op, values);
             let held = self.model.show_state(state, values);
             message!("{}{} {claim} when the {} was {held}", of, describe(operation), self.model.object())

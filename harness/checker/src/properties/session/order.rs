@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap, VecDeque};
 
 use super::constraints::{Constraint, Why};
 use super::traces::{Key, Traces};
-use crate::wording::{actor, events, listed, of_key, show, wrong};
+use crate::wording::{actor, events, key_prefix, listed, show, wrong};
 use crate::{Findings, Message, message};
 
 /// Reports the constraints that cannot be satisfied.
@@ -114,14 +114,14 @@ impl Order<'_, '_> {
     }
 
     fn before_the_first(&self, constraint: &Constraint<'_>) -> Message {
-        let of = of_key(self.key.name);
+        let of = key_prefix(self.key.name);
         let why = self.why(constraint);
         message!("{}{}: the register had its initial value again", of, why)
     }
 
     fn reversed(&self, constraint: &Constraint<'_>) -> Message {
         let to = constraint.to.map_or_else(Message::default, |to| self.value(Some(to)));
-        let of = of_key(self.key.name);
+        let of = key_prefix(self.key.name);
         let why = self.why(constraint);
         let from = self.value(Some(constraint.from));
         message!(
@@ -138,7 +138,7 @@ impl Order<'_, '_> {
         let mut reasons = vec![self.why(constraint)];
         reasons
             .extend(self.path_back(constraint, component).into_iter().map(|constraint| self.why(constraint)));
-        let of = of_key(self.key.name);
+        let of = key_prefix(self.key.name);
         message!("{}no order of the writes explains what was seen: {}", of, listed_by(reasons))
     }
 

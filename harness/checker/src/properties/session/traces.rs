@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use ordalia_history::{Operation, Outcome, Process, Value};
 
-use crate::wording::{describe, of_key, show};
+use crate::wording::{describe, key_prefix, show};
 use crate::{Findings, message, wording};
 
 /// The writes and reads of one key.
@@ -141,7 +141,7 @@ impl<'a> Traces<'a> {
             (false, None) if step.value == initial => Access::Read(None),
             _ => {
                 findings.unknown("unwritten", || {
-                    let of = of_key(key.name);
+                    let of = key_prefix(key.name);
                     let what = describe(step.operation);
                     let value = show(step.value);
                     message!(
@@ -174,7 +174,7 @@ impl<'a> Key<'a> {
         if (earlier.is_some() || step.value == initial) && !self.ambiguous {
             self.ambiguous = true;
             findings.unknown("ambiguous", || {
-                let of = of_key(self.name);
+                let of = key_prefix(self.name);
                 let what = describe(step.operation);
                 let value = show(step.value);
                 let first = earlier.map_or("which is the initial value of the key".into(), |first| {

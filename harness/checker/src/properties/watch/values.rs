@@ -68,7 +68,10 @@ pub(super) fn check(input: &Input<'_>, violations: &mut Violations) {
 }
 
 impl<'a, 'v> Order<'a, 'v> {
-    /// `None` if a value is written twice, which makes the verdict unknown.
+    /// Creates the items of a key, not yet linked: one for the start, and one for each write of a value.
+    ///
+    /// `writes` are the changes of this key that did not fail. Deletes have no value and are skipped. Returns `None` if a value
+    /// is written twice, which makes the verdict unknown.
     fn from_key(key: &'a Value, writes: &[&Write<'a>], violations: &'v mut Violations) -> Option<Self> {
         let mut items = vec![Item { done: Some(1), ..Item::default() }];
         let mut by_value = HashMap::default();

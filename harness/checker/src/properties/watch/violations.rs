@@ -3,7 +3,7 @@
 use ordalia_history::Value;
 
 use super::input::{Event, Stream};
-use crate::wording::{of_key, show, wrong};
+use crate::wording::{key_prefix, show, wrong};
 use crate::{Findings, Message, message};
 
 /// The findings of a check. The sentence of each violation begins with its guarantee.
@@ -12,7 +12,7 @@ pub(super) struct Violations(pub Findings);
 impl Violations {
     pub fn add(&mut self, guarantee: &'static str, key: Option<&Value>, text: impl FnOnce() -> Message) {
         let key = key.filter(|key| !key.is_null());
-        self.0.broken(guarantee, || message!("{guarantee}: {}{}", of_key(key), text()));
+        self.0.broken(guarantee, || message!("{guarantee}: {}{}", key_prefix(key), text()));
     }
 }
 

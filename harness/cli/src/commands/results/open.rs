@@ -20,7 +20,7 @@ pub fn open(catalog: &Catalog, results: &Path, args: &OpenArgs) -> Outcome {
         .find(ConfinedPath::is_file)
     {
         Some(page) => page.path().to_owned(),
-        None => catalog.draw(&RunDirectory::open(&directory)?.locked()?)?,
+        None => catalog.render(&RunDirectory::open(&directory)?.locked()?)?,
     };
     writeln!(stdout(), "{}", page.display())?;
     if ["BROWSER", "DISPLAY", "WAYLAND_DISPLAY"].iter().all(|name| std::env::var_os(name).is_none()) {

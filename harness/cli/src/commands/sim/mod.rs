@@ -45,6 +45,9 @@ impl<'a> Storing<'a> {
 }
 
 /// Runs tests in the simulator.
+///
+/// With `--repeat` it runs the test of a stored run again, and with `--seed` the test of that seed. Otherwise it sweeps a
+/// range of seeds. The verdict that it returns, if any, determines the exit status.
 pub fn sim(catalog: &Catalog, args: &SimArgs) -> Outcome {
     if args.real > 0 && catalog.find_target(&args.plan().target).is_ok_and(|target| !target.has_real_nodes) {
         return Err(Failure::usage(
@@ -56,22 +59,26 @@ pub fn sim(catalog: &Catalog, args: &SimArgs) -> Outcome {
         false => single(catalog, &test, args),
     };
     if let Some(stored) = &args.repeat {
+        // The settings and the target come from the stored run, so reject a command line that asks for others.
         args.target.check_alone(&args.plan())?;
         let test = SimTest::read(catalog, stored)?;
         args.target.check_is(&test.settings.target.name, catalog.default_target())?;
         return run_single(test);
     }
+    // If no workload is named, the seeds take turns with the workloads of the target, provided the cluster is large enough.
     let tests = SimTests::with_all_workloads(catalog, &args.plan())?;
     if let Some(seed) = args.seed {
         let test = tests.test(seed);
         test.settings.check().map_err(Failure::Usage)?;
         return run_single(test);
     }
+    // `--budget` limits the time of the sweep. Without `--seeds`, the sweep then goes on until that time is up.
     let default = if args.batch.limits.budget.is_some() { 0..u64::MAX } else { DEFAULT_SEEDS };
     let seeds = args.seeds.clone().unwrap_or(default);
     if args.batch.is_local() {
         sweeping::sweep(catalog, &tests, seeds, args)
     } else {
+        // `--shard` runs only one share of the seeds, and `--on` submits all shards.
         sweeping::distribute(catalog, &tests, seeds, args)
     }
 }

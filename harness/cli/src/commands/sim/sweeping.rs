@@ -131,7 +131,7 @@ pub(super) fn shrink_and_store(
 ) -> Result<(), Failure> {
     let shrunk = waiting("shrinking", || shrink(test, &[checker], &storing.budget, storing.shrink_time))?;
     let kept = record(catalog, &test.with(&shrunk.settings), storing)?;
-    catalog.draw(&kept.directory)?;
+    catalog.render(&kept.directory)?;
     print_shrunk(&shrunk, kept.operations);
     let reasons = kept.verdict.checkers.get(checker).map(|judgement| judgement.reasons());
     for reason in &reasons.unwrap_or_default() {

@@ -156,6 +156,6 @@ impl Node for Central {
     }
 
     fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
-        Group::of_equals(nodes)
+        Group::all_leaderless(nodes)
     }
 }

@@ -68,7 +68,7 @@ fn a_run_has_the_given_rate_and_records_the_one_that_it_had() {
         let command = format!("sim broadcast --faults none -n 3 -c 30 -t 2s --seed 1 {flag}");
         expect_in(directory.path(), &command, 0, "");
         let run = directory.path().join("results/latest");
-        assert_eq!(json(&run.join("run.json"))["rate"], rate);
+        assert_eq!(json(&run.join("run.json"))["plan"]["rate"].as_f64(), Some(rate));
         let operations =
             json(&run.join("verdict.json"))["checkers"]["stats"]["by_f"]["broadcast"]["ok"].as_f64();
         assert!((0.7..1.3).contains(&(operations.unwrap() / rate)), "{flag}: {operations:?}");

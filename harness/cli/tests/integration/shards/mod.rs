@@ -114,7 +114,7 @@ fn missing_damaged_and_foreign_shards_never_give_valid() {
     let page = fs::read_to_string(here.join("results/campaigns/trial/latest/index.html")).unwrap();
     assert!(page.contains("Incomplete: 1 of 2 shards did not finish"));
     expect_in(here, "results merge absent", 254, "expected results of --shard in absent, found none");
-    expect_in(here, "results merge 1 2 --junit gate.xml", 254, "for the shards of a gate");
+    expect_in(here, "results merge 1 2 --markdown gate.md", 254, "for the shards of a gate");
 
     let whole = fs::read(result(&here.join("2"))).unwrap();
     let cut = set(&here.join("2")).join("2-of-2.cut.jsonl");
@@ -260,7 +260,7 @@ fn a_merged_gate_is_that_of_one_machine_and_fails_without_a_shard() {
             if expected == 1 { 1 } else { 2 },
             "results are missing",
         );
-        assert!(junit().concat().contains("<failure message=\"results are missing\">1 of 2 shards"));
+        assert!(junit().concat().contains("1 of 2 shards"));
         for shard in ["1", "2"] {
             fs::remove_dir_all(here.join(shard)).unwrap();
         }
@@ -318,7 +318,7 @@ fn wrong_flags_are_refused_before_anything_runs() {
         ("campaign trial.toml --shard 0/2", "I from 1 to N"),
         ("campaign trial.toml --shard 1/3", "at most one shard for each run, found 3 for 2 runs"),
         ("campaign trial.toml --shard 1/2 --on slurm", "cannot be used with"),
-        ("campaign trial.toml --print", "--print needs --on"),
+        ("campaign trial.toml --print", "--on <SCHEDULER>"),
         ("campaign trial.toml --on slurm", "expected a table [slurm]"),
         ("campaign trial.toml --on kubernetes", "needs --results s3://"),
         ("campaign trial.toml --results s3://bucket", "only --shard and --on write to a bucket"),

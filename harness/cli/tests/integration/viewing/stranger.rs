@@ -198,7 +198,7 @@ fn a_run_of_an_older_version_is_named_as_such() {
         "run --repeat results/latest",
     ] {
         let (_, said) = scene.run(command);
-        assert!(said.contains("found those of version 0.0.1"), "{command}: {said}");
+        assert!(said.contains("another format, which Ordalia 0.0.1 wrote"), "{command}: {said}");
     }
 }
 

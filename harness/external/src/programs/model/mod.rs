@@ -118,7 +118,7 @@ impl OwnModel {
         }
         judgement.detail("model", self.program.to_string());
         judgement.detail("transitions", self.shared.with(Table::confirm)?);
-        Some(Examination { judgement: examination.judgement.of_property(self.name()), ..examination })
+        Some(Examination { judgement: examination.judgement.with_property(self.name()), ..examination })
     }
 }
 
@@ -162,7 +162,7 @@ impl LinearizabilityChecker for OwnModel {
                 judgement.unknown("exhausted", why);
                 judgement
             });
-            Examination { judgement: judgement.of_property(self.name()), keys: Vec::new() }
+            Examination { judgement: judgement.with_property(self.name()), keys: Vec::new() }
         })
     }
 

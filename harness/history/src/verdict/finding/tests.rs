@@ -1,7 +1,7 @@
 use serde_json::json;
 
 use super::*;
-use crate::verdict::wording::{at, describe, expected, found, of_key, wrong};
+use crate::verdict::wording::{at, describe, expected, found, key_prefix, wrong};
 use crate::verdict::{Judgement, message};
 use crate::{Operation, Outcome, Process, Value};
 
@@ -26,7 +26,7 @@ fn operation(f: &str, process: u64, node: &str, invoke_index: u64) -> Operation 
 fn stale_read(value: &Value) -> Finding {
     let write = operation("write", 1, "n1", 4);
     let read = operation("read", 12, "n2", 8);
-    let key = of_key(Some(&json!("k")));
+    let key = key_prefix(Some(&json!("k")));
     let message = message!(
         "{}{} returned {} after {} wrote {}",
         key,
@@ -98,7 +98,7 @@ fn any_earlier_fault_can_have_caused_a_wrong_state() {
 fn a_judgement_about_a_deep_and_long_value_can_be_read_again() {
     let deep = (0..200).fold(json!(1), |inner, _| json!([inner]));
     let mut judgement = Judgement::new(Verdict::Valid);
-    judgement.broken("deep", message!("{}{}", of_key(Some(&deep)), found(&deep)));
+    judgement.broken("deep", message!("{}{}", key_prefix(Some(&deep)), found(&deep)));
     judgement.broken("long", found(&json!(vec!["x".repeat(1_000); 1_000])));
     judgement.detail("value", &deep);
     let text = serde_json::to_string(&judgement).unwrap();

@@ -73,7 +73,7 @@ impl Checker for Progress {
 fn reviewed(info: &RunInfo, history: &History, (property, kind): (&str, &str), message: Message) -> Finding {
     let mut judgement = Judgement::new(Verdict::Valid);
     judgement.broken(kind, message);
-    let mut verdict = TestVerdict::compose([(property.to_owned(), judgement.of_property(property))].into());
+    let mut verdict = TestVerdict::compose([(property.to_owned(), judgement.with_property(property))].into());
     let run = Replayed { info, schedule: &Schedule::empty(2), faults: &[], history, is_torn: false };
     withdraw_explained(&run, &[Box::new(Progress)], &mut verdict);
     let [finding] = &verdict.checkers[property].findings[..] else { panic!("{verdict:?}") };

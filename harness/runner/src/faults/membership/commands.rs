@@ -71,9 +71,13 @@ impl<'a> Commands<'a> {
     }
 
     /// Removes a node, and keeps it down. `members` are those that stay. Many programs end when they learn of their removal.
+    ///
+    /// Fails if the removal is not confirmed in time. If no removal has worked before, that also ends the run.
     pub(super) async fn remove(&mut self, node: NodeId, members: &[NodeId]) -> Result<(), String> {
         let world = self.processes.world;
         let administrator = self.administrator;
+        // If the node has died already, record that now, because the excuse would hide it. While it is excused, the node may
+        // exit without being reported, unless it crashes, for example with a segmentation fault.
         world.note_death(node).await;
         world.holds.excuse(ADMINISTRATOR, &[node]);
         let removed =

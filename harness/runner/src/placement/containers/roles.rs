@@ -27,7 +27,11 @@ pub(crate) enum Role {
     Sidecar,
 }
 
-/// The services that a service needs, each with its condition. `replicas` has the containers of each service of the file.
+/// The services that must meet a condition before `service` starts, each with that condition.
+///
+/// `service` is a definition from the Compose file. `replicas` maps each service name in that file to the names of its
+/// replicas: the name itself if there is one, and otherwise `NAME-1`, `NAME-2` and so on. The result is keyed by the names of
+/// the replicas, so a dependency on a service applies to all of them. Names that are not in `replicas` are left out.
 pub(super) fn dependencies(
     service: &Value,
     replicas: &BTreeMap<String, Vec<String>>,
@@ -39,11 +43,13 @@ pub(super) fn dependencies(
             needed.push((name, Condition::Started));
         }
     }
+    // An entry may have a suffix, as in `db:alias` or `db:ro`. Only the list form of `depends_on` is read here.
     for key in ["links", "volumes_from", "depends_on"] {
         for entry in list(service, key).iter().filter_map(Value::as_str) {
             needed.push((entry.split(':').next().unwrap_or(entry), Condition::Started));
         }
     }
+    // The map form of `depends_on` comes last, so that its condition wins if a service is named twice.
     for (name, dependency) in service["depends_on"].as_object().into_iter().flatten() {
         let condition = match dependency["condition"].as_str() {
             Some("service_healthy") => Condition::Healthy,

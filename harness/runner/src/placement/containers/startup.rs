@@ -136,9 +136,15 @@ impl<'a> Startup<'a> {
         Ok(second.is_alive() || second.exit_code == 0 || second.started_at != first.started_at)
     }
 
+    /// Returns true if the `healthcheck` of a service has passed, and false if the caller should ask again later.
+    ///
+    /// # Errors
+    /// Fails if the service has ended and has no restart policy, if it has no `healthcheck`, or if Docker reports it as
+    /// unhealthy. Also fails if the state of its container cannot be read.
     async fn is_healthy(&self, name: &str) -> Result<bool, String> {
         if self.engine.program == "podman" {
-            // Podman runs the checks only with timers of systemd. The state has the result.
+            // Podman relies on systemd timers to run health checks, and systemd may be absent, so run one here. The status of
+            // the command is ignored, because the result is read from the container's state below.
             let _ = self.engine.run(&["healthcheck", "run", &self.project.container(name)]).await;
         }
         let state = self.state(name).await?;
@@ -152,7 +158,8 @@ impl<'a> Startup<'a> {
         }
         match state.health() {
             "" => Err(format!("a service waits until {name} is healthy, but {name} has no `healthcheck`")),
-            // Podman is asked more often than the `interval` says, so it gives up too early.
+            // With Podman, each poll runs a check regardless of `interval`. This can use up the `retries` while the service
+            // is still starting, so "unhealthy" is not final there.
             "unhealthy" if self.engine.program != "podman" => {
                 Err(self.failure(name, &format!("the service {name} is unhealthy")).await)
             }

@@ -198,7 +198,7 @@ impl Node for RicartAgrawala {
     }
 
     fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
-        Group::of_equals(nodes)
+        Group::all_leaderless(nodes)
     }
 
     fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), String> {

@@ -29,9 +29,12 @@ pub(super) fn judge(
     tracker: &BudgetTracker,
 ) -> Result<Decision, Limit> {
     let (taken, loose): (Vec<Pair>, Vec<Pair>) = pairs.pairs.iter().partition(|pair| pair.is_taken());
+    // First leave out the loose values and the pops that found nothing. `core` is a set of values that has no legal order.
     if let Err(core) = arrange(&taken, &[], &[]) {
         return Ok(history.illegal(&core.iter().map(|pair| pair.value).collect::<Vec<_>>(), &[]));
     }
+    // For each pop that found nothing, the first time at which the stack may have been empty. If one of them has no such
+    // time, the history is illegal.
     let moments = match empty_moments(history, pairs) {
         Ok(moments) => moments,
         Err(decision) => return Ok(decision),
@@ -75,7 +78,10 @@ fn deadlines(taken: &[Pair], loose: &[Pair], moments: &[u64]) -> Deadlines {
     deadlines
 }
 
-/// The loose values after those with a deadline have got crashed pops. `None` if there are too few of these in time.
+/// Gives a crashed pop to each loose value that has a deadline. Returns all loose values, including those that stay in the
+/// stack, or `None` if too few crashed pops were invoked in time.
+///
+/// `crashed_pops` holds the time of the invocation and the position of each such call, in order of invocation.
 fn assign(loose: &[Pair], deadlines: &Deadlines, crashed_pops: &[(u64, u32)]) -> Option<Vec<Pair>> {
     let mut loose = loose.to_vec();
     loose.sort_by_key(|pair| deadlines[&pair.value]);
@@ -87,12 +93,15 @@ fn assign(loose: &[Pair], deadlines: &Deadlines, crashed_pops: &[(u64, u32)]) ->
     Some(loose)
 }
 
-/// Gives an earlier deadline to the loose values among some that have no legal order. Returns whether there was one.
+/// Brings forward the deadlines of the loose values in `core`, a set of values that has no legal order. Returns whether any
+/// deadline has changed; if not, another attempt would fail in the same way.
 fn bring_forward(core: &[Pair], deadlines: &mut Deadlines) -> bool {
     let popped = core.iter().filter(|pair| !deadlines.contains_key(&pair.value));
     let last_pop = popped.map(|pair| pair.take_by).max().unwrap_or(NEVER);
     let mut has_changed = false;
     for pair in core {
+        // The value should be gone when the last completed pop of the core ends, and needs an earlier crashed pop than it has.
+        // `take_from` is the first time at which its present pop can take effect, or `NEVER` if it has none.
         let earlier = last_pop.min(pair.take_from.saturating_sub(1));
         if let Some(deadline) = deadlines.get_mut(&pair.value).filter(|deadline| earlier < **deadline) {
             *deadline = earlier;

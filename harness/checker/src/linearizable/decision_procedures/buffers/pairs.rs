@@ -230,6 +230,10 @@ impl<'a> Pairing<'a> {
         (pair.put_from, pair.put_by) = span;
     }
 
+    /// Records the call at position `at` in the pair of its value, if it is a put or a completed take.
+    ///
+    /// A second take of a value is only noted in `twice_taken`. Crashed takes and takes that found nothing belong to no pair;
+    /// `BufferHistory::others` collects them.
     fn sort(&mut self, at: usize) {
         let call = &self.history.calls[at];
         let span = (self.history.from(call), self.history.by(call));

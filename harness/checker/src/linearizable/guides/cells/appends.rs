@@ -119,11 +119,16 @@ impl Search<'_> {
     }
 
     /// Chooses a call for each wanted value or piece, from the last entry to the first, each as early as possible.
+    ///
+    /// Returns the calls in the order in which they must take effect, without placing them. `end` is the completion of the
+    /// observer, by which all of them must be invoked. Returns `None` if no call is found for one of the entries.
     fn assign(&mut self, wanted: &[u32], end: u64, means: Means) -> Option<Vec<usize>> {
         let cells = self.cells;
         let mut plan = Vec::new();
+        // The latest invocation in the plan. A call that completed before it cannot come next.
         let mut time = 0;
         for value in wanted.iter().rev() {
+            // Charge the work to the search's budget of steps.
             self.order.steps += 4 + self.order.pending().len() / 2;
             let fits = |call: &usize| {
                 let is_free = Some(*call) != means.without && !plan.contains(call);
@@ -133,6 +138,8 @@ impl Search<'_> {
                     && is_allowed
                     && cells.deadline(*call) >= time
             };
+            // Prefer a pending call (invoked, not placed, not crashed) that completes first. Next come the spare calls, which
+            // are invoked, not placed and crashed, and last the calls that real time does not allow yet.
             let sources = &cells.sources[*value as usize];
             let future = &sources[sources.partition_point(|call| self.order.is_invoked(*call))..];
             let future = future.iter().copied().take_while(|call| cells.calls[*call].invoke <= end);

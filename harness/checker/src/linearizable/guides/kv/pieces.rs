@@ -102,6 +102,9 @@ impl Guide for Pieces {
         Ok(None)
     }
 
+    /// Treats the key as one cell with appends, and runs the greedy search for cells on it.
+    ///
+    /// That search can only prove that the history is legal. If it finds no order, it fails with a `Limit`.
     fn search(&self, effort: &Effort<'_>) -> Result<Guided, Limit> {
         let Strings { calls, initial, states, pieces, .. } = &self.strings;
         // The numbers of the pieces follow those of the states.
@@ -113,6 +116,8 @@ impl Guide for Pieces {
         let ways = (0..).zip(states).flat_map(|(after, state)| {
             state.ways.iter().map(move |way| (way.from, number(way.piece), after))
         });
+        // The tuple holds the initial value and the number of values. The `+ 1` adds a value after the last piece. It stands
+        // for the result of every append that is not in `ways`, which is a string that no call observes.
         order_with_appends(
             calls.iter().map(access).collect(),
             (*initial, number(pieces.len() as u32) + 1),

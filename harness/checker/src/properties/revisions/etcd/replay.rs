@@ -173,6 +173,9 @@ impl<'a> Replay<'a> {
     }
 
     /// Replays a request, and keeps the states in which it has its response.
+    ///
+    /// The request is replayed at its `seen_revision`: the revision of its response, or the earlier one that a range asks for.
+    /// Fails if no state remains, or if the request claims to have made a revision that the store has already.
     fn apply(&mut self, answered: &'a Answered<'a>) -> Result<(), Stop> {
         let revision = answered.seen_revision;
         let violation = |what: Message| {
@@ -181,6 +184,7 @@ impl<'a> Replay<'a> {
                 message!("at revision {revision}, {} {}", wrong(answered.operation), what),
             )
         };
+        // `advance_to` leaves it to a change to make its own revision. If the store is there already, the revision is taken.
         if answered.is_change && revision == self.revision {
             return Err(violation(self.describe_rival(answered)));
         }
