@@ -30,6 +30,8 @@ pub enum Stored {
     Unfinished(CampaignDirectory),
     /// An unfinished campaign of this plan, which another build has begun.
     OtherBuild(CampaignDirectory, String),
+    /// An unfinished campaign of this plan, with other [inputs](PlanRecord::inputs).
+    OtherInputs(CampaignDirectory),
 }
 
 impl CampaignDirectory {
@@ -63,15 +65,22 @@ impl CampaignDirectory {
         for name in directories(&parent)?.into_iter().rev() {
             let directory = Self { root: parent.path().join(name) };
             let Ok(stored) = directory.record() else { continue };
-            let finished = directory.read_summary().is_ok_and(|summary| summary.finished);
-            if finished || stored.checksum != record.checksum {
+            if stored.checksum != record.checksum {
                 continue;
             }
-            if stored.binary == record.binary {
+            // The campaigns before a finished one were given up, for example with `--fresh` after the system had changed.
+            if directory.read_summary().is_ok_and(|summary| summary.finished) {
+                break;
+            }
+            if stored.binary == record.binary && stored.inputs == record.inputs {
                 return Ok(Stored::Unfinished(directory));
             }
             if other == Stored::Nothing {
-                other = Stored::OtherBuild(directory, stored.binary);
+                other = if stored.binary == record.binary {
+                    Stored::OtherInputs(directory)
+                } else {
+                    Stored::OtherBuild(directory, stored.binary)
+                };
             }
         }
         Ok(other)

@@ -134,6 +134,9 @@ pub struct PlanRecord {
     pub version: String,
     /// The checksum of the executable.
     pub binary: String,
+    /// The checksum of all else that its results depend on: the files that its cells name, and the limits of the checkers.
+    #[serde(default)]
+    pub inputs: String,
     /// When the campaign began, RFC 3339 in UTC.
     pub started: String,
     /// The cells of the matrix.
@@ -148,6 +151,7 @@ impl PlanRecord {
             checksum: plan.checksum(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
             binary: ordalia_store::record::binary_checksum(),
+            inputs: String::new(),
             started: ordalia_store::record::time_text(),
             cells: plan.cells.clone(),
         }

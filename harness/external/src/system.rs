@@ -170,7 +170,7 @@ impl System for Described {
                 Err(format!("its roles need more than {counted} nodes, found {nodes}"))
             }
             (counted, false) if nodes != counted => {
-                Err(format!("its number of nodes is {counted}, found {nodes}"))
+                Err(format!("its number of nodes is {counted}, found {nodes}; `count` in its file sets that"))
             }
             _ => Ok(()),
         }

@@ -32,10 +32,10 @@ pub(crate) const VARIANTS: &[Variant] = &[
 
 impl Selection {
     /// All selections.
-    pub(crate) const ALL: [Self; 5] = [Self::One, Self::Minority, Self::Majority, Self::All, Self::Leader];
+    pub const ALL: [Self; 5] = [Self::One, Self::Minority, Self::Majority, Self::All, Self::Leader];
 
     /// The name of the selection's variant.
-    pub(crate) fn name(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         match self {
             Self::One => "one",
             Self::Minority => "minority",

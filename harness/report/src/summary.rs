@@ -106,7 +106,7 @@ fn groups(info: &RunInfo) -> Option<String> {
         };
         parts.push(format!("{}: {nodes}", one_line(&group.name)));
     }
-    (!parts.is_empty()).then(|| format!("groups      {}", parts.join("; ")))
+    (!parts.is_empty()).then(|| format!("roles       {}", parts.join("; ")))
 }
 
 /// The nodes under which the final reads were answered, if they were to lead in turn.

@@ -29,6 +29,7 @@ fn plan() -> Plan {
 
 fn record(plan: &Plan, binary: &str) -> PlanRecord {
     PlanRecord {
+        inputs: String::new(),
         name: plan.name.clone(),
         checksum: plan.checksum(),
         version: "1".to_owned(),
@@ -229,14 +230,21 @@ fn the_newest_unfinished_campaign_of_the_same_plan_and_build_is_found() {
     assert_eq!(find(), Stored::OtherBuild(other, "other".to_owned()));
     let first = make("20260102T000000Z", &mine);
     make("20260103T000000Z", &PlanRecord { checksum: "another".to_owned(), ..mine.clone() });
-    assert_eq!(find(), Stored::Unfinished(first.clone()));
+    assert_eq!(find(), Stored::Unfinished(first));
     let second = make("20260102T000000Z", &mine);
     assert_eq!(find(), Stored::Unfinished(second.clone()));
     let worked = Worked { done: BTreeMap::new(), ended: Ended::All };
-    for directory in [first, second] {
-        directory.write_summary(&Summary::new(&plan, &mine, &worked)).unwrap();
-    }
-    assert!(matches!(find(), Stored::OtherBuild(..)));
+    second.write_summary(&Summary::new(&plan, &mine, &worked)).unwrap();
+    assert_eq!(find(), Stored::Nothing, "a finished campaign replaces the earlier ones");
+}
+
+#[test]
+fn a_campaign_with_other_inputs_is_not_resumed() {
+    let results = tempfile::tempdir().unwrap();
+    let before = record(&plan(), "mine");
+    let directory = CampaignDirectory::create(results.path(), "20260101T000000Z", &before, "text").unwrap();
+    let now = PlanRecord { inputs: "changed".to_owned(), ..before };
+    assert_eq!(CampaignDirectory::find(results.path(), &now).unwrap(), Stored::OtherInputs(directory));
 }
 
 /// Runs [`plan`] with an expectation for the cell `a`, whose seed 3 is invalid.

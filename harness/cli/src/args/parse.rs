@@ -36,12 +36,27 @@ pub fn parse(catalog: &Catalog, words: impl IntoIterator<Item = OsString>) -> Re
     // A target and a workload may have the same name, but the target comes first.
     let named = words.iter().skip(2).find_map(|word| catalog.infos().find(|info| **word == *info.name));
     let parser = parser(catalog, file.as_ref().map(|file| file.info()).or(named))?;
+    if let Some(word) = words.get(1).and_then(|word| word.to_str()) {
+        refuse_nested_command(&parser, word)?;
+    }
     let matches = parser.try_get_matches_from(words)?;
     let mut command = Cli::from_arg_matches(&matches)?.command;
     if let (Some((_, matches)), Some(options)) = (matches.subcommand(), command.target_options()) {
         *options = given(catalog, matches.subcommand().map_or(matches, |(_, inner)| inner));
     }
     Ok(command)
+}
+
+/// Fails with the whole name of a command if only its second word was given, as in `open` for `results open`.
+fn refuse_nested_command(parser: &clap::Command, word: &str) -> Result<(), clap::Error> {
+    if word == "help" || parser.find_subcommand(word).is_some() {
+        return Ok(());
+    }
+    let Some(parent) = parser.get_subcommands().find(|parent| parent.find_subcommand(word).is_some()) else {
+        return Ok(());
+    };
+    let why = format!("unknown command {word:?}; did you mean `{} {word}`?\n", parent.get_name());
+    Err(clap::Error::raw(ErrorKind::InvalidSubcommand, why))
 }
 
 /// Parses a correct `check` or `filter`, or `--version`, in a small part of the time that the definition of all commands takes. `None` for

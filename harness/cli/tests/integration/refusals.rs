@@ -257,6 +257,11 @@ fn a_run_in_the_format_of_another_version_is_an_error() {
 }
 
 #[test]
+fn the_second_word_of_a_command_names_the_first() {
+    refused(&["open"], 254, &["did you mean `results open`?"]);
+}
+
+#[test]
 fn a_simulated_run_of_an_unknown_version_is_an_error() {
     let directory = results();
     let file = directory.path().join("sim.json");

@@ -210,3 +210,10 @@ fn a_stored_run_is_repeated_with_the_same_settings_and_faults() {
     let more = ordalia_with(&["run", "--repeat", run.to_str().unwrap(), "-n", "5"]);
     assert_eq!((status(&more), stderr_of(&more).contains("leave out")), (254, true));
 }
+
+#[second_tier]
+#[test]
+fn a_named_fault_that_the_schedule_lacks_makes_the_run_unknown() {
+    let command = "run raft-kv -n 3 -r 100 -t 2s --faults kill,pause,partition --fault-interval 3s --seed 1";
+    crate::support::expect_in(results().path(), command, 2, "was not tested");
+}

@@ -243,6 +243,17 @@ impl Check<'_> {
             self.probe(role.ready.as_ref(), &[table, "ready"])?;
             self.probe(role.healthy.as_ref(), &[table, "healthy"])?;
             self.probe(role.leader.as_ref(), &[table, "leader"])?;
+            // In `kill:NAME`, these words select nodes. `leader` is also the status of a node that leads.
+            let is_reserved =
+                ordalia_nemesis::Selection::ALL.iter().any(|selection| selection.name() == role.name);
+            self.demand(
+                !is_reserved,
+                &[table],
+                format!(
+                    "a role cannot have the name {:?}, which selects nodes in the names of faults",
+                    role.name
+                ),
+            )?;
             let is_unique = roles.iter().filter(|other| other.name == role.name).count() == 1;
             self.demand(
                 is_unique || role.name.is_empty(),

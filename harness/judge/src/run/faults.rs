@@ -57,6 +57,14 @@ pub fn judge_faults(info: &RunInfo, schedule: &Schedule, records: &[FaultRecord]
         name_missed(schedule.faults.iter().filter(missed), records, &mut judgement);
     }
 
+    for name in &info.unscheduled_faults {
+        let why = format!(
+            "{name} was not tested, because the schedule of this seed has no such fault; use a longer --time-limit or a shorter \
+             --fault-interval"
+        );
+        judgement.unknown("not-scheduled", why);
+    }
+
     // Drawn faults may miss, so they are judged by kind.
     if schedule.seed.is_some() {
         // A fault that is shown to have had no effect has a better reason already.

@@ -132,7 +132,10 @@ impl Campaign<'_> {
 
     /// The directory of the campaign to resume, or a new directory.
     fn directory(&self, watcher: &dyn Watcher) -> Result<(CampaignDirectory, PlanRecord), Failure> {
-        let record = PlanRecord::new(self.plan);
+        let files = crate::resume::input_checksums(self.plan.cells.iter().map(|cell| &cell.plan))?;
+        let inputs = serde_json::to_vec(&(files, self.check_time, self.check_memory))?;
+        let record =
+            PlanRecord { inputs: ordalia_campaign::shard::checksum(&inputs), ..PlanRecord::new(self.plan) };
         let stored = if self.reuse == Reuse::Nothing {
             Stored::Nothing
         } else {
@@ -148,6 +151,10 @@ impl Campaign<'_> {
                 "starting a new campaign: {} is unfinished, but from another build ({binary}; this is {})",
                 directory.root().display(),
                 record.binary
+            )),
+            Stored::OtherInputs(directory) => watcher.note(&format!(
+                "starting a new campaign: {} is unfinished, but a target file or a limit of the checkers has changed since",
+                directory.root().display()
             )),
             Stored::Nothing => {}
         }

@@ -6,7 +6,7 @@ use anyhow::Context;
 use ordalia_checker::{Budget, Checker, TestVerdict};
 use ordalia_generator::Workload;
 use ordalia_judge::judge_directory;
-use ordalia_nemesis::{Profile, ProfileError, Schedule, Scope, Subject};
+use ordalia_nemesis::{FaultKind, Profile, ProfileError, Schedule, Scope, Subject};
 use ordalia_node::{Group, NodeId};
 use ordalia_runner::target::{Target, Transport};
 use ordalia_runner::{BuiltIn, Observer, TestSettings, check_test, run_test};
@@ -109,6 +109,16 @@ impl RealTest {
             }
         };
 
+        // A short test need not have all default faults, but it needs each fault that the user has chosen.
+        let unspecified = entry.with_defaults(TestPlan { faults: None, ..given.clone() });
+        let default_names = unspecified.faults.unwrap_or_else(|| default_faults(&scope, plan.direct));
+        let unscheduled_faults = match &given.faults {
+            Some(names) if *names != default_names && !given.draw && given.schedule.is_none() => {
+                unscheduled(names, &schedule, &target.layout().groups(nodes))
+            }
+            _ => Vec::new(),
+        };
+
         let command = command_to_repeat(given, &plan, catalog.program(), results);
         let settings = TestSettings {
             plan,
@@ -117,6 +127,7 @@ impl RealTest {
             command,
             allows_hazards: false,
             has_drawn_kinds,
+            unscheduled_faults,
         };
         let workload = workload.with_programs(&target.info().programs, &settings.workload());
         check_test(target.as_ref(), &settings).map_err(as_usage)?;
@@ -274,6 +285,26 @@ fn command_to_repeat(given: &TestPlan, plan: &TestPlan, program: &str, results: 
         command.flag("--results", results.display());
     }
     command.to_string()
+}
+
+/// The names in a list of faults whose kind the schedule lacks, or lacks for the role that they name.
+fn unscheduled(names: &str, schedule: &Schedule, groups: &[ordalia_node::Group]) -> Vec<String> {
+    let mut missing = Vec::new();
+    for name in names.split(',').map(str::trim) {
+        let mut parts = name.split(':');
+        let kind_name = parts.next().unwrap_or_default();
+        // Other names, such as `all` and those of sequences, ask for no particular kind.
+        let Some(kind) = FaultKind::ALL.iter().find(|kind| kind.name() == kind_name) else { continue };
+        let role = parts.next().filter(|part| groups.iter().any(|group| group.name == *part));
+        let is_scheduled = schedule
+            .faults
+            .iter()
+            .any(|timed| timed.fault.kind() == *kind && (role.is_none() || timed.group.as_deref() == role));
+        if !is_scheduled {
+            missing.push(name.to_owned());
+        }
+    }
+    missing
 }
 
 /// The faults of a test without `--faults`.

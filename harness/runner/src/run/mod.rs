@@ -367,6 +367,7 @@ fn describe(target: &dyn Target, settings: &TestSettings) -> RunInfo {
         plan: TestPlan { mode: Mode::Real, ..plan.clone() }.with_real_defaults(),
         faults: fault_names(plan),
         has_drawn_kinds: settings.has_drawn_kinds,
+        unscheduled_faults: settings.unscheduled_faults.clone(),
         proxied: !plan.direct && target.info().wiring.transport != Transport::Packets,
         placed: target.info().site.record(nodes),
         namespaces: has_router(target, settings),

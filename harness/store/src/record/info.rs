@@ -137,6 +137,9 @@ pub struct RunInfo {
     /// Whether the seed of a real run has chosen the kinds of fault, and not the user.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_drawn_kinds: bool,
+    /// The faults that the user has named, and of which the random schedule has none. They make the run unknown.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unscheduled_faults: Vec<String>,
     /// Whether the nodes were connected through proxies.
     pub proxied: bool,
     /// Whether each node had a network namespace instead.

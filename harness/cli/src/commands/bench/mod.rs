@@ -148,8 +148,15 @@ fn measure_target(
     let schedule = Schedule::empty(args.nodes);
     let results = kept.clone();
     let command = String::new();
-    let settings =
-        TestSettings { plan, schedule, results, command, allows_hazards: false, has_drawn_kinds: false };
+    let settings = TestSettings {
+        plan,
+        schedule,
+        results,
+        command,
+        allows_hazards: false,
+        has_drawn_kinds: false,
+        unscheduled_faults: Vec::new(),
+    };
     let (_interrupted, interrupt) = watch::channel(false);
     let test = async || run_test(target, workload, &settings, &Silent, interrupt).await;
     let directory = block_on(target, test)??;

@@ -70,7 +70,14 @@ fn expected(summary: &Summary) -> String {
             .wall_ms
             .checked_div(cell.found)
             .map_or("–".to_owned(), |ms| format!("{:.1}", ms as f64 / 1e3));
-        rows.push([outcome.to_owned(), found, seconds, expectation.to_string(), cell.cell.name.clone()]);
+        let mut expected = expectation.to_string();
+        // Another violation may have ended the runs first, or the expected checker may be misspelled.
+        let violations = cell.findings.iter().filter(|finding| finding.verdict == Verdict::Invalid);
+        let others: Vec<&str> = violations.map(|finding| finding.checker.as_str()).collect();
+        if cell.found == 0 && !others.is_empty() {
+            expected += &format!(" (found instead: {})", others.join(", "));
+        }
+        rows.push([outcome.to_owned(), found, seconds, expected, cell.cell.name.clone()]);
     }
     if rows.is_empty() {
         return String::new();

@@ -20,7 +20,7 @@ fn system() -> TempDir {
 fn labels(faults: &str) -> Vec<String> {
     let directory = system();
     let command = format!("run tiers.toml --seed 1 --faults {faults}");
-    expect_in(directory.path(), &command, 0, "groups      store: n4 n5; metadata: n1 n2; cache: n3");
+    expect_in(directory.path(), &command, 0, "roles       store: n4 n5; metadata: n1 n2; cache: n3");
     let records = fs::read_to_string(directory.path().join("results/latest/faults.jsonl")).unwrap();
     let label =
         |line| serde_json::from_str::<serde_json::Value>(line).unwrap()["label"].as_str().unwrap().to_owned();
