@@ -324,7 +324,7 @@ fn wrong_flags_are_refused_before_anything_runs() {
         ("campaign trial.toml --results s3://bucket", "only --shard and --on write to a bucket"),
         ("campaign trial.toml --shard 1/2 --results gs://bucket", "expected a directory or s3://"),
         ("sim --shard 1/2 --budget 1m", "cannot be used with"),
-        ("gate --baseline ci.json --shard 1/2 --junit gate.xml", "cannot be used with"),
+        ("campaign trial.toml --shard 1/2 --junit gate.xml", "cannot be used with"),
     ] {
         expect_in(directory.path(), command, 254, expected);
     }
