@@ -150,7 +150,8 @@ fn a_fault_without_effect_is_named() {
 #[test]
 fn findings_of_the_run_are_in_the_verdict_from_its_directory() {
     let liveness = |kind| vec![("liveness", vec![kind])];
-    let late = SimSettings { liveness: Duration::from_millis(1), ..settings(&[]) };
+    let mut late = SimSettings { liveness: Duration::from_millis(1), ..settings(&[]) };
+    late.environment.client.least_ns = 2_000_000;
     assert_eq!(findings(&verdict(&late)), liveness("answered-late"));
     assert_eq!(findings(&verdict(&settings(&["no-agreement"]))), liveness("not-settled"));
     assert_eq!(findings(&verdict(&settings(&["livelock"]))), liveness("livelock"));
