@@ -116,11 +116,15 @@ pub(crate) fn retarget(fault: &mut Fault, group: &Group, selection: Selection, d
         Selection::Leader => Targets::Role(Role::Leader),
         _ => Targets::Nodes(draw.select(&group.nodes, selection, usize::MAX)),
     };
+    hit(fault, targets, &draw.nodes);
+}
+
+/// Lets a fault hit these targets. A fault of links gets all links between them and the rest of `cluster`.
+pub(crate) fn hit(fault: &mut Fault, targets: Targets, cluster: &[NodeId]) {
     // The links of a leader are known only when its fault begins.
     let mut links = Vec::new();
     if let Targets::Nodes(selected) = &targets {
-        let others: Vec<NodeId> =
-            draw.nodes.iter().copied().filter(|node| !selected.contains(node)).collect();
+        let others: Vec<NodeId> = cluster.iter().copied().filter(|node| !selected.contains(node)).collect();
         links = both_ways(selected, &others);
     }
 
@@ -129,7 +133,7 @@ pub(crate) fn retarget(fault: &mut Fault, group: &Group, selection: Selection, d
         partition.shape = match &targets {
             Targets::Role(_) => PartitionShape::Leader,
             Targets::Nodes(selected) if selected.len() == 1 => PartitionShape::One,
-            Targets::Nodes(selected) if 2 * selected.len() > draw.nodes.len() => PartitionShape::Majority,
+            Targets::Nodes(selected) if 2 * selected.len() > cluster.len() => PartitionShape::Majority,
             Targets::Nodes(_) => PartitionShape::Minority,
         };
     }

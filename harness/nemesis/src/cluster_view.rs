@@ -23,11 +23,18 @@ impl ClusterView {
 
     /// The node that claims to be leader in the highest term, with that term.
     pub fn leader(&self) -> Option<Leader> {
-        let leaders = self.last.iter().filter_map(|(node, status)| Some((*node, status.as_ref()?)));
-        leaders
-            .filter(|(_, status)| status.is_leader())
-            .map(|(node, status)| (node, status.term))
-            .max_by_key(|(_, term)| *term)
+        self.claimants().max_by_key(|(_, term)| *term)
+    }
+
+    /// The leader that was elected after `before`. Without terms, a deposed leader may still claim to lead beside it.
+    pub fn successor(&self, before: Option<Leader>) -> Option<Leader> {
+        self.claimants().filter(|leader| is_new_leader(before, *leader)).max_by_key(|(_, term)| *term)
+    }
+
+    /// All nodes that claim to lead.
+    fn claimants(&self) -> impl Iterator<Item = Leader> {
+        let statuses = self.last.iter().filter_map(|(node, status)| Some((*node, status.as_ref()?)));
+        statuses.filter(|(_, status)| status.is_leader()).map(|(node, status)| (node, status.term))
     }
 
     /// Whether all nodes respond and agree on one leader, which is one of them. Also true if the nodes have neither
@@ -63,7 +70,7 @@ impl ClusterView {
 }
 
 /// Whether `leader` was elected after `before`.
-pub(crate) fn is_new_leader(before: Option<Leader>, leader: Leader) -> bool {
+fn is_new_leader(before: Option<Leader>, leader: Leader) -> bool {
     match (before, leader) {
         (None, _) => true,
         (Some((_, Some(old))), (_, Some(new))) => new > old,

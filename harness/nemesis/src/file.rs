@@ -47,6 +47,7 @@ struct Document<'a> {
     nodes: u16,
     seed: Option<u64>,
     leader: Option<NodeId>,
+    tail_ms: Option<u64>,
     #[serde(borrow)]
     faults: Vec<&'a RawValue>,
 }
@@ -60,8 +61,8 @@ impl Schedule {
         let input = Input { text, name };
         let document: Document<'_> =
             serde_json::from_str(text).map_err(|source| input.json(1, EXPECTED_SCHEDULE, source))?;
-        let Document { version, nodes, seed, leader, faults: raw } = document;
-        let head = Schedule { version, nodes, seed, leader, faults: Vec::new() };
+        let Document { version, nodes, seed, leader, tail_ms, faults: raw } = document;
+        let head = Schedule { version, nodes, seed, leader, tail_ms, faults: Vec::new() };
         head.check().map_err(|error| input.invalid(1, error))?;
         let mut faults: Vec<TimedFault> = Vec::with_capacity(raw.len());
         for raw in raw {
@@ -86,6 +87,9 @@ impl Schedule {
         }
         if let Some(leader) = self.leader {
             let _ = writeln!(text, "  \"leader\": \"{leader}\",");
+        }
+        if let Some(tail_ms) = self.tail_ms {
+            let _ = writeln!(text, "  \"tail_ms\": {tail_ms},");
         }
         let lines: Vec<String> = self.faults.iter().map(fault_line).collect();
         match lines.is_empty() {

@@ -224,6 +224,22 @@ impl Injection {
         }
     }
 
+    /// The nodes of a cluster that the injection affects. For one of links, these are the nodes of which all links are affected, in
+    /// at least one direction. Of two nodes, that would be both, so the second one is left out.
+    pub fn removed(&self, cluster: &[NodeId]) -> Vec<NodeId> {
+        let Injection::Links { links, .. } = self else { return self.nodes().unwrap_or_default().to_vec() };
+        let is_isolated = |node: &NodeId| {
+            let mut others = cluster.iter().copied().filter(|other| other != node);
+            others.clone().all(|to| links.contains(&Link { from: *node, to }))
+                || others.all(|from| links.contains(&Link { from, to: *node }))
+        };
+        let mut removed = Vec::from_iter(cluster.iter().copied().filter(is_isolated));
+        if cluster.len() == 2 {
+            removed.truncate(1);
+        }
+        removed
+    }
+
     /// Splits off the part for the first of several nodes. `None` if there is only one, or it affects links.
     pub(crate) fn split_first(&mut self) -> Option<Self> {
         let mut first = self.clone();

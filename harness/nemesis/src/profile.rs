@@ -38,6 +38,12 @@ pub struct Profile {
     pub shortest_ms: u64,
     /// The maximum duration of a fault, in milliseconds.
     pub longest_ms: u64,
+    /// The duration of every fault that is not part of a preset, in milliseconds. With `None`, each has its own.
+    pub fixed_ms: Option<u64>,
+    /// The times of the system. With them, durations follow its failover time, and most faults wait for its recovery.
+    pub pace: Option<crate::Pace>,
+    /// The faults that the schedule must have.
+    pub agenda: crate::Agenda,
     /// See [`Support::damaged_nodes`](crate::Support::damaged_nodes).
     pub damaged_nodes: Option<u16>,
 }
@@ -113,7 +119,10 @@ impl Profile {
             presets: BTreeSet::new(),
             interval_ms: Self::DEFAULT_INTERVAL_MS,
             shortest_ms: 100,
-            longest_ms: 3000,
+            longest_ms: crate::pace::TABLE_LONGEST_MS,
+            fixed_ms: None,
+            pace: None,
+            agenda: crate::Agenda::Empty,
             damaged_nodes: None,
         }
     }

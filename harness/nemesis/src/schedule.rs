@@ -19,6 +19,9 @@ pub struct TimedFault {
     pub at_ms: u64,
     /// The time from `at_ms` until the fault is healed, in milliseconds.
     pub for_ms: u64,
+    /// What this fault and all later ones wait for. Absent if it begins at its distance from the earlier faults.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub wait: Option<crate::Wait>,
     /// The trigger for which it waits: [`TimedFault::NEW_LEADER`], or one that the target declares. Absent if it does
     /// not wait.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -33,6 +36,9 @@ pub struct TimedFault {
     /// that one. Otherwise they mean the main leader.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group: Option<String>,
+    /// Where a person has written the fault, such as `faults.toml:7`. All that such a fault waits for must happen.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub origin: Option<String>,
     /// The kind of the fault, with its nodes or links and its settings.
     #[serde(flatten)]
     pub fault: Fault,
@@ -52,6 +58,9 @@ pub struct Schedule {
     /// faults: see [`Schedule::led_by`]. Absent if the faults hit the nodes that they name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<NodeId>,
+    /// How long the load of real processes goes on after the last fault, in milliseconds. Absent if only its time limit ends it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tail_ms: Option<u64>,
     /// The faults, sorted by `at_ms` and numbered from 0.
     pub faults: Vec<TimedFault>,
 }
@@ -65,6 +74,9 @@ impl TimedFault {
     /// `at_ms`.
     pub const NEW_LEADER: &str = "new-leader";
 
+    /// A trigger that every target has with real processes: a node that no fault affects has answered many requests in a row, with
+    /// a write among them.
+    pub const SERVED: &str = "served";
     /// A trigger that every target has in the simulator: a message is sent. For a link fault, it is one whose answer
     /// would use one of the links; for other faults, one of their nodes sends it.
     pub const MESSAGE: &str = "message";
@@ -81,10 +93,12 @@ impl TimedFault {
             id: 0,
             at_ms,
             for_ms,
+            wait: None,
             trigger: None,
             trigger_delay_ms: 0,
             until: None,
             group: None,
+            origin: None,
             fault: fault.into(),
         }
     }
@@ -99,6 +113,14 @@ impl TimedFault {
     #[must_use]
     pub fn until(self, until: Until) -> Self {
         Self { until: Some(until), ..self }
+    }
+
+    /// What messages call the fault: `fault 3`, or `the step at faults.toml:7`.
+    pub fn name(&self) -> String {
+        match &self.origin {
+            Some(origin) => format!("the step at {origin}"),
+            None => format!("fault {}", self.id),
+        }
     }
 
     /// The triggers at which it begins and ends.
@@ -169,7 +191,7 @@ impl Schedule {
         for (id, fault) in (0..).zip(&mut faults) {
             fault.id = id;
         }
-        Self { version: Self::VERSION, nodes, seed, leader: None, faults }
+        Self { version: Self::VERSION, nodes, seed, leader: None, tail_ms: None, faults }
     }
 
     /// A schedule without any fault.

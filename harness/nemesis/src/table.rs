@@ -103,6 +103,16 @@ impl FaultTable {
         self.kinds.retain(|kind| left.contains(kind));
     }
 
+    /// The kinds that have rows.
+    pub(crate) fn listed_kinds(&self) -> impl Iterator<Item = FaultKind> {
+        self.rows.iter().map(|(kind, _)| *kind)
+    }
+
+    /// The rows of a kind, each as often as its weight says.
+    pub(crate) fn rows_of(&self, kind: FaultKind) -> &[Weighted] {
+        self.rows.iter().find(|(row_kind, _)| *row_kind == kind).map_or(&[], |(_, rows)| &rows.items)
+    }
+
     /// The number of kinds.
     pub(crate) fn kinds(&self) -> usize {
         self.rows.len()
@@ -131,7 +141,7 @@ impl FaultTable {
 }
 
 /// The rows for the faults that are aimed at a group, in a cluster of this size.
-fn aimed_rows(aim: &Aim, groups: &[Group], nodes: u16) -> Vec<Weighted> {
+pub(crate) fn aimed_rows(aim: &Aim, groups: &[Group], nodes: u16) -> Vec<Weighted> {
     let Some(position) = groups.iter().position(|group| group.name == aim.group) else { return Vec::new() };
     let info = aim.kind.info();
     // Lasting damage is left out, because it is limited to a minority of the first group.

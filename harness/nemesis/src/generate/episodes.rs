@@ -1,7 +1,9 @@
 //! Decides when faults begin, how long they last, and which of them overlap.
 
-use ordalia_node::Group;
+use std::collections::VecDeque;
 
+use super::NeededTime;
+use super::agenda::{self, Item, Purpose};
 use crate::aim::retarget;
 use crate::definition::{Trait, Weighted};
 use crate::draw::Draw;
@@ -9,6 +11,7 @@ use crate::presets::ELECTION_MS;
 use crate::rng::Rng;
 use crate::table::FaultTable;
 use crate::{DrawnTrigger, Fault, FaultKind, Profile, Role, Subject, Targets, TimedFault};
+use crate::{Pace, Schedule, Wait};
 
 /// The range for the first fault. It begins early, so that short tests have faults too, but not before the first
 /// writes of the clients.
@@ -17,12 +20,23 @@ const FIRST_MS: (u64, u64) = (500, 1000);
 /// The number of faults in a burst. One of them stands for a long calm with a single fault.
 const BURST: [u64; 5] = [1, 1, 3, 4, 5];
 
+/// The stream of random numbers for the agenda.
+const AGENDA_STREAM: u64 = 101;
+/// The length to which a fault of the agenda is shortened at most, in milliseconds.
+const MIN_ITEM_MS: u64 = 300;
+
 /// Generates episodes of one or two faults or bursts of several, with quiet periods between them.
 pub(super) struct Episodes<'a> {
     draw: Draw,
-    groups: &'a [Group],
+    subject: &'a Subject,
+    seed: u64,
     triggers: &'a [DrawnTrigger],
+    /// The time by which all faults must be over. The planned times leave out waits, so each wait lowers it.
     duration_ms: u64,
+    /// The pace of the profile, or else that of the tables.
+    pace: Pace,
+    /// The faults that come before the random ones.
+    agenda: VecDeque<Item>,
     profile: &'a Profile,
     table: FaultTable,
     /// The scale of the durations in per cent. They are shortened if the interval is too short for them.
@@ -50,11 +64,16 @@ impl<'a> Episodes<'a> {
         // In a sweep, half of the seeds use bursts.
         let in_bursts = profile.in_bursts || (profile.is_swept && Rng::new(seed, 0).one_in(2));
         let interval_ms = profile.interval_ms.max(1);
+        let pace = profile.pace.clone().unwrap_or_default();
         let (scale_percent, quiet_ms) = if in_bursts {
             // The quiet period lasts one interval for each fault of an average burst.
             (100, interval_ms.saturating_mul(BURST.iter().sum()) / BURST.len() as u64)
+        } else if profile.pace.is_some() || profile.fixed_ms.is_some() {
+            // These faults have their lengths for a reason, so a short interval does not shorten them.
+            let mean_ms = profile.fixed_ms.unwrap_or(pace.stretched_ms(table.mean_ms()));
+            (100, interval_ms.saturating_sub(mean_ms).max(pace.calm_ms()))
         } else {
-            pace(interval_ms, table.mean_ms(), table.kinds() > 1)
+            fit_interval(interval_ms, table.mean_ms(), table.kinds() > 1)
         };
 
         let election_ms = subject.election_timeout.map_or(ELECTION_MS, |timeout| timeout.as_millis() as u64);
@@ -63,7 +82,10 @@ impl<'a> Episodes<'a> {
         let triggers = if profile.at_triggers { &subject.triggers[..] } else { &[] };
         Self {
             draw,
-            groups: &subject.groups,
+            subject,
+            seed,
+            pace,
+            agenda: VecDeque::new(),
             triggers,
             duration_ms,
             profile,
@@ -77,22 +99,116 @@ impl<'a> Episodes<'a> {
         }
     }
 
+    /// Lets the faults begin with the agenda of the profile.
+    pub(super) fn with_agenda(mut self) -> Self {
+        let mut rng = Rng::new(self.seed, AGENDA_STREAM);
+        self.agenda = agenda::items(self.subject, self.profile, &self.table, &self.pace, &mut rng).into();
+        self
+    }
+
+    /// True if another schedule has all that the agenda is for.
+    pub(super) fn is_covered_by(&self, schedule: &Schedule) -> bool {
+        agenda::is_covered(&Vec::from(self.agenda.clone()), schedule, self.subject, &self.pace)
+    }
+
+    /// The time that the agenda needs if each of its faults is as long as it can be.
+    pub(super) fn needed(&self) -> NeededTime {
+        let lead_ms = self.pace.first_write_ms.saturating_add(FIRST_MS.1 + self.extra_lead_ms());
+        let mut agenda_ms = lead_ms;
+        for item in &self.agenda {
+            let longest_ms = match item.form {
+                Some((_, length)) => length.range_ms().1,
+                None => self.pace.stretched_ms(self.profile.longest_ms),
+            };
+            let fault_ms = self.profile.fixed_ms.unwrap_or(longest_ms);
+            agenda_ms = agenda_ms.saturating_add(fault_ms).saturating_add(self.longest_gap_ms());
+        }
+        // The end of a short load, which has no fault, is a tenth of it.
+        let has_failover = self.agenda.front().is_some_and(|item| item.purpose == Purpose::Failover);
+        let failover_ms = lead_ms.saturating_add(self.pace.shortest_failover_ms()).saturating_mul(10) / 9;
+        NeededTime { failover_ms: has_failover.then_some(failover_ms), agenda_ms }
+    }
+
+    /// The longest planned time between the end of one episode and the next one.
+    fn longest_gap_ms(&self) -> u64 {
+        self.pace.planned_recovery_ms().saturating_add(self.quiet_ms.saturating_mul(3) / 2)
+    }
+
+    /// The load that a slow system gets before its first fault, in addition to that of a quick one.
+    fn extra_lead_ms(&self) -> u64 {
+        if self.profile.pace.is_some() { self.pace.unit_ms() / 10 } else { 0 }
+    }
+
     pub(super) fn generate(mut self) -> Vec<TimedFault> {
         // In a very short load, the first fault begins within the first quarter.
         let earliest_ms = FIRST_MS.0.min(self.duration_ms / 8);
         let latest_ms = FIRST_MS.1.min(self.duration_ms / 4);
-        let mut at_ms = self.draw.rng.between(earliest_ms, latest_ms);
+        let mut at_ms = self.draw.rng.between(earliest_ms, latest_ms) + self.extra_lead_ms();
+        if self.profile.pace.is_some() {
+            // Leave time for the first write, and for some load after the last fault.
+            let tail_ms = self.longest_gap_ms().min(self.duration_ms / 10);
+            self.duration_ms = (self.duration_ms - tail_ms).saturating_sub(self.pace.first_write_ms);
+        }
 
-        while let Some(end_ms) = self.next_faults(at_ms) {
+        let mut wait = None;
+        loop {
+            let first = self.faults.len();
+            let Some(end_ms) = self.next_faults(at_ms) else { break };
+            if let Some(timed) = self.faults.get_mut(first) {
+                timed.wait = wait;
+            }
             let quiet_ms = self.draw.rng.between(self.quiet_ms / 2, self.quiet_ms * 3 / 2);
             at_ms = end_ms + quiet_ms.max(1);
+            wait = self.next_wait();
         }
         self.faults
     }
 
-    /// Adds an episode or a burst. Returns the time at which all of its faults are healed, or `None` if no time is left.
+    /// Decides whether the next episode waits for the recovery, and reserves time for that.
+    fn next_wait(&mut self) -> Option<Wait> {
+        // A wait would tear the sequence of a preset apart.
+        if self.profile.pace.is_none() || !self.profile.presets.is_empty() {
+            return None;
+        }
+        // A quarter of the random episodes hit a cluster that is still recovering, because many defects are in that code.
+        if self.agenda.is_empty() && self.draw.rng.one_in(4) {
+            return None;
+        }
+        self.duration_ms = self.duration_ms.saturating_sub(self.pace.planned_recovery_ms());
+        Some(Wait::Recovery { limit_ms: self.pace.wait_limit_ms() })
+    }
+
+    /// Adds a fault of the agenda, an episode or a burst. Returns the time at which all of its faults are healed, or `None` if no
+    /// time is left.
     fn next_faults(&mut self, at_ms: u64) -> Option<u64> {
-        if self.in_bursts { self.burst(at_ms) } else { self.episode(at_ms) }
+        match self.agenda.pop_front() {
+            Some(item) => self.add_item(at_ms, item),
+            None if self.in_bursts => self.burst(at_ms),
+            None => self.episode(at_ms),
+        }
+    }
+
+    /// Adds a fault of the agenda, and returns its end.
+    fn add_item(&mut self, at_ms: u64, item: Item) -> Option<u64> {
+        let (row, drawn_ms) = match item.form {
+            Some((row, length)) => {
+                let (shortest_ms, longest_ms) = length.range_ms();
+                (row, self.draw.rng.between(shortest_ms, longest_ms))
+            }
+            None => {
+                let (_, row) = self.table.sample(&mut self.draw.rng, |kind| kind == item.kind)?;
+                (row, self.sample_duration_ms(row))
+            }
+        };
+
+        // In a short test, the fault leaves time for the kinds and the roles that are still to come.
+        let to_cover = self.agenda.iter().filter(|later| later.purpose == Purpose::Coverage).count() as u64;
+        let reserved_ms = to_cover.saturating_mul(self.longest_gap_ms().saturating_add(MIN_ITEM_MS));
+        let room_ms = self.duration_ms.saturating_sub(at_ms).saturating_sub(reserved_ms);
+        let min_ms =
+            if item.purpose == Purpose::Failover { self.pace.shortest_failover_ms() } else { MIN_ITEM_MS };
+        let for_ms = self.place(at_ms, drawn_ms.min(room_ms.max(min_ms)), item.kind, row)?;
+        Some(at_ms + for_ms)
     }
 
     /// Adds one fault, or several that begin within a few hundred milliseconds. They may be of any kinds. Most are
@@ -151,7 +267,8 @@ impl<'a> Episodes<'a> {
         let trigger = &triggers[self.draw.rng.index(triggers.len())];
 
         // The fault may wait for as long as the first one lasts, so its own duration is added to that time.
-        let lasts_ms = self.sample_duration_ms(row);
+        let drawn_ms = self.sample_duration_ms(row);
+        let lasts_ms = self.profile.fixed_ms.unwrap_or(drawn_ms);
         let for_ms = first_ms.saturating_add(lasts_ms).min(self.duration_ms.saturating_sub(at_ms));
         // A write or a message takes at most about 1 ms, an election tens of ms.
         let delay_ms = self.draw.one_of(&[0, 0, 0, 1, 2, 5, 20]);
@@ -175,10 +292,19 @@ impl<'a> Episodes<'a> {
     /// Adds a fault and returns its duration. `None` if it does not fit into the remaining time.
     fn add(&mut self, at_ms: u64, kind: FaultKind, row: Weighted) -> Option<u64> {
         let shortest = self.scaled(self.profile.shortest_ms).max(1);
-        let longest = self.scaled(self.profile.longest_ms).max(shortest);
+        let longest = self.scaled(self.pace.stretched_ms(self.profile.longest_ms)).max(shortest);
         let drawn_ms = self.sample_duration_ms(row);
         // The limits of the profile do not apply to a duration that is measured in election timeouts.
         let for_ms = if row.by_election { drawn_ms } else { drawn_ms.clamp(shortest, longest) };
+
+        self.place(at_ms, for_ms, kind, row)
+    }
+
+    /// Adds a fault with this duration, unless the profile fixes another one. Returns like [`Episodes::add`].
+    fn place(&mut self, at_ms: u64, for_ms: u64, kind: FaultKind, row: Weighted) -> Option<u64> {
+        let for_ms = self.profile.fixed_ms.unwrap_or(for_ms);
+        // A fault of a fixed duration is not shortened.
+        let shortest = self.profile.fixed_ms.unwrap_or(self.scaled(self.profile.shortest_ms)).max(1);
 
         // The fault must be healed by the end of the load.
         let left_ms = self.duration_ms.saturating_sub(at_ms);
@@ -201,7 +327,7 @@ impl<'a> Episodes<'a> {
         let drawn_ms = self.draw.rng.between(row.min_ms, row.max_ms);
         match row.by_election {
             true => (drawn_ms.saturating_mul(self.election_ms) / ELECTION_MS).max(1),
-            false => self.scaled(drawn_ms),
+            false => self.scaled(self.pace.stretched_ms(drawn_ms)),
         }
     }
 
@@ -221,14 +347,14 @@ impl<'a> Episodes<'a> {
 
         let mut fault = (info.draw)(row.variant, &mut self.draw);
         if let Some((group, selection)) = row.aim {
-            retarget(&mut fault, &self.groups[group], selection, &mut self.draw);
+            retarget(&mut fault, &self.subject.groups[group], selection, &mut self.draw);
         }
         fault
     }
 
     /// The name of the group at which the faults of a row are aimed.
     fn group_of(&self, row: Weighted) -> Option<String> {
-        row.aim.map(|(group, _)| self.groups[group].name.clone())
+        row.aim.map(|(group, _)| self.subject.groups[group].name.clone())
     }
 
     fn scaled(&self, time_ms: u64) -> u64 {
@@ -247,7 +373,7 @@ fn may_overlap(a: FaultKind, b: FaultKind) -> bool {
 ///
 /// With pairs, an episode has 5/4 faults on average and lasts 9/8 of one fault, because the second fault of a pair
 /// begins half-way through the first on average.
-fn pace(interval_ms: u64, mean_ms: u64, pairs: bool) -> (u64, u64) {
+fn fit_interval(interval_ms: u64, mean_ms: u64, pairs: bool) -> (u64, u64) {
     let (period, length) = match pairs {
         true => (interval_ms.saturating_mul(5) / 4, mean_ms * 9 / 8),
         false => (interval_ms, mean_ms),

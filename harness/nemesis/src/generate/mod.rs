@@ -1,5 +1,6 @@
 //! Generates schedules from a seed.
 
+mod agenda;
 mod episodes;
 mod late;
 #[cfg(test)]
@@ -10,6 +11,10 @@ use episodes::Episodes;
 use crate::rng::Rng;
 use crate::{Profile, Schedule, Subject};
 
+pub use agenda::Agenda;
+
+/// The shortest load, in milliseconds, whose random faults are replaced if they miss something of the agenda.
+const MIN_AGENDA_MS: u64 = 8_000;
 /// The stream of random numbers for late messages. The episodes and the presets have the first ones.
 const LATE_STREAM: u64 = 100;
 
@@ -29,10 +34,49 @@ pub fn generate(seed: u64, nodes: u16, duration_ms: u64, profile: &Profile) -> S
 /// small group is tested too. In a group of more than 5 nodes they target at most 3 nodes, or all. Half of the
 /// partitions divide only the first group, because all others depend on its agreement. Damaged disks and presets
 /// affect only the first group, because they depend on a majority.
+///
+/// With a [pace](Profile::pace), the schedule begins with its [`Agenda`]. Without one, the system is so quick that random faults
+/// usually cover the agenda, and they are replaced only if they do not.
 pub fn generate_for(seed: u64, subject: &Subject, duration_ms: u64, profile: &Profile) -> Schedule {
+    let episodes = || Episodes::new(seed, subject, duration_ms, profile);
+    if profile.pace.is_some() {
+        return complete(episodes().with_agenda().generate(), seed, subject, duration_ms, profile);
+    }
+    let random = complete(episodes().generate(), seed, subject, duration_ms, profile);
+    if profile.agenda == Agenda::Empty || duration_ms < MIN_AGENDA_MS || profile.fixed_ms.is_some() {
+        return random;
+    }
+    let with_agenda = episodes().with_agenda();
+    if with_agenda.is_covered_by(&random) {
+        return random;
+    }
+    complete(with_agenda.generate(), seed, subject, duration_ms, profile)
+}
+
+/// How long a load must be, in milliseconds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct NeededTime {
+    /// For the first failover. `None` if the agenda has none.
+    pub failover_ms: Option<u64>,
+    /// For the whole agenda, with any seed.
+    pub agenda_ms: u64,
+}
+
+/// The time that a load needs for the agenda of a profile.
+pub fn needed_ms(subject: &Subject, profile: &Profile) -> NeededTime {
+    Episodes::new(0, subject, 0, profile).with_agenda().needed()
+}
+
+/// Makes a schedule of episodes, with the late messages and the presets of the profile.
+fn complete(
+    mut faults: Vec<crate::TimedFault>,
+    seed: u64,
+    subject: &Subject,
+    duration_ms: u64,
+    profile: &Profile,
+) -> Schedule {
     let groups = subject.members();
     let first_group = groups.first().map_or(&[][..], Vec::as_slice);
-    let mut faults = Episodes::new(seed, subject, duration_ms, profile).generate();
 
     // Late messages and presets are timed by elections. Each has its own stream of random numbers, which the
     // episodes do not use.
@@ -48,5 +92,13 @@ pub fn generate_for(seed: u64, subject: &Subject, duration_ms: u64, profile: &Pr
     }
 
     let nodes = groups.iter().map(Vec::len).sum::<usize>();
-    Schedule::new(u16::try_from(nodes).unwrap_or(u16::MAX), Some(seed), faults)
+    let mut schedule = Schedule::new(u16::try_from(nodes).unwrap_or(u16::MAX), Some(seed), faults);
+
+    // The first fault waits for data, whether it is that of an episode or of a preset.
+    if let Some(pace) = &profile.pace
+        && let Some(first) = schedule.faults.first_mut()
+    {
+        first.wait = Some(crate::Wait::Recovery { limit_ms: pace.wait_limit_ms() });
+    }
+    schedule
 }

@@ -251,3 +251,103 @@ fn some_pauses_are_as_long_as_an_election_timeout() {
     let near = |range: std::ops::RangeInclusive<u64>| lengths.iter().filter(|ms| range.contains(*ms)).count();
     assert!(near(900..=1000) > 10 && near(1000..=1100) > 10, "{lengths:?}");
 }
+
+/// The default faults for a system that needs 20 s to fail over and 10 s to recover.
+fn slow_profile() -> Profile {
+    let pace = crate::Pace {
+        first_write_ms: 4_000,
+        failover_ms: Some(20_000),
+        recovery_ms: 10_000,
+        timeouts_ms: vec![],
+    };
+    Profile { pace: Some(pace), agenda: Agenda::Full, ..Profile::default() }
+}
+
+/// The faults of some seeds, each in a load of the time that the agenda needs.
+fn slow_schedules(subject: &Subject, profile: &Profile) -> Vec<Schedule> {
+    let duration_ms = needed_ms(subject, profile).agenda_ms;
+    (0..30).map(|seed| generate_for(seed, subject, duration_ms, profile)).collect()
+}
+
+#[test]
+fn the_first_fault_of_a_slow_system_waits_for_data_and_outlasts_a_failover() {
+    for schedule in slow_schedules(&Subject::new(3), &slow_profile()) {
+        let first = &schedule.faults[0];
+        assert!(matches!(first.wait, Some(crate::Wait::Recovery { .. })));
+        assert_eq!(first.fault.role(), Some(crate::Role::Leader));
+        assert!(first.for_ms >= 30_000, "{first:?}");
+    }
+}
+
+#[test]
+fn lengths_fall_below_near_and_above_each_timeout() {
+    let mut profile = slow_profile();
+    profile.pace.as_mut().unwrap().timeouts_ms = vec![100_000];
+    for schedule in slow_schedules(&Subject::new(3), &profile) {
+        for timeout_ms in [20_000, 100_000] {
+            for percent in [20..=40, 85..=115, 140..=190] {
+                let is_within =
+                    |timed: &crate::TimedFault| percent.contains(&(100 * timed.for_ms / timeout_ms));
+                assert!(
+                    schedule.faults.iter().any(is_within),
+                    "{percent:?} % of {timeout_ms} ms in {schedule:?}"
+                );
+            }
+        }
+    }
+}
+
+#[test]
+fn each_role_is_hit_alone() {
+    let subject = two_groups(3, 5);
+    for schedule in slow_schedules(&subject, &slow_profile()) {
+        for group in &subject.groups {
+            assert!(
+                schedule.faults.iter().any(|timed| timed.group.as_ref() == Some(&group.name)),
+                "{schedule:?}"
+            );
+        }
+    }
+}
+
+#[test]
+fn most_later_faults_wait_for_the_recovery_and_some_do_not() {
+    let schedule = generate_for(1, &Subject::new(3), 3_600_000, &slow_profile());
+    let waiting = schedule.faults.iter().filter(|timed| timed.wait.is_some()).count();
+    let percent = 100 * waiting / schedule.faults.len();
+    assert!((51..90).contains(&percent), "{percent} %");
+}
+
+#[test]
+fn the_shortest_load_for_a_failover_has_one() {
+    let subject = Subject::new(3);
+    let duration_ms = needed_ms(&subject, &slow_profile()).failover_ms.unwrap();
+    for seed in 0..30 {
+        let schedule = generate_for(seed, &subject, duration_ms, &slow_profile());
+        assert!(schedule.faults[0].for_ms >= 24_000, "{schedule:?}");
+    }
+}
+
+#[test]
+fn a_quick_system_always_has_a_failover_with_an_agenda() {
+    let profile = Profile { agenda: Agenda::Brief, ..Profile::default() };
+    for seed in 0..200 {
+        let schedule = generate_for(seed, &Subject::new(5), 10_000, &profile);
+        let fails_over = |timed: &crate::TimedFault| {
+            timed.fault.role() == Some(crate::Role::Leader) && timed.for_ms >= 1_200
+        };
+        assert!(schedule.faults.iter().any(fails_over), "seed {seed}");
+    }
+}
+
+#[test]
+fn a_fixed_duration_is_that_of_every_fault() {
+    for profile in [Profile::default(), slow_profile()] {
+        let schedule =
+            generate_for(1, &Subject::new(3), 200_000, &Profile { fixed_ms: Some(7_000), ..profile });
+        assert!(
+            schedule.faults.len() > 3 && schedule.faults.iter().all(|timed| timed.for_ms == 7_000),
+            "{schedule:?}"
+        );
+    }
+}

@@ -1,6 +1,6 @@
 //! The nemesis: a state machine that executes a schedule, for real and for simulated runs.
 //!
-//! Each fault waits for its time, then for its trigger and its role, and then for its delay. It begins, and ends in
+//! Each fault waits for its [stage](crate::Wait) and its time, then for its trigger and its role, and then for its delay. It begins, and ends in
 //! one step or for one node after the other, at its time or at a trigger. If it cannot begin before its end, it is skipped.
 //!
 //! The nemesis reads no clock and does no I/O. A driver calls [`Nemesis::step`] for a fault, first with
@@ -8,6 +8,7 @@
 //! Steps of different faults may interleave in any way. All times are nanoseconds since the start of the load.
 
 mod progress;
+mod stages;
 #[cfg(test)]
 mod tests;
 
@@ -30,6 +31,8 @@ pub struct Nemesis {
     nodes: u16,
     seed: Option<u64>,
     leader: Option<NodeId>,
+    tail_ms: Option<u64>,
+    stages: stages::Stages,
     polling: Polling,
 }
 
@@ -84,6 +87,8 @@ pub enum Input {
         /// The cluster at that time.
         view: ClusterView,
     },
+    /// The answer to [`Next::CheckRecovery`].
+    Recovered(bool),
     /// The answer to [`Next::Begin`] or [`Next::End`].
     Done(Outcome),
     /// The fault must end now. If it has not begun, it never will, and it leaves no record.
@@ -97,6 +102,11 @@ pub enum Next {
     Wait(u64, Alarm),
     /// Ask the nodes for their status, and answer with [`Input::View`].
     Observe,
+    /// Check whether the cluster works, and answer with [`Input::Recovered`].
+    CheckRecovery {
+        /// The time from which a write must have been acknowledged, in nanoseconds since the start of the load.
+        since_ns: u64,
+    },
     /// Begin an injection for the fault with this number, and answer with [`Input::Done`].
     Begin(u64, Injection),
     /// End an injection of the fault with this number, or its part for one node, and answer with [`Input::Done`].
@@ -117,11 +127,22 @@ pub struct Step {
 impl Nemesis {
     /// Creates the nemesis for a valid schedule.
     pub fn new(schedule: &Schedule, polling: Polling) -> Self {
-        let faults: Vec<Progress> = schedule.faults.iter().cloned().map(Progress::new).collect();
-        let planned = faults.len();
-        let nodes = schedule.nodes;
-        let seed = schedule.seed;
-        Self { faults, planned, listening: BTreeSet::new(), nodes, seed, leader: schedule.leader, polling }
+        let stages = stages::Stages::new(&schedule.faults);
+        let mut faults = Vec::with_capacity(schedule.faults.len());
+        for (position, timed) in schedule.faults.iter().cloned().enumerate() {
+            faults.push(if stages.holds(position) { Progress::held(timed) } else { Progress::new(timed) });
+        }
+        Self {
+            planned: faults.len(),
+            faults,
+            listening: BTreeSet::new(),
+            nodes: schedule.nodes,
+            seed: schedule.seed,
+            leader: schedule.leader,
+            tail_ms: schedule.tail_ms,
+            stages,
+            polling,
+        }
     }
 
     /// The faults of the schedule, in order of time, without those that were added.
@@ -133,7 +154,18 @@ impl Nemesis {
     ///
     /// # Panics
     /// Panics if the handle is that of another nemesis.
-    pub fn step(&mut self, handle: Handle, now_ns: u64, input: Input) -> Step {
+    pub fn step(&mut self, handle: Handle, now_ns: u64, mut input: Input) -> Step {
+        if self.faults[handle.0].is_held() && !matches!(input, Input::Stop) {
+            match self.stages.decide(handle.0, &self.faults, now_ns, &input, self.polling.interval_ns) {
+                stages::Decision::Hold(next) => return Step { record: None, next },
+                stages::Decision::Release { start_ms, waited } => {
+                    self.faults[handle.0].release(start_ms, waited)
+                }
+            }
+            // Now that the fault has a time, it starts like any other.
+            input = Input::Start;
+        }
+
         let (planned, added) = self.faults.split_at_mut(self.planned);
         if let Some(fault) = planned.get_mut(handle.0).filter(|fault| fault.is_ahead()) {
             // Faults are numbered in order of time, so an added fault moves the numbers of all later ones.
@@ -157,6 +189,11 @@ impl Nemesis {
     /// for this group.
     pub fn group(&self, handle: Handle) -> Option<&str> {
         self.faults.get(handle.0)?.timed.group.as_deref()
+    }
+
+    /// The latest end of a fault whose stage is open, in milliseconds since the start of the load.
+    pub fn end_ms(&self, handle: Handle) -> u64 {
+        self.faults.get(handle.0).map_or(0, |fault| fault.start_ms.saturating_add(fault.timed.for_ms))
     }
 
     /// Whether any fault waits for [`Input::Fired`].
@@ -183,11 +220,15 @@ impl Nemesis {
 
     /// Adds a fault that begins at `at_ms`, the present time, and lasts until `end_ms`.
     pub fn add(&mut self, at_ms: u64, end_ms: u64, fault: Fault) -> Handle {
+        // A stage may have opened before its planned time. The faults that have begun must keep their numbers.
+        let planned = &self.faults[..self.planned];
+        let begun = planned.iter().filter(|fault| !fault.is_held() && !fault.is_ahead());
+        let planned_ms = begun.map(|fault| fault.timed.at_ms).fold(at_ms, u64::max);
         // Faults are numbered in order of time, so the new fault comes before the planned faults that begin later.
-        let later = self.faults[..self.planned].iter().filter(|planned| planned.timed.at_ms > at_ms).count();
-        let timed = TimedFault::new(at_ms, end_ms.saturating_sub(at_ms).max(1), fault);
+        let later = planned.iter().filter(|fault| fault.timed.at_ms > planned_ms).count();
+        let timed = TimedFault::new(planned_ms, end_ms.saturating_sub(at_ms).max(1), fault);
         let id = (self.faults.len() - later) as u64;
-        self.faults.push(Progress::due(TimedFault { id, ..timed }));
+        self.faults.push(Progress::due(TimedFault { id, ..timed }, at_ms));
         Handle(self.faults.len() - 1)
     }
 
@@ -196,14 +237,18 @@ impl Nemesis {
     /// # Panics
     /// Panics if the handle is that of another nemesis.
     pub fn shorten(&mut self, handle: Handle, end_ms: u64) {
-        let timed = &mut self.faults[handle.0].timed;
-        timed.for_ms = end_ms.saturating_sub(timed.at_ms).max(1);
+        let fault = &mut self.faults[handle.0];
+        fault.timed.for_ms = end_ms.saturating_sub(fault.start_ms).max(1);
     }
 
     /// The schedule with the faults that were added. Its numbers are those in the records.
     pub fn schedule(&self) -> Schedule {
         let faults = self.faults.iter().map(|fault| fault.timed.clone()).collect();
-        Schedule { leader: self.leader, ..Schedule::new(self.nodes, self.seed, faults) }
+        Schedule {
+            leader: self.leader,
+            tail_ms: self.tail_ms,
+            ..Schedule::new(self.nodes, self.seed, faults)
+        }
     }
 }
 

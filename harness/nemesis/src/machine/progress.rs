@@ -5,13 +5,16 @@ use ordalia_node::NodeId;
 use serde_json::{Value, json};
 
 use super::{Alarm, Input, Next, Polling, Step, concerns};
-use crate::cluster_view::is_new_leader;
-use crate::{ClusterView, FaultRecord, Injection, Leader, Link, Outcome, Roles, TimedFault, Until};
+use crate::{ClusterView, FaultRecord, Injection, Leader, Link, Outcome, Roles, TimedFault, Until, Waited};
 
 /// A fault, and how far it has come.
 #[derive(Debug)]
 pub(super) struct Progress {
     pub(super) timed: TimedFault,
+    /// When the fault is due, in milliseconds since the start of the load. It differs from the planned time if its stage has moved.
+    pub(super) start_ms: u64,
+    /// How its wait for the recovery has ended, if it had one.
+    waited: Option<Waited>,
     state: State,
     /// The leader in the last view before the fault began, if there was such a view. The first view after that may be too late:
     /// it waits for a paused leader, and shows its successor.
@@ -20,6 +23,8 @@ pub(super) struct Progress {
 
 #[derive(Debug)]
 enum State {
+    /// The fault waits until its stage opens.
+    Held,
     /// The fault waits for its time.
     Ahead,
     /// The fault was added at its time, so it does not wait.
@@ -67,12 +72,31 @@ type Transition = (State, Option<FaultRecord>, Next);
 
 impl Progress {
     pub(super) fn new(timed: TimedFault) -> Self {
-        Self { timed, state: State::Ahead, leader_before: None }
+        Self { start_ms: timed.at_ms, timed, waited: None, state: State::Ahead, leader_before: None }
     }
 
-    /// A fault that does not wait for its time.
-    pub(super) fn due(timed: TimedFault) -> Self {
-        Self { state: State::Due, ..Self::new(timed) }
+    /// A fault that begins at `start_ms`, the present time.
+    pub(super) fn due(timed: TimedFault, start_ms: u64) -> Self {
+        Self { state: State::Due, start_ms, ..Self::new(timed) }
+    }
+
+    /// A fault that has no time until it is [released](Self::release).
+    pub(super) fn held(timed: TimedFault) -> Self {
+        Self { state: State::Held, ..Self::new(timed) }
+    }
+
+    pub(super) fn release(&mut self, start_ms: u64, waited: Option<Waited>) {
+        self.state = State::Ahead;
+        self.start_ms = start_ms;
+        self.waited = waited;
+    }
+
+    pub(super) fn is_held(&self) -> bool {
+        matches!(self.state, State::Held)
+    }
+
+    pub(super) fn is_over(&self) -> bool {
+        matches!(self.state, State::Over)
     }
 
     pub(super) fn is_ahead(&self) -> bool {
@@ -109,7 +133,15 @@ impl Progress {
         if let (State::Polling { .. }, Input::View(view)) = (&state, &input) {
             self.leader_before = Some(view.leader());
         }
-        let moment = Moment { timed: &self.timed, leader_before: self.leader_before, now_ns, nodes, polling };
+        let moment = Moment {
+            timed: &self.timed,
+            start_ms: self.start_ms,
+            waited: self.waited,
+            leader_before: self.leader_before,
+            now_ns,
+            nodes,
+            polling,
+        };
         let (state, record, next) = moment.step(state, input);
         self.state = state;
         Step { record, next }
@@ -119,6 +151,8 @@ impl Progress {
 /// All that a transition depends on, apart from the state and the input.
 struct Moment<'a> {
     timed: &'a TimedFault,
+    start_ms: u64,
+    waited: Option<Waited>,
     leader_before: Option<Option<Leader>>,
     now_ns: u64,
     nodes: u16,
@@ -129,7 +163,7 @@ impl Moment<'_> {
     fn step(&self, state: State, input: Input) -> Transition {
         match (state, input) {
             // The fault waits for its time.
-            (State::Ahead, Input::Start) => wait(State::Ahead, nanos(self.timed.at_ms)),
+            (State::Ahead, Input::Start) => wait(State::Ahead, nanos(self.start_ms)),
             (State::Ahead, Input::Alarm(Alarm::Due)) | (State::Due, Input::Start) => self.come_due(),
 
             // It waits for its trigger and its role, and then for its delay.
@@ -176,7 +210,12 @@ impl Moment<'_> {
 
             // A fault that is stopped before it has begun leaves no record.
             (
-                State::Ahead | State::Due | State::Polling { .. } | State::Listening | State::Delayed(_),
+                State::Held
+                | State::Ahead
+                | State::Due
+                | State::Polling { .. }
+                | State::Listening
+                | State::Delayed(_),
                 Input::Stop,
             ) => (State::Over, None, Next::Idle),
 
@@ -208,8 +247,8 @@ impl Moment<'_> {
         let roles = match self.timed.trigger.as_deref() {
             None => Some(view.roles()),
             Some(TimedFault::NEW_LEADER) => {
-                let elected = view.leader().filter(|leader| is_new_leader(first_leader, *leader));
-                elected.map(|(node, _)| Roles { trigger: Some(node), ..view.roles() })
+                let elected = view.successor(first_leader);
+                elected.map(|(node, _)| Roles { leader: Some(node), trigger: Some(node) })
             }
             Some(name) => {
                 let node = self.polling.trigger(name).and_then(|trigger| view.at(trigger).next());
@@ -266,7 +305,7 @@ impl Moment<'_> {
 
     /// Looks in a view for the trigger that ends the fault. `last_leader` is the latest leader that earlier views have shown.
     fn look_for_end(&self, in_force: InForce, last_leader: Option<Leader>, view: &ClusterView) -> Transition {
-        let elected = view.leader().filter(|leader| is_new_leader(last_leader, *leader));
+        let elected = view.successor(last_leader);
         let name = self.timed.until.as_ref().map(|until| until.trigger.as_str());
         let has_fired = match name.and_then(|name| self.polling.trigger(name)) {
             Some(trigger) => view.at(trigger).any(|node| self.ends_at(node)),
@@ -351,12 +390,13 @@ impl Moment<'_> {
     }
 
     fn end_ns(&self) -> u64 {
-        nanos(self.timed.end_ms())
+        nanos(self.start_ms.saturating_add(self.timed.for_ms))
     }
 
     fn first_record(&self, phase: FaultPhase, label: &str) -> FaultRecord {
         let effects = self.timed.fault.effects().to_vec();
-        FaultRecord { effects, ..self.record(phase, label, Outcome::default()) }
+        let evidence = serde_json::to_value(self.waited).unwrap_or_default();
+        FaultRecord { effects, evidence, ..self.record(phase, label, Outcome::default()) }
     }
 
     fn record(&self, phase: FaultPhase, label: &str, outcome: Outcome) -> FaultRecord {

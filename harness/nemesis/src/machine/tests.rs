@@ -41,6 +41,7 @@ impl Driver {
         let (what, injection) = match next {
             Next::Wait(until_ns, alarm) => return self.alarms.push((until_ns / MS, alarm)),
             Next::Observe => return self.tell(now_ms, Input::View(self.view.clone())),
+            Next::CheckRecovery { .. } => return self.tell(now_ms, Input::Recovered(self.view.settled())),
             Next::Idle => return,
             Next::Begin(_, injection) => ("begin", injection),
             Next::End(_, injection) => ("end", injection),

@@ -141,7 +141,8 @@ impl Swarm {
         let presets = draws.presets.iter().copied().filter(|preset| scope.claims(*preset)).collect();
         let swept = Profile { presets, at_triggers: draws.at_triggers, ..Profile::new(kinds) };
         let interval_ms = plan.fault_interval.map_or(draws.interval_ms, span::in_ms);
-        let profile = Profile { interval_ms, ..self.profile.clone().unwrap_or(swept) };
+        let fixed_ms = plan.fault_duration.map(span::in_ms);
+        let profile = Profile { interval_ms, fixed_ms, ..self.profile.clone().unwrap_or(swept) };
         let subject = Subject {
             groups: (self.groups)(nodes, options),
             within_first: true,

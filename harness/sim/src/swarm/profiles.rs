@@ -63,7 +63,8 @@ impl Swarm {
 
     fn allows_profiles(&self, nodes: u16) -> bool {
         let Self { plan, profile, schedule, .. } = self;
-        let has_free_faults = profile.is_none() && schedule.is_none() && plan.fault_interval.is_none();
+        let has_free_times = plan.fault_interval.is_none() && plan.fault_duration.is_none();
+        let has_free_faults = profile.is_none() && schedule.is_none() && has_free_times;
         let all_elect = || Group::electing(&(self.groups)(nodes, &plan.options)).len() == usize::from(nodes);
         let has_timeout = (self.fault_model)(&plan.options).election_timeout.is_some();
         has_free_faults

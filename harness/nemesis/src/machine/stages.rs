@@ -1,0 +1,176 @@
+//! Holds back the faults that follow a [`Wait`], until their stage opens.
+
+use super::progress::Progress;
+use super::{Alarm, Input, Next};
+use crate::{TimedFault, Wait, Waited};
+
+const NANOS_PER_MS: u64 = 1_000_000;
+
+/// The stages of a schedule, in order. The faults before the first one that waits belong to none.
+#[derive(Debug)]
+pub(super) struct Stages(Vec<Stage>);
+
+#[derive(Debug)]
+struct Stage {
+    /// The position of its first fault, which is the one that waits.
+    first: usize,
+    wait: Wait,
+    /// The planned start of the first fault, in milliseconds.
+    planned_ms: u64,
+    /// The planned time between the end of the earlier faults and the first fault, in milliseconds.
+    gap_ms: u64,
+    /// When the earlier faults were first seen to be over.
+    calm_since_ns: Option<u64>,
+    /// The actual start of the first fault, in milliseconds, once the stage is open.
+    start_ms: Option<u64>,
+}
+
+/// What becomes of a fault that is held.
+pub(super) enum Decision {
+    /// It stays held, and the driver does this.
+    Hold(Next),
+    /// It begins at this time. The first fault of a stage also gets the outcome of its wait for the recovery.
+    Release { start_ms: u64, waited: Option<Waited> },
+}
+
+impl Stages {
+    pub(super) fn new(faults: &[TimedFault]) -> Self {
+        let mut stages = Vec::new();
+        let mut earlier_end_ms = 0;
+        for (position, timed) in faults.iter().enumerate() {
+            if let Some(wait) = timed.wait {
+                stages.push(Stage {
+                    first: position,
+                    wait,
+                    planned_ms: timed.at_ms,
+                    gap_ms: timed.at_ms.saturating_sub(earlier_end_ms),
+                    calm_since_ns: None,
+                    start_ms: None,
+                });
+            }
+            earlier_end_ms = earlier_end_ms.max(timed.end_ms());
+        }
+        Self(stages)
+    }
+
+    /// True if the fault at this position belongs to a stage.
+    pub(super) fn holds(&self, position: usize) -> bool {
+        self.0.first().is_some_and(|stage| stage.first <= position)
+    }
+
+    /// Decides on the held fault at `position`. Only the first fault of a stage opens it. The others look again later.
+    pub(super) fn decide(
+        &mut self,
+        position: usize,
+        faults: &[Progress],
+        now_ns: u64,
+        input: &Input,
+        poll_interval_ns: u64,
+    ) -> Decision {
+        let index = self.0.partition_point(|stage| stage.first <= position).saturating_sub(1);
+        let is_next = index == 0 || self.0[index - 1].start_ms.is_some();
+        let stage = &mut self.0[index];
+        if let Some(start_ms) = stage.start_ms {
+            let offset_ms = faults[position].timed.at_ms.saturating_sub(stage.planned_ms);
+            return Decision::Release { start_ms: start_ms.saturating_add(offset_ms), waited: None };
+        }
+
+        let look_again_after =
+            |wait_ns: u64| Decision::Hold(Next::Wait(now_ns.saturating_add(wait_ns), Alarm::Due));
+        if position != stage.first {
+            // No fault of a closed stage can be due before the gap has passed.
+            return look_again_after(stage.gap_ms.saturating_mul(NANOS_PER_MS).max(poll_interval_ns));
+        }
+        if !is_next {
+            // The fault just before this stage has not even been released, so at least its gap is still to come.
+            let earlier_gap_ms = self.0[index - 1].gap_ms;
+            return look_again_after(earlier_gap_ms.saturating_mul(NANOS_PER_MS).max(poll_interval_ns));
+        }
+        if stage.calm_since_ns.is_none() && !faults[..position].iter().all(Progress::is_over) {
+            return look_again_after(poll_interval_ns);
+        }
+
+        let since_ns = *stage.calm_since_ns.get_or_insert(now_ns);
+        let mut waited = None;
+        if let Wait::Recovery { limit_ms } = stage.wait {
+            let Input::Recovered(has_recovered) = *input else {
+                return Decision::Hold(Next::CheckRecovery { since_ns });
+            };
+            let is_over_limit = now_ns.saturating_sub(since_ns) >= limit_ms.saturating_mul(NANOS_PER_MS);
+            if !has_recovered && !is_over_limit {
+                return look_again_after(poll_interval_ns);
+            }
+            waited = Some(Waited { waited_until_ns: now_ns, has_recovered });
+        }
+        let start_ms = (now_ns / NANOS_PER_MS).saturating_add(stage.gap_ms);
+        stage.start_ms = Some(start_ms);
+        Decision::Release { start_ms, waited }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ordalia_history::FaultPhase;
+    use ordalia_node::NodeId;
+
+    use super::*;
+    use crate::{Fault, FaultRecord, Nemesis, Outcome, Polling, Schedule, Until};
+
+    fn kill(at_ms: u64, for_ms: u64, wait: Option<Wait>) -> TimedFault {
+        TimedFault { wait, ..TimedFault::new(at_ms, for_ms, Fault::kill(NodeId::new(1))) }
+    }
+
+    /// Runs a schedule in a cluster that has recovered from `recovered_ms` on, and in which each trigger fires at once. Returns the
+    /// first record of each fault.
+    fn starts(faults: Vec<TimedFault>, recovered_ms: u64) -> Vec<FaultRecord> {
+        let polling = Polling { interval_ns: 10 * NANOS_PER_MS, triggers: Vec::new() };
+        let mut nemesis = Nemesis::new(&Schedule::new(3, None, faults), polling);
+        let mut pending = Vec::from_iter(nemesis.planned().map(|fault| (0, fault, Input::Start)));
+        let mut records = Vec::new();
+        while !pending.is_empty() {
+            pending.sort_by_key(|(at_ns, ..)| *at_ns);
+            let (now_ns, fault, input) = pending.remove(0);
+            let step = nemesis.step(fault, now_ns, input);
+            records.extend(step.record.filter(|record| record.phase == FaultPhase::Start));
+            let (at_ns, input) = match step.next {
+                Next::Wait(_, Alarm::GiveUp) => {
+                    (now_ns, Input::Fired { node: NodeId::new(2), receiver: None, view: Default::default() })
+                }
+                Next::Wait(until_ns, alarm) => (until_ns.max(now_ns), Input::Alarm(alarm)),
+                Next::CheckRecovery { .. } => {
+                    (now_ns, Input::Recovered(now_ns >= recovered_ms * NANOS_PER_MS))
+                }
+                Next::Begin(..) | Next::End(..) => (now_ns, Input::Done(Outcome::default())),
+                Next::Observe | Next::Idle => continue,
+            };
+            pending.push((at_ns, fault, input));
+        }
+        records
+    }
+
+    fn times_ms(records: &[FaultRecord]) -> Vec<u64> {
+        records.iter().map(|record| record.time / NANOS_PER_MS).collect()
+    }
+
+    #[test]
+    fn a_late_recovery_moves_its_whole_stage() {
+        let recovery = Some(Wait::Recovery { limit_ms: 60_000 });
+        let faults = vec![kill(100, 100, None), kill(500, 100, recovery), kill(550, 100, None)];
+        assert_eq!(times_ms(&starts(faults, 5_000)), [100, 5_300, 5_350]);
+    }
+
+    #[test]
+    fn a_stage_begins_at_the_limit_of_its_wait_and_records_that() {
+        let records = starts(vec![kill(500, 100, Some(Wait::Recovery { limit_ms: 2_000 }))], u32::MAX.into());
+        assert_eq!(times_ms(&records), [2_500]);
+        assert_eq!(records[0].evidence["has_recovered"], false);
+    }
+
+    #[test]
+    fn a_stage_begins_early_if_a_trigger_ends_the_fault_before_it() {
+        let until = Until { trigger: "elected".to_owned(), node: None, delay_ms: 0 };
+        let faults = vec![kill(100, 60_000, None).until(until), kill(60_400, 100, Some(Wait::EarlierFaults))];
+        let times_ms = times_ms(&starts(faults, 0));
+        assert!((400..=410).contains(&times_ms[1]), "{times_ms:?}");
+    }
+}

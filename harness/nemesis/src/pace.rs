@@ -1,0 +1,134 @@
+//! The times of a system, from which the lengths and the gaps of its faults follow.
+
+/// The failover time for which the tables of the kinds are written, in milliseconds: twice the shortest election timeout.
+pub(crate) const TABLE_FAILOVER_MS: u64 = 2 * crate::presets::ELECTION_MS;
+/// A fault up to this length is a blink for any system, such as a restart by a service manager.
+const BLINK_MS: u64 = 300;
+/// The longest fault of the tables.
+pub(crate) const TABLE_LONGEST_MS: u64 = 3_000;
+
+/// How long a system takes, in milliseconds. The default is that of the systems for which the tables are written.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Pace {
+    /// From the start of the load until the first write is acknowledged.
+    pub first_write_ms: u64,
+    /// From the loss of the leader, or of any node, until the others serve without it. `None` if they never do.
+    pub failover_ms: Option<u64>,
+    /// From the end of a fault until all nodes work again.
+    pub recovery_ms: u64,
+    /// The other timeouts of the system, such as those of sessions and leases.
+    pub timeouts_ms: Vec<u64>,
+}
+
+impl Default for Pace {
+    fn default() -> Self {
+        Self {
+            first_write_ms: 0,
+            failover_ms: Some(TABLE_FAILOVER_MS),
+            recovery_ms: 0,
+            timeouts_ms: Vec::new(),
+        }
+    }
+}
+
+/// The length of a fault, relative to a timeout of the system in milliseconds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Length {
+    /// The system has not noticed the fault when it ends.
+    Below(u64),
+    /// The fault ends while the system reacts to it.
+    Near(u64),
+    /// The system has reacted, and has worked without the affected nodes for a while.
+    Above(u64),
+}
+
+impl Length {
+    /// The shortest and the longest such fault, in milliseconds.
+    pub(crate) fn range_ms(self) -> (u64, u64) {
+        let percent = |timeout_ms: u64, share: u64| (timeout_ms.saturating_mul(share) / 100).max(1);
+        match self {
+            Self::Below(timeout_ms) => (percent(timeout_ms, 20), percent(timeout_ms, 40)),
+            Self::Near(timeout_ms) => (percent(timeout_ms, 85), percent(timeout_ms, 115)),
+            // The added seconds give a quick system enough writes to compact its log while a node is away.
+            Self::Above(timeout_ms) => (
+                percent(timeout_ms, 140).saturating_add(2_000),
+                percent(timeout_ms, 160).saturating_add(5_000),
+            ),
+        }
+    }
+}
+
+impl Pace {
+    /// The time by which faults are measured: the failover time, but at least that for which the tables are written.
+    pub(crate) fn unit_ms(&self) -> u64 {
+        self.failover_ms.unwrap_or(0).max(TABLE_FAILOVER_MS)
+    }
+
+    /// Converts a duration of the tables. It stays on the same side of the failover time. The longest one becomes twice the failover
+    /// time and a little more, because a strictly proportional one would take minutes.
+    pub(crate) fn stretched_ms(&self, table_ms: u64) -> u64 {
+        let unit_ms = self.unit_ms();
+        if table_ms <= BLINK_MS {
+            return table_ms;
+        }
+        if table_ms <= TABLE_FAILOVER_MS {
+            let above_blink_ms = (table_ms - BLINK_MS).saturating_mul(unit_ms - BLINK_MS);
+            return BLINK_MS + above_blink_ms / (TABLE_FAILOVER_MS - BLINK_MS);
+        }
+        let table_excess_ms = TABLE_LONGEST_MS - TABLE_FAILOVER_MS;
+        let longest_excess_ms = unit_ms.saturating_add(table_excess_ms - TABLE_FAILOVER_MS);
+        unit_ms.saturating_add(
+            (table_ms - TABLE_FAILOVER_MS).saturating_mul(longest_excess_ms) / table_excess_ms,
+        )
+    }
+
+    /// The shortest fault within which the system fails over and then acknowledges a write.
+    pub(crate) fn shortest_failover_ms(&self) -> u64 {
+        (self.unit_ms().saturating_mul(120) / 100).saturating_add(500)
+    }
+
+    /// The length of a fault that outlasts a failover with certainty.
+    pub fn long_fault_ms(&self) -> u64 {
+        Length::Above(self.unit_ms()).range_ms().1
+    }
+
+    /// The shortest time between the recovery from one fault and the next one. In it, clients see the damage.
+    pub(crate) fn calm_ms(&self) -> u64 {
+        700 + self.unit_ms() / 20
+    }
+
+    /// The time that is planned for a recovery. The measured one is only a sample.
+    pub fn planned_recovery_ms(&self) -> u64 {
+        self.recovery_ms.saturating_mul(3) / 2
+    }
+
+    /// The longest wait for a recovery, or for the first write.
+    pub fn wait_limit_ms(&self) -> u64 {
+        let slowest_ms =
+            self.recovery_ms.max(self.first_write_ms).saturating_add(self.failover_ms.unwrap_or(0));
+        slowest_ms.saturating_mul(2).saturating_add(10_000)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn failing_over_in(failover_ms: u64) -> Pace {
+        Pace { failover_ms: Some(failover_ms), ..Pace::default() }
+    }
+
+    #[test]
+    fn the_durations_of_the_tables_stay_for_a_quick_system() {
+        for table_ms in [100, 300, 450, 600, 1_500, 3_000] {
+            assert_eq!(failing_over_in(200).stretched_ms(table_ms), table_ms);
+        }
+    }
+
+    #[test]
+    fn a_stretched_duration_stays_on_its_side_of_the_failover_time() {
+        let pace = failing_over_in(20_000);
+        let stretched = [200, 450, 600, 1_500, 3_000].map(|table_ms| pace.stretched_ms(table_ms));
+        assert_eq!(stretched, [200, 10_150, 20_000, 28_175, 41_800]);
+    }
+}

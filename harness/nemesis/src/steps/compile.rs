@@ -1,0 +1,185 @@
+//! Makes the schedule of a script.
+
+use ordalia_node::{Group, NodeId};
+
+use super::{Begin, ScriptStep, StepError};
+use crate::aim::{hit, retarget};
+use crate::draw::Draw;
+use crate::rng::Rng;
+use crate::{
+    CustomKind, CutMode, Fault, FaultKind, Pace, Schedule, Selection, Subject, Targets, TimedFault, Unsynced,
+    Wait,
+};
+
+/// The parts of the name of a fault.
+struct Name<'a> {
+    kind: FaultKind,
+    custom: Option<&'a CustomKind>,
+    variant: Option<&'static str>,
+    group: Option<&'a Group>,
+    selection: Option<Selection>,
+}
+
+impl Schedule {
+    /// Makes the schedule of a script for a cluster. The seed chooses what the steps leave open, such as the node of `kill:one`.
+    /// `custom` are the faults that the target defines.
+    ///
+    /// # Errors
+    /// Fails at the first step with an unknown name or an impossible setting.
+    pub fn from_steps(
+        steps: &[ScriptStep],
+        subject: &Subject,
+        custom: &[CustomKind],
+        pace: &Pace,
+        seed: u64,
+    ) -> Result<Self, StepError> {
+        let mut draw = Draw::new(subject, Rng::new(seed, 1));
+        let nodes = u16::try_from(draw.nodes.len()).unwrap_or(u16::MAX);
+        let recovery = Wait::Recovery { limit_ms: pace.wait_limit_ms() };
+        let mut faults: Vec<TimedFault> = Vec::new();
+        let mut end_ms = 0;
+        for step in steps {
+            let refuse = |why: String| StepError { origin: step.origin.clone(), why };
+            let name = Name::parse(&step.fault, &subject.groups, custom).map_err(refuse)?;
+            let fault = make_fault(step, &name, &mut draw).map_err(refuse)?;
+
+            let (from_ms, wait) = match (faults.last(), step.begin) {
+                (None, _) | (_, Begin::AfterRecovery) => (end_ms, Some(recovery)),
+                (Some(_), Begin::AfterEarlier) => (end_ms, Some(Wait::EarlierFaults)),
+                (Some(previous), Begin::WithPrevious) => (previous.at_ms, None),
+            };
+            // A trigger gets much time, because the step ends as soon as it fires.
+            let has_trigger = step.on.is_some() || step.until.is_some();
+            let default_ms =
+                if has_trigger { pace.long_fault_ms().saturating_mul(3) } else { pace.long_fault_ms() };
+            let mut timed = TimedFault::new(
+                from_ms.saturating_add(step.after_ms),
+                step.for_ms.unwrap_or(default_ms),
+                fault,
+            );
+            timed.id = faults.len() as u64;
+            timed.wait = wait;
+            timed.until.clone_from(&step.until);
+            timed.group = name.group.map(|group| group.name.clone());
+            timed.origin.clone_from(&step.origin);
+            if let Some((trigger, delay_ms)) = &step.on {
+                timed = timed.on(trigger, *delay_ms);
+            }
+
+            timed.check(timed.id, 0, nodes).map_err(|error| refuse(error.to_string()))?;
+            end_ms = end_ms.max(timed.end_ms());
+            faults.push(timed);
+        }
+        Ok(Schedule::new(nodes, None, faults))
+    }
+}
+
+impl<'a> Name<'a> {
+    /// Parses `KIND`, followed by a variant, a role and a selection, each optional and after a colon.
+    fn parse(text: &str, groups: &'a [Group], custom: &'a [CustomKind]) -> Result<Self, String> {
+        let mut parts = text.split(':');
+        let first = parts.next().unwrap_or_default();
+        let built_in = FaultKind::ALL.iter().copied().filter(|kind| *kind != FaultKind::Custom);
+        let own = custom.iter().find(|own| own.name == first);
+        let Some(kind) =
+            built_in.clone().find(|kind| kind.name() == first).or(own.map(|_| FaultKind::Custom))
+        else {
+            let known = built_in
+                .map(|kind| -> &str { kind.name() })
+                .chain(custom.iter().map(|own| own.name.as_str()));
+            return Err(format!(
+                "unknown fault {first:?}; expected one of: {}",
+                Vec::from_iter(known).join(", ")
+            ));
+        };
+
+        let mut name = Self { kind, custom: own, variant: None, group: None, selection: None };
+        for part in parts {
+            let variant = kind.variants().find(|variant| *variant == part);
+            let selection = Selection::ALL.into_iter().find(|selection| selection.name() == part);
+            let group = groups.iter().find(|group| group.name == part);
+            if name.group.is_none() && name.variant.is_none() && variant.is_some() {
+                name.variant = variant;
+            } else if name.selection.is_none() && selection.is_some() {
+                name.selection = selection;
+            } else if name.group.is_none() && group.is_some() {
+                name.group = group;
+            } else {
+                let roles = Vec::from_iter(groups.iter().map(|group| group.name.as_str())).join(", ");
+                let variants = Vec::from_iter(kind.variants()).join(", ");
+                let variants =
+                    if variants.is_empty() { variants } else { format!(", or a variant ({variants})") };
+                return Err(format!(
+                    "unknown role {part:?} in {text:?}; expected a role of the target ({roles}){variants}"
+                ));
+            }
+        }
+        Ok(name)
+    }
+}
+
+/// Makes the fault of a step. It is drawn first, so that each setting that the step leaves open has a value.
+fn make_fault(step: &ScriptStep, name: &Name<'_>, draw: &mut Draw) -> Result<Fault, String> {
+    let info = name.kind.info();
+    let single_node = name.kind.variants().find(|variant| *variant == Selection::One.name());
+    let variant =
+        name.variant.or(single_node).or(info.table.first().map(|row| row.variant)).unwrap_or_default();
+    let min_nodes = match info.variants.iter().find(|known| known.name == variant) {
+        Some(known) => known.min_nodes,
+        None => 1 + u16::from(name.kind.is_of_links()),
+    };
+    if draw.nodes.len() < usize::from(min_nodes) {
+        return Err(format!("{} needs at least {min_nodes} nodes, found {}", step.fault, draw.nodes.len()));
+    }
+    let is_at_leader =
+        name.variant == Some(Selection::Leader.name()) || name.selection == Some(Selection::Leader);
+    if is_at_leader && !draw.has_leader {
+        return Err(format!("{} needs a leader, but the nodes of this target do not elect one", step.fault));
+    }
+    draw.custom = name.custom.cloned().into_iter().collect();
+    let mut fault = (info.draw)(variant, draw);
+
+    // A person who writes "cut off" or "power loss" means the plain form.
+    match &mut fault {
+        Fault::Partition(partition) => partition.mode = CutMode::Drop,
+        Fault::PowerLoss(loss) if !["torn", "blocks"].contains(&variant) => loss.loses = Unsynced::Everything,
+        _ => {}
+    }
+    choose_nodes(&mut fault, step, name, draw)?;
+    with_settings(&fault, step)
+}
+
+/// Gives a fault the nodes that its step names. A role alone means all of its nodes.
+fn choose_nodes(
+    fault: &mut Fault,
+    step: &ScriptStep,
+    name: &Name<'_>,
+    draw: &mut Draw,
+) -> Result<(), String> {
+    if !step.nodes.is_empty() {
+        hit(fault, Targets::Nodes(step.nodes.clone()), &draw.nodes);
+        return Ok(());
+    }
+    if name.group.is_none() && name.selection.is_none() {
+        return Ok(());
+    }
+    let selection = name.selection.unwrap_or(Selection::All);
+    if selection == Selection::Leader && name.kind.is_of_links() && name.kind != FaultKind::Partition {
+        return Err("of the faults of links, only a partition can follow a leader".to_owned());
+    }
+    let everyone = Group::new("", NodeId::all(draw.nodes.len() as u16));
+    retarget(fault, name.group.unwrap_or(&everyone), selection, draw);
+    Ok(())
+}
+
+/// Replaces members of a fault. This works on its JSON, so a new kind needs no code for it.
+fn with_settings(fault: &Fault, step: &ScriptStep) -> Result<Fault, String> {
+    if step.settings.contains_key("kind") {
+        return Err("unknown key `kind`; the key `fault` names the kind".to_owned());
+    }
+    let mut value = serde_json::to_value(fault).unwrap_or_default();
+    if let Some(members) = value.as_object_mut() {
+        members.extend(step.settings.clone());
+    }
+    serde_json::from_value(value).map_err(|error| format!("{}: {error}", step.fault))
+}

@@ -1,0 +1,96 @@
+//! Makes the script of a schedule.
+
+use std::collections::BTreeSet;
+
+use ordalia_node::{Group, NodeId};
+use serde_json::Value;
+
+use super::{Begin, ScriptStep};
+use crate::links::both_ways;
+use crate::{CutMode, Fault, Link, Role, Schedule, Targets, TimedFault, Unsynced, Wait};
+
+impl Schedule {
+    /// The steps that make the same faults in a cluster with these groups. They name roles instead of nodes and links where they can.
+    pub fn to_steps(&self, groups: &[Group]) -> Vec<ScriptStep> {
+        let mut steps = Vec::new();
+        let mut previous_ms = 0;
+        let mut end_ms = 0;
+        for timed in &self.faults {
+            // The node that the schedule takes for the leader is known to lead only until the first fault.
+            let leader = if steps.is_empty() { self.leader } else { None };
+            let mut step = describe(timed, groups, leader, self.nodes);
+            if timed.at_ms < end_ms {
+                step.begin = Begin::WithPrevious;
+                step.after_ms = timed.at_ms.saturating_sub(previous_ms);
+            } else {
+                let waits_for_recovery =
+                    matches!(timed.wait, Some(Wait::Recovery { .. })) && !steps.is_empty();
+                step.begin = if waits_for_recovery { Begin::AfterRecovery } else { Begin::AfterEarlier };
+                step.after_ms = timed.at_ms - end_ms;
+            }
+            previous_ms = timed.at_ms;
+            end_ms = end_ms.max(timed.end_ms());
+            steps.push(step);
+        }
+        steps
+    }
+}
+
+/// The step of a fault, without its start.
+fn describe(timed: &TimedFault, groups: &[Group], leader: Option<NodeId>, cluster_size: u16) -> ScriptStep {
+    let mut step = ScriptStep {
+        fault: timed.fault.evidence_name().to_owned(),
+        for_ms: Some(timed.for_ms),
+        on: timed.trigger.clone().map(|trigger| (trigger, timed.trigger_delay_ms)),
+        until: timed.until.clone(),
+        ..ScriptStep::default()
+    };
+    if let Ok(Value::Object(members)) = serde_json::to_value(&timed.fault) {
+        step.settings = members;
+    }
+    step.settings.remove("kind");
+    step.settings.remove("name");
+    match &timed.fault {
+        Fault::Partition(partition) if partition.mode == CutMode::Drop => _ = step.settings.remove("mode"),
+        Fault::PowerLoss(loss) if loss.loses == Unsynced::Everything => _ = step.settings.remove("loses"),
+        _ => {}
+    }
+
+    // Say whom the fault hits in the shortest way. If there is none, its targets or links stay among the settings.
+    let nodes = match timed.fault.targets() {
+        Some(Targets::Nodes(nodes)) => Some(nodes.clone()),
+        Some(Targets::Role(_)) => None,
+        None => cut_off_side(timed.fault.links(), cluster_size),
+    };
+    let can_follow_leader = timed.fault.targets().is_some() || matches!(timed.fault, Fault::Partition(_));
+    let is_at_leader = can_follow_leader && leader.is_some_and(|leader| nodes == Some(vec![leader]));
+    if timed.fault.role() == Some(Role::Leader) {
+        step.fault += &timed.group.as_ref().map_or_else(String::new, |group| format!(":{group}"));
+        step.fault += ":leader";
+    } else if is_at_leader {
+        step.fault += ":leader";
+    } else if let Some(nodes) = nodes {
+        match groups.iter().find(|group| groups.len() > 1 && group.nodes == nodes) {
+            Some(group) => step.fault += &format!(":{}", group.name),
+            None => step.nodes = nodes,
+        }
+    } else {
+        return step;
+    }
+    for member in ["targets", "links", "shape", "hub"] {
+        step.settings.remove(member);
+    }
+    step
+}
+
+/// The smaller side of a cluster, if the links are exactly those between it and the other nodes.
+fn cut_off_side(links: &[Link], cluster_size: u16) -> Option<Vec<NodeId>> {
+    let sender = links.first()?.from;
+    let is_receiver = |node: &NodeId| links.contains(&Link { from: sender, to: *node });
+    let (receivers, senders): (Vec<NodeId>, Vec<NodeId>) =
+        NodeId::all(cluster_size).into_iter().partition(is_receiver);
+    if BTreeSet::from_iter(both_ways(&senders, &receivers)) != BTreeSet::from_iter(links.iter().copied()) {
+        return None;
+    }
+    Some(if receivers.len() < senders.len() { receivers } else { senders })
+}

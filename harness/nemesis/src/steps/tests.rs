@@ -1,0 +1,84 @@
+use ordalia_node::{Group, NodeId};
+
+use super::*;
+use crate::{Fault, Pace, Profile, Role, Roles, Schedule, Subject, TimedFault, Wait, generate_for};
+
+/// Three nodes that elect a leader, and a cache.
+fn cluster() -> Subject {
+    let (store, cache) = Group::split(4, ("store", 3), "cache");
+    Subject { groups: vec![Group { elects: true, takes_clients: true, ..store }, cache], ..Subject::new(4) }
+}
+
+fn step(fault: &str) -> ScriptStep {
+    ScriptStep { fault: fault.to_owned(), origin: Some("faults.toml:3".to_owned()), ..ScriptStep::default() }
+}
+
+fn compile(steps: &[ScriptStep]) -> Result<Schedule, StepError> {
+    Schedule::from_steps(steps, &cluster(), &[], &Pace::default(), 1)
+}
+
+#[test]
+fn a_step_begins_when_the_earlier_ones_are_over() {
+    let until = Until { trigger: TimedFault::NEW_LEADER.to_owned(), node: None, delay_ms: 0 };
+    let cut = ScriptStep { after_ms: 5_000, until: Some(until), ..step("partition:leader") };
+    let faults = compile(&[cut, step("kill:cache")]).unwrap().faults;
+
+    assert_eq!((faults[0].at_ms, faults[0].fault.role()), (5_000, Some(Role::Leader)));
+    assert_eq!((faults[1].at_ms, faults[1].wait), (faults[0].end_ms(), Some(Wait::EarlierFaults)));
+    assert_eq!(faults[1].fault, Fault::kill(NodeId::all(4)[3]));
+}
+
+#[test]
+fn an_unknown_role_is_named_with_its_line_and_the_known_roles() {
+    let error = compile(&[step("kill:cash")]).unwrap_err().to_string();
+    assert!(
+        error.starts_with("faults.toml:3: unknown role \"cash\"") && error.contains("store, cache"),
+        "{error}"
+    );
+}
+
+#[test]
+fn an_unknown_setting_is_refused() {
+    let mut cut = step("partition");
+    cut.settings.insert("mood".to_owned(), "reject".into());
+    assert!(compile(&[cut]).unwrap_err().why.contains("unknown field `mood`"));
+}
+
+#[test]
+fn a_node_that_does_not_exist_is_refused() {
+    let kill = ScriptStep { nodes: vec![NodeId::all(9)[8]], ..step("kill") };
+    assert!(compile(&[kill]).unwrap_err().why.contains("n9"));
+}
+
+#[test]
+fn the_script_of_a_schedule_has_no_links_for_a_cut_of_the_leader() {
+    let leader = NodeId::all(4)[1];
+    let cut = TimedFault::new(1_000, 2_000, Fault::cut(&[leader], 4));
+    let schedule = Schedule { leader: Some(leader), ..Schedule::new(4, None, vec![cut]) };
+    let steps = schedule.to_steps(&cluster().groups);
+    assert_eq!((steps[0].fault.as_str(), steps[0].settings.len()), ("partition:leader", 0));
+}
+
+#[test]
+fn the_script_of_a_schedule_makes_the_same_injections_at_the_same_times() {
+    let subject = Subject { triggers: Subject::electing(4).triggers, ..cluster() };
+    let profile = Profile::parse("all,triggers,bursts,membership,upgrade:restart,clock:strobe").unwrap();
+    let nodes = NodeId::all(4);
+    let roles = Roles { leader: Some(nodes[1]), trigger: Some(nodes[2]) };
+    let effect = |timed: &TimedFault| {
+        (
+            timed.at_ms,
+            timed.for_ms,
+            timed.trigger.clone(),
+            timed.trigger_delay_ms,
+            timed.fault.resolve(&roles, &nodes),
+        )
+    };
+    for seed in 0..50 {
+        let original = generate_for(seed, &subject, 30_000, &profile);
+        let again = compile(&original.to_steps(&subject.groups)).unwrap();
+        for (original, again) in original.faults.iter().zip(&again.faults) {
+            assert_eq!(effect(original), effect(again), "seed {seed}");
+        }
+    }
+}
