@@ -1,6 +1,7 @@
 //! The shape of a load: on how many objects it works, how large their values are, and how it comes and goes.
 
 use ordalia_history::Value;
+use ordalia_history::verdict::text::PADDING;
 use serde::{Deserialize, Serialize};
 
 /// The most objects in use at a time.
@@ -29,6 +30,9 @@ pub struct LoadShape {
     /// The length of written values, in characters.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub value_bytes: Option<u64>,
+    /// With this length, values have lengths from it up to `value_bytes`, and short ones are more common.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub min_value_bytes: Option<u64>,
     /// The most reads and writes in one transaction.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub max_txn_length: Option<u64>,
@@ -75,12 +79,66 @@ impl LoadShape {
         self.keys.unwrap_or(default_keys).clamp(1, MAX_KEYS)
     }
 
-    /// The value as it is written: padded to its length, if one is given. Different values stay different.
+    /// The value as it is written: padded to its length, if one is given. Different values stay different, and equal ones stay
+    /// equal.
+    ///
+    /// The padding is a row of dashes, and then random letters and digits, so that a system cannot compress it away.
     pub fn padded(&self, value: Value) -> Value {
-        let Some(bytes) = self.value_bytes else { return value };
-        let text = value.as_str().map_or_else(|| value.to_string(), ToOwned::to_owned);
-        let missing = (bytes.min(MAX_BYTES) as usize).saturating_sub(text.len());
-        Value::String(text + &"-".repeat(missing))
+        let Some(max_bytes) = self.value_bytes else { return value };
+        let mut text = value.as_str().map_or_else(|| value.to_string(), ToOwned::to_owned);
+        let mut noise = Noise::new(&text);
+        let max_bytes = max_bytes.min(MAX_BYTES);
+        let bytes = match self.min_value_bytes {
+            Some(min_bytes) => noise.length(min_bytes.clamp(1, max_bytes.max(1)), max_bytes),
+            None => max_bytes,
+        };
+
+        let missing = (bytes as usize).saturating_sub(text.len());
+        let dashes = missing.min(PADDING.len());
+        text.reserve(missing);
+        text.push_str(&PADDING[..dashes]);
+        noise.append_to(&mut text, missing - dashes);
+        Value::String(text)
+    }
+}
+
+/// Random numbers that depend on a text alone: SplitMix64, seeded with the FNV-1a hash of the text.
+struct Noise(u64);
+
+impl Noise {
+    fn new(text: &str) -> Self {
+        let mut hash: u64 = 0xcbf2_9ce4_8422_2325;
+        for byte in text.bytes() {
+            hash = (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
+        }
+        Self(hash)
+    }
+
+    fn next(&mut self) -> u64 {
+        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
+        let mut bits = self.0;
+        bits = (bits ^ bits >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+        bits = (bits ^ bits >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
+        bits ^ bits >> 31
+    }
+
+    /// A length from `min` to `max`. Each doubling of the length is about equally likely.
+    fn length(&mut self, min: u64, max: u64) -> u64 {
+        let doublings = u64::from((max / min).max(1).ilog2()) + 1;
+        let lowest = min << (self.next() % doublings);
+        let highest = (2 * lowest - 1).min(max).max(lowest);
+        lowest + self.next() % (highest - lowest + 1)
+    }
+
+    /// Appends letters and digits, which need no escape in any protocol.
+    fn append_to(&mut self, text: &mut String, count: usize) {
+        const ALPHABET: &[u8; 62] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
+        let end = text.len() + count;
+        while text.len() < end {
+            for byte in self.next().to_le_bytes().into_iter().take(end - text.len()) {
+                text.push(char::from(ALPHABET[usize::from(byte) % ALPHABET.len()]));
+            }
+        }
     }
 }
 
@@ -107,5 +165,30 @@ mod tests {
     fn the_number_of_keys_is_that_of_the_workload_unless_it_is_given() {
         let keys = |keys| LoadShape { keys, ..LoadShape::default() }.keys_or(12);
         assert_eq!([keys(None), keys(Some(3)), keys(Some(0)), keys(Some(u64::MAX))], [12, 3, 1, MAX_KEYS]);
+    }
+
+    #[test]
+    fn the_padding_of_different_values_has_nothing_in_common() {
+        let shape = LoadShape { value_bytes: Some(1_000), ..LoadShape::default() };
+        let text = String::from_iter(
+            (0..20).filter_map(|number| shape.padded(number.into()).as_str().map(str::to_owned)),
+        );
+        let pieces = std::collections::BTreeSet::from_iter(text.as_bytes().windows(8));
+        assert_eq!(pieces.len(), text.len() - 7, "no eight characters occur twice");
+    }
+
+    #[test]
+    fn lengths_fill_their_range() {
+        let shape = LoadShape { min_value_bytes: Some(8), value_bytes: Some(1_000), ..LoadShape::default() };
+        let lengths =
+            Vec::from_iter((0..500).filter_map(|number| shape.padded(number.into()).as_str().map(str::len)));
+        assert!(lengths.iter().all(|length| (8..=1_000).contains(length)));
+        assert!(lengths.iter().any(|length| *length < 16) && lengths.iter().any(|length| *length > 800));
+    }
+
+    #[test]
+    fn a_report_shows_a_value_without_its_padding() {
+        let shape = LoadShape { value_bytes: Some(100), ..LoadShape::default() };
+        assert_eq!(ordalia_history::verdict::text::value(&shape.padded(17.into())), "\"17\"");
     }
 }

@@ -184,7 +184,10 @@ impl SimSettings {
             concurrency: Some(Concurrency::Total(self.concurrency)),
             rate: Some(Rate(self.rate)),
             keys: self.shape.keys,
-            value_size: self.shape.value_bytes,
+            value_size: self
+                .shape
+                .value_bytes
+                .map(|max| ordalia_store::plan::ValueSize { min: self.shape.min_value_bytes, max }),
             max_txn_length: self.shape.max_txn_length,
             max_writes_per_key: self.shape.max_writes_per_key,
             time_limit: Some(self.time_limit),

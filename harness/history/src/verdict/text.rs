@@ -19,10 +19,14 @@ pub fn value(value: &Value) -> String {
     }
 }
 
-/// The text without the rows of dashes at the ends of its values. Workloads append them, to reach a given size.
+/// The beginning of the padding with which workloads give a value its size. Letters and digits follow.
+pub const PADDING: &str = "-----";
+
+/// The text without the [padding](PADDING) at the ends of its values.
 pub fn unpadded(text: &str) -> String {
-    let parts = text.split('"').map(|part| match part.trim_end_matches(['-', '…']) {
-        rest if !rest.is_empty() && part[rest.len()..].starts_with("-----") => rest,
+    let is_filler = |letter: char| letter.is_ascii_alphanumeric() || letter == '…';
+    let parts = text.split('"').map(|part| match part.trim_end_matches(is_filler).strip_suffix(PADDING) {
+        Some(value) if !value.trim_end_matches('-').is_empty() => value.trim_end_matches('-'),
         _ => part,
     });
     parts.collect::<Vec<_>>().join("\"")

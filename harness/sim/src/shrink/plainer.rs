@@ -26,7 +26,7 @@ impl Shrinker<'_> {
             self.take(SimSettings { leaders_in_turn: false, ..self.best.clone() });
         }
         if self.best.shape.value_bytes.is_some() {
-            let shape = LoadShape { value_bytes: None, ..self.best.shape };
+            let shape = LoadShape { value_bytes: None, min_value_bytes: None, ..self.best.shape };
             self.take(SimSettings { shape, ..self.best.clone() });
         }
         if self.best.shape.bursts.is_some() {

@@ -76,7 +76,8 @@ impl Swarm {
         }
         LoadShape {
             keys: self.plan.keys.or(draws.keys).or_else(|| number("keys", 4, 48)),
-            value_bytes: self.plan.value_size.or_else(|| number("value-bytes", 16, 512)),
+            value_bytes: self.plan.value_size.map(|size| size.max).or_else(|| number("value-bytes", 16, 512)),
+            min_value_bytes: self.plan.value_size.and_then(|size| size.min),
             max_txn_length: self.plan.max_txn_length,
             max_writes_per_key: self.plan.max_writes_per_key.or(draws.writes_per_key),
             bursts,
