@@ -9,9 +9,10 @@
 //! | `setting`, `stored` | a setting by its name, and a plan in files |
 //! | `test_plan`, `check` | the defaults of a plan, its command, and which values are possible |
 //! | `profiles` | faults and loads that belong together, from which seeds choose |
+//! | `timing` | the times of a system, from which those of its test follow |
 //! | `target` | a target as text: `kv --reads lease --bug NAME` |
 //! | `command` | a command line for a shell |
-//! | `concurrency`, `rate`, `seeds`, `values`, [`span`], [`bytes`] | values in the format of files and of the command line |
+//! | `concurrency`, `rate`, `seeds`, `value_size`, `values`, [`span`], [`bytes`] | values in the format of files and of the command line |
 //! | `text` | values that are written as text in files |
 //! | `unknown` | the message for an unknown name |
 //!
@@ -33,7 +34,9 @@ mod stored;
 mod target;
 mod test_plan;
 mod text;
+mod timing;
 mod unknown;
+mod value_size;
 mod values;
 
 pub use command::Command;
@@ -46,4 +49,6 @@ pub use seeds::Seeds;
 pub use setting::{Section, Setting, Spec};
 pub use settings::{SETTINGS, TestPlan};
 pub use stored::SettingsTable;
+pub use timing::Failover;
 pub use unknown::unknown;
+pub use value_size::{Preload, ValueSize};

@@ -76,6 +76,8 @@ ordalia_node::named! {
         Load = "Load",
         /// What happens to the nodes and the network.
         Faults = "Faults",
+        /// How long the system takes. Calibration measures what is not given.
+        Timing = "Timing of the system",
         /// What is required of the system, and the limits of checking it.
         Checkers = "Checkers",
     }
@@ -187,6 +189,10 @@ optional_fields! {
     u64 => u64::to_string,
     Concurrency => Concurrency::to_string,
     Rate => Rate::to_string,
+    super::Failover => ToString::to_string,
+    super::Preload => ToString::to_string,
+    super::ValueSize => ToString::to_string,
+    Vec<Duration> => |list| Vec::from_iter(list.iter().copied().map(span::text)).join(","),
     Duration => |duration| span::text(*duration),
     PathBuf => |path| path.display().to_string(),
 }

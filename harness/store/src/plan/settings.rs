@@ -7,6 +7,8 @@
 //! An entry has its help text, its field, the function that parses its value, and a [`Spec`]. Commands write their flags in the
 //! order of the entries.
 
+use super::Preload;
+use super::{Failover, ValueSize, timing};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::str::FromStr;
@@ -21,6 +23,9 @@ use super::{Concurrency, Mode, Rate, Seeds, bytes, span, values};
 
 /// The default of a setting that each seed of a simulated test chooses.
 const RANDOM: &str = "random for each seed";
+
+/// The default of a setting that calibration finds.
+const MEASURED: &str = "measured by calibration";
 
 /// Defines [`TestPlan`] and [`SETTINGS`] from one list.
 macro_rules! settings {
@@ -77,15 +82,19 @@ settings! {
 
     /// Operations per second, all clients together, or max; 0 sends none before the final phase.
     rate: Option<Rate> = Rate::from_str,
-        Spec::value("rate", "RATE", Section::Load).short('r').defaults("1000, or less for workloads with growing answers", RANDOM);
+        Spec::value("rate", "RATE", Section::Load).short('r').defaults("1000, or less for a slow system or growing answers", RANDOM);
 
     /// Number of objects in use at a time.
     keys: Option<u64> = values::up_to::<MAX_KEYS>,
         Spec::value("keys", "NUMBER", Section::Load).defaults("depends on the workload", RANDOM);
 
-    /// Length of written values.
-    value_size: Option<u64> = bytes::parse,
-        Spec::value("value-size", "BYTES", Section::Load).defaults("a few bytes", RANDOM);
+    /// Length of written values, or a range such as 16..2KB; they do not compress.
+    value_size: Option<ValueSize> = ValueSize::from_str,
+        Spec::value("value-size", "BYTES", Section::Load).defaults("a few bytes; 8..1000 with --preload", RANDOM);
+
+    /// Data that is written before the load, so that snapshots are large, or none.
+    preload: Option<Preload> = Preload::from_str,
+        Spec::value("preload", "BYTES", Section::Load).default("500KB if calibration finds that large values work").only(Mode::Real);
 
     /// Most reads and writes in a transaction of list-append and rw-register.
     max_txn_length: Option<u64> = values::up_to::<MAX_TXN_LENGTH>,
@@ -97,11 +106,17 @@ settings! {
 
     /// Duration of the load.
     time_limit: Option<Duration> = span::parse,
-        Spec::value("time-limit", "TIME", Section::Test).short('t').defaults("20s", "30s");
+        Spec::value("time-limit", "TIME", Section::Test).short('t').defaults("20s, or what a slow system needs", "30s");
 
     /// Time that a client waits for a reply.
     client_timeout: Option<Duration> = span::parse,
-        Spec::value("client-timeout", "TIME", Section::Load).defaults("1s", RANDOM);
+        Spec::value("client-timeout", "TIME", Section::Load).defaults("1s, or more for a slow system", RANDOM);
+
+    /// Time that every third client waits for a reply during the load.
+    patient_timeout: Option<Duration> = span::parse,
+        Spec::value("patient-timeout", "TIME", Section::Load)
+            .default("a whole fault for a calibrated system, unless --client-timeout is given")
+            .only(Mode::Real);
 
     /// Faults to inject, comma-separated, or none; see `list faults`.
     faults: Option<String> = values::names,
@@ -112,9 +127,13 @@ settings! {
     fault_interval: Option<Duration> = span::parse,
         Spec::value("fault-interval", "TIME", Section::Faults).defaults("1.5s", RANDOM);
 
-    /// Inject the faults of this schedule.json.
+    /// Duration of every fault.
+    fault_duration: Option<Duration> = span::parse,
+        Spec::value("fault-duration", "TIME", Section::Faults).defaults("below, near and above the failover time", RANDOM);
+
+    /// Inject the faults of this script (.toml) or schedule (.json).
     schedule: Option<PathBuf> = values::path,
-        Spec::value("schedule", "FILE", Section::Faults).excludes(&["faults", "fault-interval", "byzantine-nodes"]);
+        Spec::value("schedule", "FILE", Section::Faults).excludes(&["faults", "fault-interval", "fault-duration", "byzantine-nodes"]);
 
     /// Number of nodes that a byzantine fault affects.
     byzantine_nodes: Option<u16> = values::nodes,
@@ -124,9 +143,29 @@ settings! {
     beyond_assumptions: bool = values::switch,
         Spec::switch("beyond-assumptions", Section::Faults);
 
+    /// Time from the start of the load until the first write is acknowledged.
+    first_write_time: Option<Duration> = span::parse,
+        Spec::value("first-write-time", "TIME", Section::Timing).default(MEASURED).only(Mode::Real);
+
+    /// Time from the loss of the leader until another node serves, or none; with it, nothing is calibrated.
+    failover_time: Option<Failover> = Failover::from_str,
+        Spec::value("failover-time", "TIME", Section::Timing).default(MEASURED).only(Mode::Real);
+
+    /// Time from the end of a fault until all nodes work again.
+    recovery_time: Option<Duration> = span::parse,
+        Spec::value("recovery-time", "TIME", Section::Timing).default(MEASURED).only(Mode::Real);
+
+    /// Most operations per second that the system serves.
+    sustained_rate: Option<u64> = values::up_to::<10_000_000>,
+        Spec::value("sustained-rate", "RATE", Section::Timing).default(MEASURED).only(Mode::Real);
+
+    /// Further timeouts of the system, such as of sessions and leases, comma-separated; faults end before, near and after each.
+    timeouts: Option<Vec<Duration>> = timing::durations,
+        Spec::value("timeouts", "TIMES", Section::Timing).only(Mode::Real);
+
     /// After the last fault, the cluster must work again within this time.
     liveness: Option<Duration> = span::parse,
-        Spec::value("liveness", "TIME", Section::Checkers).defaults("30s", "10s");
+        Spec::value("liveness", "TIME", Section::Checkers).defaults("30s, or more for a slow system", "10s");
 
     /// Time limit of the checkers; beyond it the verdict is unknown.
     check_time: Option<Duration> = span::parse,

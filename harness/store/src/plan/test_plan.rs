@@ -11,7 +11,9 @@ impl TestPlan {
     /// The shape of the load. A plan has no bursts.
     pub fn load_shape(&self) -> LoadShape {
         let Self { keys, value_size, max_txn_length, max_writes_per_key, .. } = *self;
-        LoadShape { keys, value_bytes: value_size, max_txn_length, max_writes_per_key, bursts: None }
+        let value_bytes = value_size.map(|size| size.max);
+        let min_value_bytes = value_size.and_then(|size| size.min);
+        LoadShape { keys, value_bytes, min_value_bytes, max_txn_length, max_writes_per_key, bursts: None }
     }
 
     /// Sets a setting by its name, from the text that its flag would get: `plan.set("client-timeout", "300ms")`.

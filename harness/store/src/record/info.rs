@@ -130,6 +130,9 @@ pub struct RunInfo {
     /// The groups of the nodes. Empty if all nodes are in one group.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub groups: Vec<ordalia_node::Group>,
+    /// Whether some of the nodes elect a leader.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_leader: bool,
     /// The plan of the test, with the defaults and the drawn settings filled in.
     pub plan: TestPlan,
     /// The names of the fault profile; `schedule` if a schedule was given; empty for no faults.
@@ -163,6 +166,12 @@ pub struct RunInfo {
     /// Whether the run was simulated, with virtual time.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub simulated: bool,
+    /// The time from the start of the first node until the cluster worked, in milliseconds. Absent in the simulator.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub start_ms: Option<u64>,
+    /// Why the data that the plan asks for could not be written before the load.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub preload_error: Option<String>,
     /// The phases that were reached.
     #[serde(default)]
     pub phases: Vec<Phase>,
@@ -242,7 +251,8 @@ impl RunInfo {
     /// Records the groups of the nodes, if there are several.
     #[must_use]
     pub fn with_groups(self, groups: &[ordalia_node::Group]) -> Self {
-        Self { groups: if groups.len() > 1 { groups.to_vec() } else { Vec::new() }, ..self }
+        let has_leader = groups.iter().any(|group| group.elects);
+        Self { has_leader, groups: if groups.len() > 1 { groups.to_vec() } else { Vec::new() }, ..self }
     }
 
     /// The name of a node's group. `None` if all nodes are in one group.

@@ -1,0 +1,77 @@
+//! The length of written values, and the amount of data before the load.
+
+use std::fmt;
+use std::str::FromStr;
+
+use super::bytes;
+
+/// One length, such as `100`, or a range with both of its ends, such as `16..2KB`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ValueSize {
+    /// The shortest length in bytes. `None` if all values have the same length.
+    pub min: Option<u64>,
+    /// The longest length in bytes.
+    pub max: u64,
+}
+
+impl FromStr for ValueSize {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let Some((min, max)) = text.split_once("..") else {
+            return Ok(Self { min: None, max: bytes::parse(text)? });
+        };
+        let min = bytes::parse(min)?;
+        let max = bytes::parse(max)?;
+        if min > max {
+            return Err(format!(
+                "expected a range with the smaller size first, such as 16..2KB, found {text:?}"
+            ));
+        }
+        Ok(Self { min: Some(min), max })
+    }
+}
+
+impl fmt::Display for ValueSize {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.min {
+            Some(min) => write!(f, "{min}..{}", self.max),
+            None => write!(f, "{}", self.max),
+        }
+    }
+}
+
+/// The bytes that are written before the load. 0 is written `none`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Preload(pub u64);
+
+impl FromStr for Preload {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        if text == "none" { Ok(Self(0)) } else { bytes::parse(text).map(Self) }
+    }
+}
+
+impl fmt::Display for Preload {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.0 == 0 { f.write_str("none") } else { write!(f, "{}", self.0) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_range_is_read_back_from_its_text() {
+        let size: ValueSize = "16..2KB".parse().unwrap();
+        assert_eq!(size, ValueSize { min: Some(16), max: 2_000 });
+        assert_eq!(size.to_string().parse(), Ok(size));
+    }
+
+    #[test]
+    fn a_reversed_range_is_refused() {
+        assert!("2KB..16".parse::<ValueSize>().is_err());
+    }
+}
