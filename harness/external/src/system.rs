@@ -138,6 +138,10 @@ impl System for Described {
         &self.defaults
     }
 
+    fn names_workload(&self) -> bool {
+        self.default_description.defaults.0.workload.is_some()
+    }
+
     fn missing(&self) -> Option<String> {
         if let Some(why) = self.default_description.client.missing_feature() {
             return Some(why);

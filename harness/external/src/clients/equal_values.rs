@@ -69,6 +69,10 @@ impl Client for EqualValues {
         })
     }
 
+    fn start(&mut self) -> Async<'_, ()> {
+        self.client.start()
+    }
+
     fn redirected_to(&self) -> Option<NodeId> {
         self.client.redirected_to()
     }

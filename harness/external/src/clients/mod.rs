@@ -53,9 +53,25 @@ pub(crate) struct Caller {
     last: NodeId,
     name: String,
     connections: BTreeMap<NodeId, Box<dyn Connection>>,
+    /// Why the client program could not be started before a request. The next request reports it.
+    failed_start: Option<io::Error>,
 }
 
 impl Client for Caller {
+    fn start(&mut self) -> Async<'_, ()> {
+        Box::pin(async move {
+            let deployment = Arc::clone(&self.deployment);
+            if deployment.file.client.command.is_none() {
+                return;
+            }
+            // The timeout only limits the look at a running program, which does not wait.
+            match self.connection(&deployment.members[&self.node], Duration::from_secs(1)).await {
+                Ok(connection) => _ = self.connections.insert(self.node, connection),
+                Err(error) => self.failed_start = Some(error),
+            }
+        })
+    }
+
     fn redirected_to(&self) -> Option<NodeId> {
         Some(self.last).filter(|last| *last != self.node)
     }
@@ -79,6 +95,7 @@ impl Caller {
             last: node,
             name: name.to_owned(),
             connections: BTreeMap::new(),
+            failed_start: None,
         }
     }
 
@@ -133,6 +150,9 @@ impl Caller {
     }
 
     async fn connection(&mut self, member: &Member, within: Duration) -> io::Result<Box<dyn Connection>> {
+        if let Some(error) = self.failed_start.take() {
+            return Err(error);
+        }
         if let Some(mut connection) = self.connections.remove(&member.place.node)
             && timeout(within, connection.is_open()).await == Ok(true)
         {

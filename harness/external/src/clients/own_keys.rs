@@ -90,6 +90,10 @@ impl Client for OwnKeys {
         })
     }
 
+    fn start(&mut self) -> Async<'_, ()> {
+        self.client.start()
+    }
+
     fn redirected_to(&self) -> Option<NodeId> {
         self.client.redirected_to()
     }

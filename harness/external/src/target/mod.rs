@@ -128,6 +128,7 @@ impl External {
             },
             timing: Timing {
                 start: file.start_limit(),
+                is_start_flexible: file.start_timeout.is_none(),
                 settle: file.settle.map_or(Duration::ZERO, |span| span.0),
             },
             note: note.or_else(|| site::missing_commands(&file)),

@@ -14,6 +14,7 @@ mod supervised;
 mod upgrades;
 mod watchdog;
 
+use crate::load::service::Service;
 use std::cell::{Cell, RefCell};
 use std::io;
 use std::path::Path;
@@ -122,6 +123,8 @@ pub(crate) struct Driver<'a> {
     pub nemesis: RefCell<Nemesis>,
     journal: &'a Journal,
     start: Instant,
+    /// What the clients have got. `None` if they send nothing.
+    service: Option<&'a RefCell<Service>>,
     processes: Processes<'a>,
     hosts: HostFaults,
     membership: Membership<'a>,
@@ -146,6 +149,7 @@ impl<'a> Driver<'a> {
         journal: &'a Journal,
         schedule: &Schedule,
         start: std::time::Instant,
+        service: Option<&'a RefCell<Service>>,
     ) -> Self {
         let triggers = world.info.fault_model.triggers.to_vec();
         let polling = Polling { interval_ns: nanos(POLL_INTERVAL), triggers };
@@ -154,6 +158,7 @@ impl<'a> Driver<'a> {
             nemesis: RefCell::new(Nemesis::new(schedule, polling)),
             journal,
             start: start.into(),
+            service,
             processes: Processes::new(world),
             hosts: HostFaults::default(),
             membership: Membership::new(world),
@@ -194,12 +199,9 @@ impl<'a> Driver<'a> {
             let listener =
                 self.nemesis.borrow().listener(fault).map(|(timed, name)| (timed.clone(), name.to_owned()));
             // A fault whose trigger has fired while no node had its role goes on listening until its end.
-            let until_end = |timed: &TimedFault| {
-                Duration::from_millis(timed.end_ms()).saturating_sub(self.start.elapsed())
-            };
-            let Some((wait, alarm)) =
-                listener.as_ref().map(|(timed, _)| (until_end(timed), Alarm::GiveUp)).or(wait)
-            else {
+            let until_end = Duration::from_millis(self.nemesis.borrow().end_ms(fault))
+                .saturating_sub(self.start.elapsed());
+            let Some((wait, alarm)) = listener.as_ref().map(|_| (until_end, Alarm::GiveUp)).or(wait) else {
                 return Ok(());
             };
             input = tokio::select! {
@@ -215,13 +217,43 @@ impl<'a> Driver<'a> {
     /// Waits until the target sees the trigger of a fault. `None` if there is nothing to wait for.
     async fn fired(&self, listener: Option<&(TimedFault, String)>) -> Option<Input> {
         let (timed, trigger) = listener?;
-        let node = self.world.target.probes()?.wait_for_trigger(trigger).await;
+        let node = match trigger.as_str() {
+            TimedFault::SERVED => self.wait_until_served(self.service?).await,
+            own => self.world.target.probes()?.wait_for_trigger(own).await,
+        };
         // Asking for the leader takes time, in which the moment would pass.
         let view = match timed.fault.role() {
             Some(Role::Leader) => self.observe(timed.group.as_deref()).await,
             _ => ClusterView::default(),
         };
         Some(Input::Fired { node, receiver: None, view })
+    }
+
+    /// Waits until a node serves that no fault affects, and returns that node.
+    async fn wait_until_served(&self, service: &RefCell<Service>) -> NodeId {
+        let since_ns = nanos(self.start.elapsed());
+        loop {
+            let (_, injections) = self.in_force();
+            let affected =
+                Vec::from_iter(injections.iter().flat_map(|injection| injection.removed(&self.world.nodes)));
+            if let Some(node) = service.borrow().serving_node(since_ns, &affected) {
+                return node;
+            }
+            sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    /// True if the cluster works, and has acknowledged a write that was invoked from `since_ns` on.
+    async fn has_recovered(&self, since_ns: u64) -> bool {
+        if self.service.is_some_and(|service| !service.borrow().has_write_since(since_ns)) {
+            return false;
+        }
+        let has_recovered = crate::world::heal::works(self.world).await;
+        if !has_recovered {
+            // Probes may start programs, which must not slow the recovery down.
+            sleep(5 * POLL_INTERVAL).await;
+        }
+        has_recovered
     }
 
     async fn observe(&self, group: Option<&str>) -> ClusterView {
@@ -248,6 +280,9 @@ impl<'a> Driver<'a> {
                 Next::Observe => {
                     let group = self.nemesis.borrow().group(fault).map(str::to_owned);
                     Input::View(self.observe(group.as_deref()).await)
+                }
+                Next::CheckRecovery { since_ns } => {
+                    Input::Recovered(Box::pin(self.has_recovered(since_ns)).await)
                 }
                 Next::Begin(number, injection) => Input::Done(self.begin(number, &injection).await),
                 Next::End(number, injection) => {

@@ -1,6 +1,6 @@
 //! The clients: one task for each thread, which runs one operation at a time.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,13 +8,13 @@ use std::time::Duration;
 use ordalia_generator::{Op, Reply, Thread};
 use ordalia_history::OpError;
 use ordalia_node::{Body, NodeId};
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::blame::stopped::Stopped;
 use crate::network::Network;
-use crate::target::Client;
+use crate::target::{Client, ClientKind};
 use crate::world::World;
 
 /// An operation that is sent to a node.
@@ -24,101 +24,188 @@ pub(crate) struct Job {
     pub(crate) op: Op,
     pub(crate) request: Body,
     pub(crate) invoked_ns: u64,
+    /// How long the client waits for the reply.
+    pub(crate) timeout: Duration,
 }
 
-/// An operation with its reply.
+/// What a thread is asked to do.
 #[derive(Debug)]
-pub(crate) struct Done {
-    pub(crate) thread: Thread,
-    pub(crate) job: Job,
-    pub(crate) reply: Reply,
+enum Task {
+    /// Start its client program for this node.
+    Start(NodeId),
+    Call(Box<Job>),
+}
+
+/// A task that a thread has completed.
+#[derive(Debug)]
+pub(crate) enum Done {
+    /// Its client program for a node runs.
+    Started(Thread),
+    /// An operation has its reply.
+    Called(Thread, Box<Job>, Reply),
 }
 
 /// All client tasks. Dropping it ends them.
 pub(crate) struct Clients {
-    jobs: Vec<mpsc::Sender<Job>>,
+    tasks: Vec<mpsc::Sender<Task>>,
     done: mpsc::UnboundedReceiver<Done>,
-    _tasks: JoinSet<()>,
+    /// The clients whose programs are not known to run.
+    unstarted: BTreeSet<(Thread, NodeId)>,
+    /// The nodes whose clients are programs.
+    with_programs: BTreeSet<NodeId>,
+    /// Becomes true when the load ends.
+    is_hurried: watch::Sender<bool>,
+    _threads: JoinSet<()>,
 }
 
 impl Clients {
-    /// Starts one task for each thread.
+    /// Starts one task for each thread. `timeout` is that of a client that is not patient.
     pub(crate) fn start(world: &World<'_>, threads: usize, timeout: Duration) -> Self {
         let (report, done) = mpsc::unbounded_channel();
-        let mut tasks = JoinSet::new();
-        let mut jobs = Vec::with_capacity(threads);
+        let is_hurried = watch::Sender::new(false);
+        let mut with_programs = BTreeSet::from_iter(world.for_clients.iter().copied());
+        with_programs
+            .retain(|node| matches!(world.target.inspector().client_kind(*node), ClientKind::Program { .. }));
+
+        let mut join_set = JoinSet::new();
+        let mut tasks = Vec::with_capacity(threads);
+        let mut unstarted = BTreeSet::new();
         for thread in 0..threads {
             let (sender, receiver) = mpsc::channel(1);
             let connect = |(node, address): (&NodeId, &SocketAddr)| {
                 (*node, world.target.client(*node, *address, &format!("c{thread}")))
             };
-            let clients = world.addresses.iter().map(connect).collect();
-            let network = Arc::clone(&world.network);
-            let stopped = world.stopped.clone();
-            tasks.spawn(serve(thread, clients, receiver, report.clone(), network, stopped, timeout));
-            jobs.push(sender);
+            let worker = Worker {
+                thread,
+                clients: world.addresses.iter().map(connect).collect(),
+                network: Arc::clone(&world.network),
+                stopped: world.stopped.clone(),
+                timeout,
+                is_hurried: is_hurried.subscribe(),
+            };
+            join_set.spawn(worker.serve(receiver, report.clone()));
+            tasks.push(sender);
+            unstarted.extend(with_programs.iter().map(|node| (thread, *node)));
         }
-        Self { jobs, done, _tasks: tasks }
+        Self { tasks, done, unstarted, with_programs, is_hurried, _threads: join_set }
+    }
+
+    /// Starts the client program of an idle thread for a node, unless there is none to start. If this returns true,
+    /// [`Done::Started`] follows.
+    pub(crate) fn start_program(&mut self, thread: Thread, node: NodeId) -> bool {
+        let is_needed = self.unstarted.remove(&(thread, node));
+        if is_needed {
+            self.assign(thread, Task::Start(node));
+        }
+        is_needed
+    }
+
+    /// Notes that a request has got no reply. A client program is ended then, so that its late answer does no harm.
+    pub(crate) fn note_lost(&mut self, thread: Thread, node: NodeId) {
+        if self.with_programs.contains(&node) {
+            self.unstarted.insert((thread, node));
+        }
     }
 
     /// Gives a job to a thread, which must be idle.
     pub(crate) fn send(&self, thread: Thread, job: Job) {
-        // The channel of an idle thread is empty, and its task runs as long as `self` exists.
-        let _ = self.jobs[thread].try_send(job);
+        self.assign(thread, Task::Call(Box::new(job)));
     }
 
-    /// Waits for the next completed operation.
+    fn assign(&self, thread: Thread, task: Task) {
+        // The channel of an idle thread is empty, and its task runs as long as `self` exists.
+        let _ = self.tasks[thread].try_send(task);
+    }
+
+    /// From now on, patient clients wait no longer than the others.
+    pub(crate) fn hurry(&self) {
+        self.is_hurried.send_replace(true);
+    }
+
+    /// Waits for the next completed task.
     pub(crate) async fn done(&mut self) -> Option<Done> {
         self.done.recv().await
     }
 
-    /// A completed operation, if there is one already.
+    /// A completed task, if there is one already.
     pub(crate) fn done_now(&mut self) -> Option<Done> {
         self.done.try_recv().ok()
     }
 }
 
-/// Runs the jobs of one client thread.
-async fn serve(
+/// One client thread, with a client for each node.
+struct Worker {
     thread: Thread,
-    mut clients: BTreeMap<NodeId, Box<dyn Client>>,
-    mut jobs: mpsc::Receiver<Job>,
-    report: mpsc::UnboundedSender<Done>,
+    clients: BTreeMap<NodeId, Box<dyn Client>>,
     network: Arc<dyn Network>,
     stopped: Stopped,
+    /// The timeout of a client that is not patient.
     timeout: Duration,
-) {
-    while let Some(mut job) = jobs.recv().await {
-        let Some(client) = clients.get_mut(&job.node) else { return };
+    is_hurried: watch::Receiver<bool>,
+}
+
+impl Worker {
+    async fn serve(mut self, mut tasks: mpsc::Receiver<Task>, report: mpsc::UnboundedSender<Done>) {
+        while let Some(task) = tasks.recv().await {
+            let done = match task {
+                Task::Start(node) => {
+                    let Some(client) = self.clients.get_mut(&node) else { return };
+                    client.start().await;
+                    Done::Started(self.thread)
+                }
+                Task::Call(mut job) => {
+                    let Some(reply) = self.call_until_hurried(&mut job).await else { return };
+                    Done::Called(self.thread, job, reply)
+                }
+            };
+            if report.send(done).is_err() {
+                return;
+            }
+        }
+    }
+
+    /// Runs a job. The load waits for its open operations, so a patient one is given up soon after the time limit.
+    async fn call_until_hurried(&mut self, job: &mut Job) -> Option<Reply> {
+        if job.timeout <= self.timeout {
+            return self.call(job).await;
+        }
+        let mut is_hurried = self.is_hurried.clone();
+        let grace = self.timeout;
+        let give_up = async move {
+            // Without a sender, the test is over too.
+            let _ = is_hurried.wait_for(|is_hurried| *is_hurried).await;
+            sleep(grace).await;
+        };
+        tokio::select! {
+            reply = self.call(job) => reply,
+            () = give_up => Some(Reply::Lost(OpError::with_text("timeout", "no reply until the end of the load"))),
+        }
+    }
+
+    /// Sends the request of a job, and waits for its reply. After a redirect, the job gets the node that has answered.
+    async fn call(&mut self, job: &mut Job) -> Option<Reply> {
+        let client = self.clients.get_mut(&job.node)?;
         let sent = Instant::now();
 
         // A cut between the client and the node can drop the request, or later the reply. The client cannot tell which, and
         // waits for its whole timeout in both cases.
-        let reply = if network.client_drops(job.node) {
-            None
-        } else {
-            Some(client.call(&job.request, timeout).await)
-        };
-        let reply = match reply {
-            Some(reply) if !network.client_drops(job.node) => reply,
-            _ => {
-                sleep_until(sent + timeout).await;
-                Reply::Lost(OpError::with_text("timeout", "the client is cut off"))
-            }
+        let mut reply = None;
+        if !self.network.client_drops(job.node) {
+            reply = Some(client.call(&job.request, job.timeout).await);
+        }
+        let Some(reply) = reply.filter(|_| !self.network.client_drops(job.node)) else {
+            sleep_until(sent + job.timeout).await;
+            return Some(Reply::Lost(OpError::with_text("timeout", "the client is cut off")));
         };
 
         if reply.is_answered() {
             // A redirect is an answer of the first node too.
-            let redirected_to = client.redirected_to();
-            stopped.note_answer(job.node, &job.request, sent.into_std());
-            if let Some(node) = redirected_to {
-                stopped.note_answer(node, &job.request, sent.into_std());
+            self.stopped.note_answer(job.node, &job.request, sent.into_std());
+            if let Some(node) = client.redirected_to() {
+                self.stopped.note_answer(node, &job.request, sent.into_std());
                 job.node = node;
             }
         }
-
-        if report.send(Done { thread, job, reply }).is_err() {
-            return;
-        }
+        Some(reply)
     }
 }

@@ -2,14 +2,18 @@
 
 pub(crate) mod clients;
 pub(crate) mod counts;
+pub(crate) mod preload;
+pub(crate) mod service;
 
 use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::io;
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ordalia_generator::{Interpreter, Invocation, Op, Poll, Routing, Thread, Workload};
-use ordalia_history::{Event, EventType};
+use ordalia_generator::{Interpreter, Invocation, Op, Poll, Reply, Routing, Thread, Workload};
+use ordalia_history::{Event, EventType, only_reads};
 use ordalia_node::NodeId;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
@@ -18,6 +22,7 @@ use crate::blame::audit::Audit;
 use crate::blame::timeouts::Timeouts;
 use crate::load::clients::{Clients, Done, Job};
 use crate::load::counts::Counts;
+use crate::load::service::{Fate, Service};
 use crate::world::World;
 use crate::world::monitor::SharedView;
 use crate::{Recorder, lock};
@@ -29,11 +34,19 @@ pub(crate) struct Load<'a> {
     pub(crate) workload: &'a dyn Workload,
     pub(crate) recorder: &'a Arc<Recorder>,
     pub(crate) counts: &'a RefCell<Counts>,
+    pub(crate) service: &'a RefCell<Service>,
     pub(crate) interpreter: Interpreter<'a>,
     pub(crate) clients: Clients,
     pub(crate) routing: Routing,
     pub(crate) audit: Audit<'a>,
     pub(crate) timeouts: Timeouts,
+    /// How long a client waits for a reply.
+    pub(crate) timeout: Duration,
+    /// The threads that wait longer, with their timeout. A node that has been cut off answers them when the cut ends, and that
+    /// is when many systems acknowledge what they should not. `None` after the load.
+    pub(crate) patient: Option<(Range<Thread>, Duration)>,
+    /// The operations that wait until the client program of their thread has started, each with its node.
+    pub(crate) waiting: BTreeMap<Thread, (Invocation, NodeId)>,
     /// Operations invoked so far, without the aimed reads.
     pub(crate) invoked: u64,
     /// The aimed reads so far.
@@ -61,6 +74,8 @@ impl Load<'_> {
             if ending || Instant::now() >= end {
                 ending = true;
                 self.interpreter.finish();
+                self.patient = None;
+                self.clients.hurry();
             }
             let Next::Wait { until } = self.invoke_all()? else { return Ok(()) };
 
@@ -93,44 +108,72 @@ impl Load<'_> {
         }
     }
 
-    /// Records an invocation, and hands its request to the client of its thread.
+    /// Chooses the node of an operation, and sends the operation as soon as its client can take it.
     fn invoke(&mut self, invocation: Invocation) -> io::Result<()> {
-        let Invocation { thread, process, op, event, node } = invocation;
-
+        let thread = invocation.thread;
         // An aimed read comes with its node. For any other operation, the routing chooses the node.
-        let node = match node {
+        let node = match invocation.node {
             Some(node) => {
                 self.aimed += 1;
                 node
             }
             None => {
                 self.invoked += 1;
-                self.routing.node_for(thread, self.recorder.now_ns(), self.workload.keeps_node(&op))
+                self.routing.node_for(
+                    thread,
+                    self.recorder.now_ns(),
+                    self.workload.keeps_node(&invocation.op),
+                )
             }
         };
 
+        // The start of a client program is not the system's time, so the operation begins after it.
+        if self.clients.start_program(thread, node) {
+            self.waiting.insert(thread, (invocation, node));
+            return Ok(());
+        }
+        self.send(invocation, node)
+    }
+
+    /// Records an invocation, and hands its request to the client of its thread.
+    fn send(&mut self, invocation: Invocation, node: NodeId) -> io::Result<()> {
+        let Invocation { thread, process, op, event, .. } = invocation;
         // The invocation is recorded before the request is sent, so the operation cannot take effect before its recorded start.
         let invoked_ns = self.recorder.record(Event { node: Some(node.to_string().into()), ..event })?;
+        self.service.borrow_mut().note(node, invoked_ns, Fate::Unanswered);
         if let Some(aim) = self.interpreter.aimed_reads() {
             aim.note_request(thread, node);
         }
+        let timeout = match &self.patient {
+            Some((threads, timeout)) if threads.contains(&thread) => *timeout,
+            _ => self.timeout,
+        };
         let request = self.workload.request(&op, process);
-        self.clients.send(thread, Job { node, op, request, invoked_ns });
+        self.clients.send(thread, Job { node, op, request, invoked_ns, timeout });
         Ok(())
     }
 
     /// Records a completed operation, and all others that have completed by now.
     fn complete_all(&mut self, mut done: Option<Done>) -> io::Result<()> {
         while let Some(ended) = done {
-            self.complete(ended)?;
+            match ended {
+                Done::Called(thread, job, reply) => self.complete(thread, &job, reply)?,
+                Done::Started(thread) => {
+                    if let Some((invocation, node)) = self.waiting.remove(&thread) {
+                        self.send(invocation, node)?;
+                    }
+                }
+            }
             done = self.clients.done_now();
         }
         Ok(())
     }
 
     /// Turns a reply into a completion, counts it, and records it in the history.
-    fn complete(&mut self, done: Done) -> io::Result<()> {
-        let Done { thread, job, reply } = done;
+    fn complete(&mut self, thread: Thread, job: &Job, reply: Reply) -> io::Result<()> {
+        if matches!(reply, Reply::Lost(_)) {
+            self.clients.note_lost(thread, job.node);
+        }
         let is_answered = reply.is_answered();
         let now = self.recorder.now_ns();
         if !is_answered {
@@ -139,9 +182,17 @@ impl Load<'_> {
 
         let mut completion = self.workload.complete(&job.op, &job.request, reply);
         let latency_ns = now.saturating_sub(job.invoked_ns);
-        self.audit.inspect(&job, &mut completion, now);
-        self.timeouts.note(self.world, &job, is_answered, latency_ns);
+        self.audit.inspect(job, &mut completion, now);
+        self.timeouts.note(self.world, job, is_answered, latency_ns);
         self.counts.borrow_mut().count(completion.kind, latency_ns);
+        let fate = match is_answered {
+            true if completion.kind == EventType::Ok && !only_reads(job.op.f, &job.op.value) => {
+                Fate::Acknowledged
+            }
+            true => Fate::Answered,
+            false => Fate::Unanswered,
+        };
+        self.service.borrow_mut().note(job.node, job.invoked_ns, fate);
         if completion.kind == EventType::Ok {
             self.note_acknowledged(thread, &job.op);
         }

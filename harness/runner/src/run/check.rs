@@ -1,6 +1,7 @@
 //! Checks that a target can run a test with the given settings, before anything is started.
 
 use ordalia_nemesis::{FaultKind, TimedFault};
+use ordalia_node::NodeInfo;
 use ordalia_store::plan::{Concurrency, unknown};
 
 use crate::target::{Target, TargetInfo};
@@ -24,6 +25,12 @@ pub fn check_test(target: &dyn Target, settings: &TestSettings) -> Result<(), Ru
     }
 
     let info = target.info();
+    let stores_values = ["write", "read"].iter().all(|request| NodeInfo::includes(&info.supports, request));
+    if settings.plan.preload.is_some_and(|preload| preload.0 > 0) && !stores_values {
+        let why =
+            format!("--preload needs write and read requests, which {} does not support", info.settings.name);
+        return Err(RunError::Settings(why));
+    }
     for fault in &settings.schedule.faults {
         check_fault(&info, fault, settings.plan.direct).map_err(RunError::Settings)?;
     }
@@ -58,15 +65,15 @@ fn check_sizes(settings: &TestSettings) -> Result<(), String> {
 
 /// Checks that a fault can be injected, and that its triggers can be observed.
 fn check_fault(target: &TargetInfo, fault: &TimedFault, is_direct: bool) -> Result<(), String> {
-    let id = fault.id;
+    let name = fault.name();
     let kind = fault.fault.kind();
     if !target.faults.contains(&kind) {
-        return Err(format!("fault {id} is a {kind} fault, which {} does not support", target.settings.name));
+        return Err(format!("{name} is a {kind} fault, which {} does not support", target.settings.name));
     }
 
     let triggers = target.triggers();
     let mut observable: Vec<&str> = triggers.iter().map(|trigger| trigger.name.as_str()).collect();
-    observable.push(TimedFault::NEW_LEADER);
+    observable.extend([TimedFault::NEW_LEADER, TimedFault::SERVED]);
     if let Some(trigger) = fault.triggers().find(|name| !observable.contains(name)) {
         let is_declared = target.fault_model.triggers.iter().any(|declared| declared.name == trigger);
         let why = if is_declared || TimedFault::SIMULATED_TRIGGERS.contains(&trigger) {
@@ -74,11 +81,11 @@ fn check_fault(target: &TargetInfo, fault: &TimedFault, is_direct: bool) -> Resu
         } else {
             unknown("trigger", trigger, observable)
         };
-        return Err(format!("fault {id} waits for {trigger}: {why}"));
+        return Err(format!("{name} waits for {trigger}: {why}"));
     }
 
     if is_direct && kind.is_of_links() {
-        return Err(format!("fault {id} is a {kind} fault, which needs proxies between the nodes"));
+        return Err(format!("{name} is a {kind} fault, which needs proxies between the nodes"));
     }
     Ok(())
 }

@@ -8,8 +8,9 @@ pub(crate) mod observer;
 pub(crate) mod settings;
 mod under_faults;
 
+use ordalia_store::plan::Preload;
 use std::cell::RefCell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -30,6 +31,7 @@ use crate::blame::stalls::StallMeter;
 use crate::blame::timeouts::Timeouts;
 use crate::load::Load;
 use crate::load::clients::Clients;
+use crate::load::preload::preload;
 use crate::recording::journal::Journal;
 use crate::recording::logs::compact_logs;
 use crate::run::engine::ProcessEngine;
@@ -43,6 +45,9 @@ use crate::{LiveCheck, Recorder, RunError, TestSettings};
 
 /// How long nodes may take to stop by themselves.
 const STOP_GRACE: Duration = Duration::from_secs(2);
+
+/// The shortest timeout of a write of the preload, whose values are larger than those of the load.
+const PRELOAD_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The inputs of one test, and its record as it grows.
 struct Test<'a> {
@@ -166,11 +171,15 @@ impl Test<'_> {
     ) -> Result<(), RunError> {
         // Start the cluster. If its nodes never answer, that is a result of the test and not an error.
         crate::faults::prepare(world, &self.settings.schedule).await?;
+        let begun = std::time::Instant::now();
         match world.start().await {
             Err(RunError::Unresponsive(logs)) => return self.end_without_load(logs),
             started => started?,
         }
+        self.info.start_ms = Some(ordalia_store::plan::span::in_ms(begun.elapsed()));
         crate::faults::check_cluster(world, &self.settings.schedule).await?;
+        self.preload(world).await?;
+        let clients = self.start_clients(world).await;
         self.fit_schedule(world).await?;
 
         // Begin the history. Its start on the monotonic clock is saved, to put the events of the nodes on the same time axis.
@@ -183,7 +192,7 @@ impl Test<'_> {
         self.start_live_check(&path)?;
 
         // An error of the phases is returned only at the end, so that the nodes are still stopped and the record is completed.
-        let outcome = self.run_phases(world, &recorder).await;
+        let outcome = self.run_phases(world, clients, &recorder).await;
         self.info.live_violation = self.live_check.take().and_then(|check| check.borrow().violation.clone());
         self.info.stalls = stalls.finish();
         self.info.survivors = world.stopped.survivors();
@@ -226,6 +235,35 @@ impl Test<'_> {
         self.info.assertions = assertions;
         self.info.findings.extend(violated);
         outcome
+    }
+
+    /// Writes the data that the plan asks for before the load.
+    async fn preload(&mut self, world: &World<'_>) -> Result<(), RunError> {
+        let plan = &self.settings.plan;
+        let Some(Preload(bytes @ 1..)) = plan.preload else { return Ok(()) };
+        self.observer.phase("loading data");
+        let timeout = plan.real_client_timeout().max(PRELOAD_TIMEOUT);
+        tokio::select! {
+            // The test goes on after a failure, because its load may show the cause. Its verdict cannot be valid.
+            loaded = preload(world, bytes, timeout, plan.liveness()) => self.info.preload_error = loaded.err(),
+            Ok(_) = self.interrupt.wait_for(|is_interrupted| *is_interrupted) => {}
+        }
+        world.check_target()
+    }
+
+    /// Starts the client threads, and for each the program with which it will send its first request.
+    async fn start_clients(&self, world: &World<'_>) -> Clients {
+        let threads = self.settings.threads();
+        let mut clients = Clients::start(world, threads, self.settings.plan.real_client_timeout());
+        let mut routing = Routing::new(world.for_clients.clone(), threads);
+        let mut starting = 0;
+        for thread in 0..threads {
+            starting += usize::from(clients.start_program(thread, routing.node(thread, 0)));
+        }
+        for _ in 0..starting {
+            clients.done().await;
+        }
+        clients
     }
 
     /// If the schedule assumes a leader, adapts it to the node that really leads.
@@ -277,8 +315,14 @@ impl Test<'_> {
     }
 
     /// Runs the load with faults, the heal, the final phase and the probe, while the nodes are monitored.
-    async fn run_phases(&mut self, world: &World<'_>, recorder: &Arc<Recorder>) -> Result<(), RunError> {
+    async fn run_phases(
+        &mut self,
+        world: &World<'_>,
+        clients: Clients,
+        recorder: &Arc<Recorder>,
+    ) -> Result<(), RunError> {
         let counts = RefCell::default();
+        let service = RefCell::default();
         let view = SharedView::default();
         let threads = self.settings.threads();
         let timeout = self.settings.plan.real_client_timeout();
@@ -289,7 +333,16 @@ impl Test<'_> {
             recorder,
             counts: &counts,
             interpreter: Interpreter::new(threads),
-            clients: Clients::start(world, threads, timeout),
+            service: &service,
+            clients,
+            timeout,
+            // Threads take turns with the nodes, so the last third has a thread for each node.
+            patient: self
+                .settings
+                .plan
+                .patient_timeout
+                .map(|patience| (threads - threads / 3..threads, patience)),
+            waiting: BTreeMap::new(),
             routing: Routing::new(world.for_clients.clone(), threads),
             audit: Audit::new(world),
             timeouts: Timeouts::new(timeout),
@@ -305,7 +358,7 @@ impl Test<'_> {
         let workload = self.workload;
         let schedule = self.schedule.clone();
         let groups = self.target.layout().groups(schedule.nodes);
-        let election_timeout = world.info.fault_model.election_timeout;
+        let election_timeout = self.settings.plan.election_timeout(world.info.fault_model.election_timeout);
         let mut engine = ProcessEngine::new(self, load);
         let phases = Box::pin(Driver::new(&mut engine, workload, &schedule, groups, election_timeout).run());
 

@@ -36,6 +36,8 @@ impl Test<'_> {
     ) -> Result<ControlFlow<()>, RunError> {
         let recorder = Arc::clone(load.recorder);
         let counts = load.counts;
+        // Without a load there is no write to wait for.
+        let service = Some(load.service).filter(|_| !self.settings.workload().is_idle());
         let plan = &self.settings.plan;
         let history = self.directory.history().path().to_owned();
         let faults = self.directory.faults().path().to_owned();
@@ -46,7 +48,7 @@ impl Test<'_> {
         let (end_load, mut load_ended) = watch::channel(false);
         // The time at which an order has ended the load, if one has.
         let ended_ms = Cell::new(None);
-        let driver = Driver::new(world, &journal, &self.schedule, recorder.start());
+        let driver = Driver::new(world, &journal, &self.schedule, recorder.start(), service);
         self.observer.schedule(&self.schedule);
 
         // The load runs until its time limit or a violation. Either way, the faults end with it.
@@ -60,7 +62,18 @@ impl Test<'_> {
             outcome.map_err(recording(&history))
         };
 
-        let faulting = async { driver.run(stop_faults.subscribe()).await.map_err(recording(&faults)) };
+        let faulting = async {
+            driver.run(stop_faults.subscribe()).await.map_err(recording(&faults))?;
+            // A script ends its load by itself, because the times of its steps are not known before.
+            if let Some(tail_ms) = self.schedule.tail_ms {
+                let mut stopped = stop_faults.subscribe();
+                let load_end = stopped.wait_for(|is_stopped| *is_stopped);
+                if tokio::time::timeout(Duration::from_millis(tail_ms), load_end).await.is_err() {
+                    end_load.send_replace(true);
+                }
+            }
+            Ok(())
+        };
 
         // In an interactive test, the user can add faults, send requests and end the load.
         let obeying = async {

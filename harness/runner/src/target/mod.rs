@@ -206,6 +206,12 @@ pub trait Client: Send {
     /// Sends a request and waits for its reply.
     fn call<'a>(&'a mut self, request: &'a Body, timeout: Duration) -> Async<'a, Reply>;
 
+    /// Starts the program of a client that has one, unless it is running. So its start is not part of the next operation. If it
+    /// fails, the next call says why.
+    fn start(&mut self) -> Async<'_, ()> {
+        Box::pin(async {})
+    }
+
     /// The node that gave the last reply, if the request was redirected to another one.
     fn redirected_to(&self) -> Option<NodeId> {
         None

@@ -15,6 +15,9 @@ pub trait System: Debug + Send + Sync {
     /// The system's usual settings: at least a workload and a number of nodes.
     fn defaults(&self) -> &TestPlan;
 
+    /// Whether the description names its workload. Otherwise that of the defaults is only one that fits.
+    fn names_workload(&self) -> bool;
+
     /// What is missing and how to install it; `None` if the system is installed.
     fn missing(&self) -> Option<String>;
 

@@ -83,6 +83,12 @@ async fn repair_refused(world: &World<'_>) -> Result<(), RunError> {
     Ok(())
 }
 
+/// True if all nodes are ready, agree on a leader, and pass their probes.
+pub(crate) async fn works(world: &World<'_>) -> bool {
+    let (problems, _) = problems(world).await;
+    problems.is_empty()
+}
+
 /// Why the cluster has not recovered yet, and the nodes that are not ready.
 async fn problems(world: &World<'_>) -> (Vec<String>, Vec<NodeId>) {
     let mut problems = Vec::new();

@@ -8,6 +8,7 @@ pub(crate) mod holds;
 pub(crate) mod live;
 pub(crate) mod monitor;
 pub(crate) mod reports;
+mod start_limit;
 mod states;
 pub(crate) mod wires;
 
@@ -258,13 +259,14 @@ impl<'t> World<'t> {
 
     /// Waits until the probes of the whole cluster pass. If they are answered and never pass, the description is wrong.
     async fn wait_healthy(&self, begun: Instant) -> Result<(), RunError> {
+        let mut limit = start_limit::StartLimit::new(begun);
         while let Err(why) = self.health().await {
             for node in &self.nodes {
                 if let Some(exit) = self.placement.try_exit(*node) {
                     return Err(self.not_ready(*node, NotReady::Exited(exit)).await);
                 }
             }
-            if begun.elapsed() > self.info.timing.start {
+            if limit.reached(self).is_some() {
                 let why = format!("the cluster does not work, although there was no fault: {why}");
                 return Err(self.explain(RunError::Target(why)).await);
             }
@@ -337,8 +339,7 @@ impl<'t> World<'t> {
     /// Waits until the latest process of the node responds. Also returns if another fault has killed it again: then
     /// that fault restarts it.
     pub(crate) async fn wait_ready(&self, node: NodeId) -> Result<(), RunError> {
-        let begun = Instant::now();
-        let limit = self.info.timing.start;
+        let mut limit = start_limit::StartLimit::new(Instant::now());
         loop {
             self.check_target()?;
             let Err(last_seen) = self.is_ready(node).await else {
@@ -351,11 +352,12 @@ impl<'t> World<'t> {
             match self.placement.try_exit(node) {
                 Some(exit) if exit.asked => return Ok(()),
                 Some(exit) => return Err(self.not_ready(node, NotReady::Exited(exit)).await),
-                None if begun.elapsed() > limit => {
-                    return Err(self.not_ready(node, NotReady::TimedOut { limit, last_seen }).await);
-                }
-                None => sleep(POLL_INTERVAL).await,
+                None => {}
             }
+            if let Some(limit) = limit.reached(self) {
+                return Err(self.not_ready(node, NotReady::TimedOut { limit, last_seen }).await);
+            }
+            sleep(POLL_INTERVAL).await;
         }
     }
 

@@ -1,0 +1,104 @@
+//! Whether the cluster serves its clients, for the faults that wait for that.
+
+use std::collections::BTreeMap;
+
+use ordalia_node::NodeId;
+
+/// So many requests in a row must be answered. With fewer, a node would seem to serve while only some of its keys have a leader.
+const STREAK: usize = 20;
+/// The number of requests that are remembered for each node.
+const REMEMBERED: usize = 10 * STREAK;
+
+/// What has become of a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Fate {
+    /// The request is open, or has got no answer.
+    Unanswered,
+    Answered,
+    /// The request was not a read, and has succeeded.
+    Acknowledged,
+}
+
+/// The latest requests of the clients. Times are those of invocations, in nanoseconds since the start of the load.
+#[derive(Debug, Default)]
+pub(crate) struct Service {
+    requests: BTreeMap<NodeId, BTreeMap<u64, Fate>>,
+    last_write_ns: Option<u64>,
+}
+
+impl Service {
+    /// Notes a request when it is sent, and again when it has ended.
+    pub(crate) fn note(&mut self, node: NodeId, invoked_ns: u64, fate: Fate) {
+        let requests = self.requests.entry(node).or_default();
+        requests.insert(invoked_ns, fate);
+        if requests.len() > REMEMBERED {
+            requests.pop_first();
+        }
+        if fate == Fate::Acknowledged {
+            self.last_write_ns = self.last_write_ns.max(Some(invoked_ns));
+        }
+    }
+
+    /// True if a write that was invoked from this time on is acknowledged.
+    pub(crate) fn has_write_since(&self, since_ns: u64) -> bool {
+        self.last_write_ns >= Some(since_ns)
+    }
+
+    /// A node that has answered many requests in a row from this time on, with a write among them. `affected` do not count.
+    pub(crate) fn serving_node(&self, since_ns: u64, affected: &[NodeId]) -> Option<NodeId> {
+        for (node, requests) in self.requests.iter().filter(|(node, _)| !affected.contains(node)) {
+            let mut streak = 0;
+            let mut has_write = false;
+            for (_, fate) in requests.range(since_ns..) {
+                if *fate == Fate::Unanswered {
+                    streak = 0;
+                    has_write = false;
+                    continue;
+                }
+                streak += 1;
+                has_write |= *fate == Fate::Acknowledged;
+                if streak >= STREAK && has_write {
+                    return Some(*node);
+                }
+            }
+        }
+        None
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A service whose first node has had 100 requests, at the times 0 to 99.
+    fn service(fate_at: impl Fn(u64) -> Fate) -> Service {
+        let mut service = Service::default();
+        for time in 0..100 {
+            service.note(NodeId::new(1), time, fate_at(time));
+        }
+        service
+    }
+
+    #[test]
+    fn a_node_serves_only_after_enough_answers_since_the_fault() {
+        let service = service(|_| Fate::Acknowledged);
+        assert_eq!(service.serving_node(80, &[]), Some(NodeId::new(1)));
+        assert_eq!(service.serving_node(81, &[]), None);
+    }
+
+    #[test]
+    fn a_node_that_fails_some_requests_does_not_serve() {
+        let service = service(|time| if time % 10 == 0 { Fate::Unanswered } else { Fate::Acknowledged });
+        assert_eq!(service.serving_node(0, &[]), None);
+    }
+
+    #[test]
+    fn a_node_that_answers_only_reads_does_not_serve() {
+        assert_eq!(service(|_| Fate::Answered).serving_node(0, &[]), None);
+    }
+
+    #[test]
+    fn a_node_that_is_cut_off_does_not_count() {
+        assert_eq!(service(|_| Fate::Acknowledged).serving_node(0, &[NodeId::new(1)]), None);
+    }
+}
