@@ -9,6 +9,7 @@
 //! | enough operations of each kind succeeded, and reads saw writes | unknown | `evidence/stats.rs` |
 //! | that holds for most keys, for each shape of request, and late in the run | unknown | `evidence/` |
 //! | the faults took effect | unknown | `run/faults.rs` |
+//! | they had acknowledged writes at stake, and a failover that was due has happened | unknown | `run/stakes/` |
 //! | the run came to its end, and no node ended by itself | unknown or invalid | `run/completion.rs` |
 //! | the system came back, and each node serves each kind of operation | invalid | `run/liveness.rs`, `run/probe.rs` |
 //! | the answers were well formed, and no assertion of a client failed | invalid | `run/answers.rs`, `run/clients.rs` |
@@ -27,5 +28,5 @@ mod run;
 pub use evidence::{Stats, WriteCounts, judge_opaque_keys, require_observation};
 pub use run::{
     ASSERTIONS, CLIENTS, EXCEPTIONS, JUDGEMENTS, LEFT_OUT, LIVENESS, NEVER_FIRED, NOT_COMPARED,
-    REQUIRED_AVAILABILITY, Recorded, SPARED, STATUS, judge, judge_directory, judge_faults,
+    REQUIRED_AVAILABILITY, Recorded, SPARED, STATUS, Stakes, judge, judge_directory, judge_faults,
 };

@@ -21,6 +21,7 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Con
     verdict(loaded, explanation.as_ref(), &mut lines);
     let unresponsive = loaded.info.iter().map(|info| &info.unresponsive).filter(|logs| !logs.is_empty());
     lines.extend(unresponsive.map(|logs| ordalia_store::record::NodeLog::describe_all(logs)));
+    lines.extend(loaded.verdict.as_ref().map(tested).unwrap_or_default());
     lines.extend(isolation(loaded));
     lines.extend(loaded.info.as_ref().and_then(groups));
     // What a workload measures says more than its operations, of which it may have only a few.
@@ -94,6 +95,21 @@ fn verdict(loaded: &Loaded, explanation: Option<&Explanation<'_>>, lines: &mut V
             lines.push(format!("    … and {} more of this kind in the report", reasons.len() - shown));
         }
     }
+}
+
+/// What the run has tested, and what it has not.
+fn tested(verdict: &TestVerdict) -> Vec<String> {
+    let Some(stakes) = ordalia_judge::Stakes::from_verdict(verdict) else { return Vec::new() };
+    let mut lines = Vec::new();
+    for phrase in stakes.tested() {
+        let head = if lines.is_empty() { "tested" } else { "" };
+        lines.push(format!("{head:12}{}", one_line(&phrase)));
+    }
+    // After a violation, what else could have been tried matters little.
+    if verdict.valid != ordalia_history::verdict::Verdict::Invalid && !stakes.not_tested.is_empty() {
+        lines.push(format!("not tested  {}", one_line(&stakes.not_tested.join("; "))));
+    }
+    lines
 }
 
 /// The nodes of each group, if there are several groups: `groups      app: n3 n4; db: n1; cache: n2`.

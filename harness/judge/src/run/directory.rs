@@ -52,13 +52,19 @@ pub fn judge_directory(
         evidence.extend(files);
     }
     // A run whose nodes never came up has no samples.
-    if !info.reported.is_empty() && directory.status().exists() {
-        let mut judge = StatusJudge::new(&info, history.faults());
-        each_json_line(&directory.status(), "the status of a node", |sample| judge.add(sample))?;
-        judgements.insert(STATUS.to_owned(), judge.finish().with_property(STATUS));
+    let mut changes = super::stakes::LeaderChanges::new(&info);
+    if directory.status().exists() {
+        let mut judge = (!info.reported.is_empty()).then(|| StatusJudge::new(&info, history.faults()));
+        each_json_line(&directory.status(), "the status of a node", |sample| {
+            changes.add(&sample);
+            if let Some(judge) = &mut judge {
+                judge.add(sample);
+            }
+        })?;
+        judgements.extend(judge.map(|judge| (STATUS.to_owned(), judge.finish().with_property(STATUS))));
     }
 
-    let verdict = conclude(&run, history.in_memory(), checkers, judgements);
+    let verdict = conclude(&run, history.in_memory(), Some(&changes.times_ns), checkers, judgements);
     history.confirm_passes()?;
     write_evidence(directory, evidence)?;
     write_json(&directory.verdict(), &verdict)?;

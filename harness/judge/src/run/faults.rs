@@ -179,7 +179,7 @@ fn name_missed<'a>(
             None if own_records.is_empty() => ": the load ended before it could begin".to_owned(),
             None => format!("; missing: {}", fault.fault.kind().evidence()),
         };
-        let reason = format!("fault {} ({}) had no effect{why}", fault.id, fault.label(None));
+        let reason = format!("{} ({}) had no effect{why}", fault.name(), fault.label(None));
         judgement.unknown("no-effect", reason);
     }
     match missed.count() {

@@ -18,6 +18,7 @@ mod names;
 mod online;
 mod probe;
 mod recorded;
+mod stakes;
 mod status;
 
 use std::cell::LazyCell;
@@ -33,6 +34,7 @@ use ordalia_history::verdict::{Budget, Checker, History, Judgement, Measured, Me
 use ordalia_node::Assertions;
 pub use recorded::Recorded;
 use recorded::Replayed;
+pub use stakes::Stakes;
 pub use status::{LEFT_OUT, NOT_COMPARED};
 
 use ordalia_store::record::RunInfo;
@@ -45,13 +47,15 @@ pub fn judge(run: &Recorded<'_>, checkers: &[Box<dyn Checker>], budget: &Budget)
         judgements.insert(checker.name().to_owned(), checker.check(history, budget));
     }
     let run = Replayed { info, schedule, faults, history, is_torn };
-    conclude(&run, Some(history), checkers, judgements)
+    conclude(&run, Some(history), None, checkers, judgements)
 }
 
 /// Combines the judgements of the checkers with those of the run itself. `loaded_history` is the history, if it is in memory.
+/// `leader_changes_ns` are known only for a stored run. A sweep does not pay for the account of what each of its runs has tested.
 fn conclude(
     run: &Replayed<'_>,
     loaded_history: Option<&History>,
+    leader_changes_ns: Option<&[u64]>,
     checkers: &[Box<dyn Checker>],
     judgements: BTreeMap<String, Judgement>,
 ) -> TestVerdict {
@@ -82,7 +86,11 @@ fn conclude(
 
     // Judge the run itself: whether its faults took effect, it came to its end, and the cluster recovered.
     let mut faults = judge_faults(run.info, run.schedule, run.faults);
+    stakes::judge_steps(run, &mut faults);
     judge_traffic(run, &verdict, &mut faults);
+    if let Some(changes_ns) = leader_changes_ns {
+        stakes::judge(run, changes_ns, &mut faults);
+    }
     verdict.add("faults", faults);
     verdict.add("run", completion::judge_run(run.info, run.is_torn));
     verdict.add(LIVENESS, liveness::judge_liveness(run.info, &final_phase, run.history));

@@ -67,6 +67,8 @@ pub(super) fn list(judgement: &Judgement) -> Markup {
     let details: Vec<(String, String)> = judgement
         .details
         .iter()
+        // What was tested is shown under the verdict.
+        .filter(|(name, _)| *name != ordalia_judge::Stakes::DETAIL)
         .filter_map(|(name, value)| Some((label(name), text(name, value)?)))
         .collect();
     html! {

@@ -42,6 +42,7 @@ pub(super) fn banner(loaded: &Loaded, finding: Option<crate::Story>) -> Markup {
                 (finding)
             } @else {
                 p.because { (first_reason(loaded)) }
+                (tested(loaded))
                 dl.metrics { (metrics(loaded)) }
             }
         }
@@ -53,6 +54,28 @@ pub(super) fn banner(loaded: &Loaded, finding: Option<crate::Story>) -> Markup {
                     @if let Some(why) = ended_early(loaded) { li { "The run ended early: " (why) } }
                     @for missing in &loaded.missing { li { (missing) } }
                 }
+            }
+        }
+    }
+}
+
+/// What the run has tested, beside what it has not.
+fn tested(loaded: &Loaded) -> Markup {
+    let Some(stakes) = loaded.verdict.as_ref().and_then(ordalia_judge::Stakes::from_verdict) else {
+        return html! {};
+    };
+    let phrases = stakes.tested();
+    html! {
+        div.tested {
+            div {
+                h3 { "Tested" }
+                ul {
+                    @for phrase in &phrases { li { (phrase) } }
+                    @if phrases.is_empty() { li { "the load alone, without any fault" } }
+                }
+            }
+            @if !stakes.not_tested.is_empty() {
+                div { h3 { "Not tested" } p { (stakes.not_tested.join("; ")) } }
             }
         }
     }
@@ -140,17 +163,26 @@ pub(super) fn section(loaded: &Loaded, shown: Option<&Explanation<'_>>) -> Marku
     html! {
         section #why {
             h2 { "Checkers" }
-            @if shown.is_some() { dl.metrics { (metrics(loaded)) } br; }
+            @if shown.is_some() { (tested(loaded)) dl.metrics { (metrics(loaded)) } br; }
             @match &loaded.verdict {
                 None => p.absent { "This run was not judged." },
                 Some(verdict) => {
-                    @for (name, judgement) in by_severity(verdict) {
-                        @if !held.contains(&name.as_str()) { (article(loaded, name, judgement, shown)) }
-                    }
-                    @if !held.is_empty() {
-                        article.judgement.valid {
-                            h3 { "invariants " (pill(Verdict::Valid)) }
-                            p.reason { (held.join(", ")) }
+                    @let (passed, others): (Vec<_>, Vec<_>) =
+                        by_severity(verdict).into_iter().partition(|(_, judgement)| judgement.valid == Verdict::Valid);
+                    @for (name, judgement) in others { (article(loaded, name, judgement, shown)) }
+                    // The cards of those that have passed say little at first sight, so they are folded away.
+                    @if !passed.is_empty() {
+                        details.passed {
+                            summary { "The numbers of the " (format::many(passed.len(), "checker")) " that passed" }
+                            @for (name, judgement) in passed {
+                                @if !held.contains(&name.as_str()) { (article(loaded, name, judgement, shown)) }
+                            }
+                            @if !held.is_empty() {
+                                article.judgement.valid {
+                                    h3 { "invariants " (pill(Verdict::Valid)) }
+                                    p.reason { (held.join(", ")) }
+                                }
+                            }
                         }
                     }
                 },

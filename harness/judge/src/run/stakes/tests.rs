@@ -1,0 +1,183 @@
+use std::time::Duration;
+
+use ordalia_history::verdict::Verdict;
+use ordalia_history::{Event, EventType, History, Process, Value};
+use ordalia_nemesis::{FaultRecord, Kill, PowerLoss, Roles, Schedule, Targets, Unsynced};
+use ordalia_node::Status;
+use ordalia_store::record::{HealInfo, Phase, StatusSample};
+
+use super::*;
+
+const SECOND_NS: u64 = 1_000_000_000;
+
+/// A complete run of 100 s on three nodes, with one fault.
+struct Run {
+    info: RunInfo,
+    schedule: Schedule,
+    writes_s: Vec<u64>,
+    changes_s: Vec<u64>,
+    heal_evidence: Value,
+}
+
+impl Run {
+    fn new(fault: TimedFault, writes_s: &[u64]) -> Self {
+        let load = Phase { name: "load".to_owned(), start_ns: 0, end_ns: 100 * SECOND_NS };
+        let heal = Some(HealInfo::default());
+        let info = RunInfo { nodes: 3, has_leader: true, phases: vec![load], heal, ..RunInfo::default() };
+        let schedule = Schedule::new(3, Some(1), vec![fault]);
+        Self {
+            info,
+            schedule,
+            writes_s: writes_s.to_vec(),
+            changes_s: Vec::new(),
+            heal_evidence: Value::Null,
+        }
+    }
+
+    fn judged(&self) -> (Judgement, Stakes) {
+        let timed = &self.schedule.faults[0];
+        let injection =
+            timed.fault.resolve(&Roles { leader: Some(NodeId::new(1)), trigger: None }, &NodeId::all(3));
+        let start = FaultRecord {
+            time: timed.at_ms * 1_000_000,
+            fault: 0,
+            kind: timed.fault.name().to_owned(),
+            phase: FaultPhase::Start,
+            label: timed.label(None),
+            effects: timed.fault.kind().effects().to_vec(),
+            resolved: serde_json::to_value(injection).unwrap(),
+            effective: Some(true),
+            evidence: Value::Null,
+            error: None,
+        };
+        let time = timed.end_ms() * 1_000_000;
+        let healed = FaultRecord {
+            time,
+            phase: FaultPhase::Healed,
+            evidence: self.heal_evidence.clone(),
+            ..start.clone()
+        };
+        let faults = [start, healed];
+
+        let mut events = Vec::from_iter(faults.iter().map(FaultRecord::event));
+        for second in &self.writes_s {
+            for (offset_ns, kind) in [(1, EventType::Invoke), (2, EventType::Ok)] {
+                events.push(Event::new(
+                    0,
+                    second * SECOND_NS + offset_ns,
+                    Process::Client(0),
+                    kind,
+                    "write".into(),
+                    1.into(),
+                ));
+            }
+        }
+        events.sort_by_key(|event| event.time);
+        for (index, event) in (0..).zip(&mut events) {
+            event.index = index;
+        }
+        let history = History::new(events).unwrap();
+
+        let run = Replayed {
+            info: &self.info,
+            schedule: &self.schedule,
+            faults: &faults,
+            history: &history,
+            is_torn: false,
+        };
+        let mut judgement = Judgement::new(Verdict::Valid);
+        judge(&run, &Vec::from_iter(self.changes_s.iter().map(|second| second * SECOND_NS)), &mut judgement);
+        judge_steps(&run, &mut judgement);
+        let stakes = Stakes::deserialize(&judgement.details[Stakes::DETAIL]).unwrap();
+        (judgement, stakes)
+    }
+}
+
+fn power_loss(at_s: u64) -> TimedFault {
+    let targets = Targets::Nodes(NodeId::all(3));
+    TimedFault::new(1_000 * at_s, 200, PowerLoss { targets, loses: Unsynced::Everything, directories: None })
+}
+
+/// A run whose leader is killed from 10 s to 40 s, in a system that fails over in 20 s.
+fn leader_kill(writes_s: &[u64]) -> Run {
+    let mut run =
+        Run::new(TimedFault::new(10_000, 30_000, Kill { targets: Targets::Role(Role::Leader) }), writes_s);
+    run.info.plan.failover_time = Some(Failover::After(Duration::from_secs(20)));
+    run
+}
+
+#[test]
+fn a_power_loss_before_the_first_write_is_unknown() {
+    let (judgement, _) = Run::new(power_loss(2), &[20, 21]).judged();
+    assert_eq!(
+        (judgement.valid, judgement.findings[0].kind.as_str()),
+        (Verdict::Unknown, "nothing-at-stake")
+    );
+}
+
+#[test]
+fn only_recent_writes_are_at_risk_at_a_power_loss() {
+    let (judgement, stakes) = Run::new(power_loss(50), &[1, 30, 49, 51]).judged();
+    assert_eq!((judgement.valid, stakes.writes_at_risk), (Verdict::Valid, vec![2]));
+}
+
+#[test]
+fn a_run_without_the_failover_that_was_due_is_unknown() {
+    let (judgement, stakes) = leader_kill(&[1, 50]).judged();
+    assert_eq!(judgement.findings[0].kind, "no-failover");
+    assert_eq!(stakes.not_tested[0], "a failover");
+}
+
+#[test]
+fn a_failover_counts_only_if_a_write_follows_it() {
+    for (writes_s, failovers) in [([1, 35], 1), ([1, 2], 0)] {
+        let run = Run { changes_s: vec![30], ..leader_kill(&writes_s) };
+        assert_eq!(run.judged().1.failovers, Some(failovers));
+    }
+}
+
+#[test]
+fn a_system_may_declare_that_it_has_no_failover() {
+    let mut run = leader_kill(&[1, 50]);
+    run.info.plan.failover_time = Some(Failover::Never);
+    assert_eq!(run.judged().0.valid, Verdict::Valid);
+}
+
+#[test]
+fn a_role_that_no_fault_has_hit_is_not_tested() {
+    let mut run = leader_kill(&[1, 50]);
+    run.info.groups = <[Group; 2]>::from(Group::split(3, ("store", 2), "cache")).to_vec();
+    let (_, stakes) = run.judged();
+    assert_eq!(
+        (&stakes.roles[..], &stakes.not_tested[0][..]),
+        (&["store".to_owned()][..], "the role cache alone")
+    );
+}
+
+#[test]
+fn a_step_that_waits_in_vain_is_named_with_its_line() {
+    let mut run = Run {
+        heal_evidence: serde_json::json!({ Until::FIRED: false }),
+        changes_s: vec![30],
+        ..leader_kill(&[1, 50])
+    };
+    run.schedule.faults[0].until = Some(Until::at(NodeId::new(2), "elected"));
+    run.schedule.faults[0].origin = Some("faults.toml:3".to_owned());
+    assert!(run.judged().0.findings[0].to_string().contains("faults.toml:3 waited for elected in vain"));
+}
+
+#[test]
+fn a_deposed_leader_that_still_claims_the_lead_is_no_second_failover() {
+    let info = RunInfo::default();
+    let mut changes = LeaderChanges::new(&info);
+    let roles = [(1, "leader"), (2, "follower"), (1, "leader"), (2, "leader"), (1, "leader"), (2, "leader")];
+    for (time, (node, role)) in (0..).zip(roles) {
+        changes.add(&StatusSample {
+            time,
+            node: NodeId::new(node),
+            status: Some(Status::new(role)),
+            pid: None,
+        });
+    }
+    assert_eq!(changes.times_ns, [3]);
+}
