@@ -109,5 +109,17 @@ fn print(catalog: &Catalog, shrunk: &Shrunk, original: &Path) -> Result<(), Fail
     }
     lines.push(format!("repeat      {}", command(&["run", "--repeat"], run)));
     lines.push(format!("report      {}\n", smallest.report().join("index.html").display()));
-    Ok(write!(stdout(), "{}", wrapped(&lines.join("\n")))?)
+    write!(stdout(), "{}", wrapped(&lines.join("\n")))?;
+    print_script(catalog, &smallest)
+}
+
+/// Writes the faults of a run to a script beside it, and prints that with the command of a regression test.
+fn print_script(catalog: &Catalog, run: &RunDirectory) -> Result<(), Failure> {
+    let Some((script, command)) = ordalia::script::store(catalog, run)? else { return Ok(()) };
+    let mut out = stdout();
+    writeln!(out, "regression  {command}\n")?;
+    for line in script.to_string().lines() {
+        writeln!(out, "{}", format!("    {line}").trim_end())?;
+    }
+    Ok(())
 }

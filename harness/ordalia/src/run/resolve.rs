@@ -1,5 +1,8 @@
 //! Looks up the names of a plan in the catalog. All commands check plans here.
 
+use crate::script::Script;
+use ordalia_nemesis::{CustomKind, Subject};
+use ordalia_node::Group;
 use std::io::ErrorKind;
 use std::path::Path;
 use std::sync::Arc;
@@ -45,7 +48,12 @@ pub(crate) fn resolve_simulated(
     check_bugs(&info, &plan.bugs)?;
     catalog.check_options(&info, &plan.options)?;
     let check_size = |nodes| target.check_size(nodes, &plan.options);
-    let resolved = settings(catalog, plan, &info, target.workload(), &check_size)?;
+    let cluster = |nodes: Option<u16>| {
+        let nodes = nodes.unwrap_or(target.nodes);
+        target.check_size(nodes, &plan.options)?;
+        Ok(((target.topology.groups)(nodes, &plan.options), Vec::new()))
+    };
+    let resolved = settings(catalog, plan, &info, target.workload(), &check_size, &cluster)?;
     check_own(&target, plan, resolved.nodes)?;
     Ok((target, resolved))
 }
@@ -63,7 +71,13 @@ pub(crate) fn resolve(catalog: &Catalog, plan: &TestPlan) -> Result<(Startable, 
     target.check(catalog, &plan.options, &plan.bugs)?;
     let check_size = |nodes| target.check_size(nodes, &plan.options);
     let completed = TestPlan { nodes: plan.nodes, ..target.with_defaults(plan.clone()) };
-    let resolved = settings(catalog, &completed, &target.info(), target.workload(), &check_size)?;
+    let cluster = |nodes: Option<u16>| {
+        let nodes = nodes.unwrap_or(target.nodes());
+        target.check_size(nodes, &plan.options)?;
+        let made = target.make(&completed)?;
+        Ok((made.layout().groups(nodes), made.info().support.custom))
+    };
+    let resolved = settings(catalog, &completed, &target.info(), target.workload(), &check_size, &cluster)?;
     match &target {
         Startable::Own(own) => check_own(own, plan, resolved.nodes)?,
         other if plan.byzantine_nodes.is_some() => {
@@ -77,6 +91,9 @@ pub(crate) fn resolve(catalog: &Catalog, plan: &TestPlan) -> Result<(Startable, 
     Ok((target, resolved))
 }
 
+/// Returns the groups and the custom faults of a cluster with this size, or with the default size of its target.
+type Cluster<'a> = &'a dyn Fn(Option<u16>) -> Result<(Vec<Group>, Vec<CustomKind>), Failure>;
+
 /// Checks the workload, the load, the schedule and the number of nodes, for a target of any kind.
 fn settings(
     catalog: &Catalog,
@@ -84,6 +101,7 @@ fn settings(
     info: &Declaration,
     default_workload: &str,
     check_size: &dyn Fn(u16) -> Result<(), Failure>,
+    cluster: Cluster<'_>,
 ) -> Result<Resolved, Failure> {
     let workload = catalog.find_workload(plan.workload.as_deref().unwrap_or(default_workload))?;
     if let Some(request) = unsupported(&workload.requires, &info.supports) {
@@ -97,7 +115,7 @@ fn settings(
     }
 
     // A recorded schedule gives the number of nodes, unless the plan has its own. Then the schedule must fit that number.
-    let schedule = plan.schedule.as_deref().map(read_schedule).transpose()?;
+    let schedule = plan.schedule.as_deref().map(|path| read_schedule(path, plan, cluster)).transpose()?;
     let nodes = plan.nodes.or(schedule.as_ref().map(|schedule| schedule.nodes));
     TestPlan { nodes, ..plan.clone() }.check().map_err(Failure::Usage)?;
     plan.load_shape().check().map_err(Failure::usage)?;
@@ -137,13 +155,27 @@ fn check_own(own: &TargetEntry, plan: &TestPlan, nodes: Option<u16>) -> Result<(
     Ok(())
 }
 
-/// Reads a recorded schedule. Invalid content is a usage error, whereas an I/O error is a failure of the harness.
-fn read_schedule(path: &Path) -> Result<Schedule, Failure> {
+/// Reads a recorded schedule or a script. Invalid content is a usage error, whereas an I/O error is a failure of the harness.
+fn read_schedule(path: &Path, plan: &TestPlan, cluster: Cluster<'_>) -> Result<Schedule, Failure> {
     let text = read_text(path).map_err(|error| {
         let cannot_read =
             matches!(&error, RecordError::Io { source, .. } if source.kind() != ErrorKind::InvalidData);
         if cannot_read { Failure::from(error) } else { Failure::wrong("schedule", error.to_string()) }
     })?;
-    let schedule = Schedule::from_json(&text, &path.display().to_string());
-    schedule.map_err(|error| Failure::wrong("schedule", error.to_string()))
+    let name = path.display().to_string();
+    if !Script::is_script(path) {
+        return Schedule::from_json(&text, &name)
+            .map_err(|error| Failure::wrong("schedule", error.to_string()));
+    }
+
+    let script = Script::parse(&text, &name).map_err(|why| Failure::wrong("schedule", why))?;
+    let (groups, custom) = cluster(plan.nodes.or(script.nodes))?;
+    let subject = Subject { groups, ..Subject::new(1) };
+    let pace = plan.pace().unwrap_or_default();
+    let seed = plan.seeds.get(0).unwrap_or_default();
+    let schedule = Schedule::from_steps(&script.steps, &subject, &custom, &pace, seed);
+    let mut schedule = schedule.map_err(|error| Failure::wrong("schedule", error.to_string()))?;
+    schedule.leader = script.leader;
+    schedule.check().map_err(|error| Failure::wrong("schedule", format!("{name}: {error}")))?;
+    Ok(schedule)
 }

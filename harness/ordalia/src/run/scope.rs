@@ -59,6 +59,6 @@ pub(crate) fn real(target: &dyn Target, default_nodes: u16, plan: &TestPlan) -> 
 /// Fails if a fault is not supported. The message names the first one.
 pub(crate) fn check_schedule(scope: &Scope, schedule: &Schedule) -> Result<(), Failure> {
     scope.check_schedule(schedule).map_err(|(timed, why)| {
-        Failure::wrong("schedule", format!("fault {} is a {}: {why}", timed.id, timed.fault.kind()))
+        Failure::wrong("schedule", format!("{} is a {}: {why}", timed.name(), timed.fault.kind()))
     })
 }

@@ -434,7 +434,7 @@ fn check_triggers(target: &TargetEntry, plan: &TestPlan, schedule: &Schedule) ->
         for name in timed.triggers() {
             if !names.contains(&name) {
                 let why = unknown("trigger", name, names);
-                return Err(Failure::wrong("schedule", format!("fault {}: {why}", timed.id)));
+                return Err(Failure::wrong("schedule", format!("{}: {why}", timed.name())));
             }
         }
     }

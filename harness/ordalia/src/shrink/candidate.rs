@@ -28,6 +28,9 @@ pub(super) struct Candidate {
     pub leader: Option<NodeId>,
     pub time_limit_ms: u64,
     pub concurrency: usize,
+    /// What a slow system needs in addition to the usual gaps: for its first write, and for a recovery. In milliseconds.
+    pub first_write_ms: u64,
+    pub recovery_ms: u64,
 }
 
 /// A run with the finding.
@@ -117,11 +120,11 @@ impl Candidate {
     fn close_gaps(&mut self) {
         let mut shift_ms = 0;
         let mut busy_until_ms = 0;
-        let mut allowed_ms = LEAD_MS;
+        let mut allowed_ms = LEAD_MS.saturating_add(self.first_write_ms);
         for Traced { timed, .. } in &mut self.faults {
             shift_ms += timed.at_ms.saturating_sub(busy_until_ms).saturating_sub(allowed_ms);
             busy_until_ms = busy_until_ms.max(timed.end_ms());
-            allowed_ms = GAP_MS;
+            allowed_ms = GAP_MS.saturating_add(self.recovery_ms);
             timed.at_ms = timed.at_ms.saturating_sub(shift_ms);
         }
     }

@@ -149,7 +149,8 @@ impl<'a> Shrink<'a> {
         // Each trial has its final phase, in which a checker may find what the run has found earlier.
         let plan = TestPlan { fail_fast: false, ..plan };
         let first = RealTest::new(catalog, &plan, Path::new(RESULTS))?;
-        let schedule = &first.settings().schedule;
+        let schedule = trials::as_it_happened(run, &first.settings().schedule)?;
+        let pace = plan.pace().unwrap_or_default();
         let settings = first.settings().workload();
         let faults =
             schedule.faults.iter().map(|timed| Traced { origin: timed.id, timed: timed.clone() }).collect();
@@ -158,6 +159,8 @@ impl<'a> Shrink<'a> {
             leader: None,
             time_limit_ms: span::in_ms(plan.time_limit()),
             concurrency: settings.threads,
+            first_write_ms: pace.first_write_ms,
+            recovery_ms: pace.planned_recovery_ms(),
         };
         let finding = verdict.checkers.get(&checker).and_then(Judgement::main_finding);
         let (kind, interval) =

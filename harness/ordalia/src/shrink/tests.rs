@@ -52,7 +52,17 @@ fn original(finding_ms: Option<u64>) -> Failing {
         .map(|origin| Traced { origin, timed: TimedFault::new(1_000 + 2_000 * origin, 1_600, kill()) })
         .collect();
     let finding = finding_ms.map(|ms| Interval { start_ns: ms * 1_000_000, end_ns: ms * 1_000_000 });
-    failing(Candidate { faults, leader: None, time_limit_ms: 42_000, concurrency: 30 }, finding)
+    failing(
+        Candidate {
+            faults,
+            leader: None,
+            time_limit_ms: 42_000,
+            concurrency: 30,
+            first_write_ms: 0,
+            recovery_ms: 0,
+        },
+        finding,
+    )
 }
 
 fn shrunk(finding_ms: Option<u64>, fails: Rule) -> (Strategy, usize) {

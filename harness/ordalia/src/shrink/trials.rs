@@ -247,13 +247,36 @@ fn run_one(
     Ok(None)
 }
 
+/// The schedule of a run with the times at which its stages have opened, and without waits. So each fault can be removed alone, and
+/// its time can be compared with that of a finding.
+pub(super) fn as_it_happened(run: &RunDirectory, planned: &Schedule) -> Result<Schedule, Failure> {
+    let mut schedule = Schedule { tail_ms: None, ..planned.clone() };
+    let records = read_fault_records(&run.faults())?;
+    let mut shift_ms = 0_i64;
+    let mut previous_ms = 0;
+    for timed in &mut schedule.faults {
+        let start =
+            records.iter().find(|record| record.fault == timed.id && record.phase == FaultPhase::Start);
+        if timed.wait.take().is_some()
+            && timed.trigger.is_none()
+            && let Some(start) = start
+        {
+            shift_ms = ((start.time / 1_000_000) as i64).saturating_sub_unsigned(timed.at_ms);
+        }
+        timed.at_ms = timed.at_ms.saturating_add_signed(shift_ms).max(previous_ms);
+        timed.origin = None;
+        previous_ms = timed.at_ms;
+    }
+    Ok(schedule)
+}
+
 /// What the next candidates need to know of a run of `test` with a finding at this time.
 pub(super) fn failing(
     run: &RunDirectory,
     test: &Candidate,
     finding: Option<Interval>,
 ) -> Result<Failing, Failure> {
-    let schedule: Schedule = read_json(&run.schedule(), "a schedule")?;
+    let schedule = as_it_happened(run, &read_json(&run.schedule(), "a schedule")?)?;
     let faults = test
         .faults
         .iter()

@@ -1,0 +1,79 @@
+//! Fault scripts as files. A script is a list of steps in TOML:
+//!
+//! ```toml
+//! [[step]]
+//! after = "5s"
+//! fault = "partition:leader"
+//! until = "new-leader"
+//!
+//! [[step]]
+//! fault = "kill:cache"
+//! for = "2s"
+//! ```
+//!
+//! The crate `ordalia_nemesis` makes the schedule of the steps.
+
+mod read;
+#[cfg(test)]
+mod tests;
+mod write;
+
+use std::path::Path;
+
+use ordalia_nemesis::{Schedule, ScriptStep};
+use ordalia_node::NodeId;
+use ordalia_store::plan::{Command, Seeds, TestPlan};
+use ordalia_store::record::{RecordError, RunDirectory, read_json};
+
+use crate::run::{info_of, plan_of};
+use crate::{Catalog, Failure};
+
+/// The name of the script in the directory of a run.
+pub const FILE: &str = "faults.toml";
+
+/// The content of a script.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Script {
+    /// The size of the cluster for which the script is written, if it names one.
+    pub nodes: Option<u16>,
+    /// The node that the steps take for the leader. See [`Schedule::leader`](ordalia_nemesis::Schedule::leader).
+    pub leader: Option<NodeId>,
+    /// The steps, in order.
+    pub steps: Vec<ScriptStep>,
+}
+
+impl Script {
+    /// True if a file that `--schedule` names is a script, and not a schedule in JSON.
+    pub fn is_script(path: &Path) -> bool {
+        path.extension().is_some_and(|extension| extension == "toml")
+    }
+}
+
+/// Writes the faults of a stored run to a script in its directory. Returns the script, and the command that runs the test with it.
+/// `None` if the run has no faults.
+///
+/// # Errors
+/// Fails if the run cannot be read, or the script cannot be written.
+pub fn store(catalog: &Catalog, run: &RunDirectory) -> Result<Option<(Script, Command)>, Failure> {
+    let info = info_of(run)?;
+    let schedule: Schedule = read_json(&run.schedule(), "a fault schedule")?;
+    if schedule.faults.is_empty() {
+        return Ok(None);
+    }
+    let script = Script::from_schedule(&schedule, &info.groups);
+    let file = run.file(FILE);
+    file.write(script.to_string()).map_err(RecordError::at(&file))?;
+
+    // A script ends a real load by itself. Only a simulated test depends on its seed.
+    let mut plan = TestPlan { schedule: Some(file.path().to_owned()), ..plan_of(&info) };
+    if !info.simulated {
+        plan = TestPlan {
+            time_limit: None,
+            seeds: Seeds::default(),
+            check_time: None,
+            check_memory: None,
+            ..plan
+        };
+    }
+    Ok(Some((script, plan.command(catalog.program()))))
+}

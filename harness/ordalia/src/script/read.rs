@@ -1,0 +1,136 @@
+//! Parses a script.
+
+use std::collections::BTreeMap;
+
+use ordalia_nemesis::{Begin, ScriptStep, Until};
+use ordalia_node::NodeId;
+use ordalia_store::plan::span;
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+use toml::Spanned;
+
+use super::Script;
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct File {
+    nodes: Option<u16>,
+    leader: Option<NodeId>,
+    #[serde(default)]
+    step: Vec<Spanned<Table>>,
+}
+
+type Table = BTreeMap<String, Spanned<Value>>;
+
+impl Script {
+    /// Parses the text of a script. `name` is the name of its file in messages.
+    ///
+    /// # Errors
+    /// Fails if the text is not a script. The message names the line, and says what was expected.
+    pub fn parse(text: &str, name: &str) -> Result<Self, String> {
+        let source = Source { text, name };
+        let file: File = toml::from_str(text).map_err(|error| {
+            let offset = error.span().map_or(0, |span| span.start);
+            format!("{}: {}", source.place(offset), error.message())
+        })?;
+        if file.step.is_empty() {
+            return Err(format!("{name}: expected at least one [[step]], such as fault = \"kill:leader\""));
+        }
+
+        let mut steps = Vec::new();
+        for table in file.step {
+            let offset = table.span().start;
+            steps.push(Keys { source, offset, table: table.into_inner() }.into_step()?);
+        }
+        Ok(Self { nodes: file.nodes, leader: file.leader, steps })
+    }
+}
+
+#[derive(Clone, Copy)]
+struct Source<'a> {
+    text: &'a str,
+    name: &'a str,
+}
+
+impl Source<'_> {
+    /// `FILE:LINE` for an offset in the text.
+    fn place(self, offset: usize) -> String {
+        let line = 1 + self.text.bytes().take(offset).filter(|byte| *byte == b'\n').count();
+        format!("{}:{line}", self.name)
+    }
+}
+
+/// The keys of a step that have not been read yet.
+struct Keys<'a> {
+    source: Source<'a>,
+    /// Where the step begins.
+    offset: usize,
+    table: Table,
+}
+
+impl Keys<'_> {
+    fn into_step(mut self) -> Result<ScriptStep, String> {
+        // A step is known by the line of its fault.
+        let offset = self.table.get("fault").map_or(self.offset, |fault| fault.span().start);
+        let origin = self.source.place(offset);
+        let refuse = |why: &str| format!("{origin}: {why}");
+        let fault =
+            self.take("fault")?.ok_or_else(|| refuse("expected a key such as fault = \"kill:leader\""))?;
+
+        let overlaps = self.take("overlap")?.unwrap_or(false);
+        let begin = match self.take::<String>("wait")?.as_deref() {
+            None if overlaps => Begin::WithPrevious,
+            None => Begin::AfterEarlier,
+            Some(_) if overlaps => {
+                return Err(refuse("a step cannot both wait and overlap the previous one"));
+            }
+            Some("recovery") => Begin::AfterRecovery,
+            Some(other) => return Err(refuse(&format!("wait: expected \"recovery\", found {other:?}"))),
+        };
+        let on = match (self.take("on")?, self.take_ms("on-delay")?) {
+            (Some(trigger), delay_ms) => Some((trigger, delay_ms.unwrap_or(0))),
+            (None, None) => None,
+            (None, Some(_)) => return Err(refuse("on-delay needs a trigger in `on`")),
+        };
+        let until = match (self.take("until")?, self.take("until-node")?, self.take_ms("until-delay")?) {
+            (Some(trigger), node, delay_ms) => Some(Until { trigger, node, delay_ms: delay_ms.unwrap_or(0) }),
+            (None, None, None) => None,
+            _ => return Err(refuse("until-node and until-delay need a trigger in `until`")),
+        };
+
+        Ok(ScriptStep {
+            fault,
+            nodes: self.take("nodes")?.unwrap_or_default(),
+            begin,
+            after_ms: self.take_ms("after")?.unwrap_or(0),
+            for_ms: self.take_ms("for")?,
+            on,
+            until,
+            // All other keys are settings of the fault, which its kind checks.
+            settings: self.table.into_iter().map(|(key, value)| (key, value.into_inner())).collect(),
+            origin: Some(origin),
+        })
+    }
+
+    fn take<T: DeserializeOwned>(&mut self, key: &str) -> Result<Option<T>, String> {
+        let Some(value) = self.table.remove(key) else { return Ok(None) };
+        let place = self.source.place(value.span().start);
+        serde_json::from_value(value.into_inner())
+            .map(Some)
+            .map_err(|error| format!("{place}: {key}: {error}"))
+    }
+
+    /// Takes a duration, in milliseconds.
+    fn take_ms(&mut self, key: &str) -> Result<Option<u64>, String> {
+        let Some(value) = self.table.remove(key) else { return Ok(None) };
+        let place = self.source.place(value.span().start);
+        let text = match value.into_inner() {
+            Value::String(text) if text == "0s" => return Ok(Some(0)),
+            Value::String(text) => text,
+            other => other.to_string(),
+        };
+        let duration = span::parse(&text).map_err(|why| format!("{place}: {key}: {why}"))?;
+        Ok(Some(span::in_ms(duration)))
+    }
+}

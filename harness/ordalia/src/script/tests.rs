@@ -1,0 +1,33 @@
+use ordalia_nemesis::{Profile, generate};
+
+use super::*;
+
+#[test]
+fn a_written_script_is_read_back() {
+    let profile = Profile::parse("all,bursts").unwrap();
+    for seed in 0..20 {
+        let script = Script::from_schedule(&generate(seed, 5, 30_000, &profile), &[]);
+        let mut again = Script::parse(&script.to_string(), "faults.toml").unwrap();
+        for step in &mut again.steps {
+            step.origin = None;
+        }
+        assert_eq!(again, script);
+    }
+}
+
+#[test]
+fn a_step_is_known_by_the_line_of_its_fault() {
+    let script = Script::parse("[[step]]\nafter = \"5s\"\nfault = \"kill\"\n", "faults.toml").unwrap();
+    assert_eq!(script.steps[0].origin.as_deref(), Some("faults.toml:3"));
+}
+
+#[test]
+fn a_wrong_duration_is_named_with_its_line() {
+    let error = Script::parse("[[step]]\nfault = \"kill\"\nfor = 5\n", "faults.toml").unwrap_err();
+    assert!(error.starts_with("faults.toml:3: for: expected a duration"), "{error}");
+}
+
+#[test]
+fn a_script_without_steps_is_refused() {
+    assert!(Script::parse("", "faults.toml").unwrap_err().contains("[[step]]"));
+}

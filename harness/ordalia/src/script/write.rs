@@ -1,0 +1,80 @@
+//! Writes a schedule as a script.
+
+use std::fmt;
+use std::time::Duration;
+
+use ordalia_nemesis::{Begin, Schedule, ScriptStep};
+use ordalia_node::Group;
+use ordalia_store::plan::span;
+use serde_json::{Value, json};
+
+use super::Script;
+
+impl Script {
+    /// The script that makes the faults of a schedule in a cluster with these groups.
+    pub fn from_schedule(schedule: &Schedule, groups: &[Group]) -> Self {
+        let steps = schedule.to_steps(groups);
+        // The assumed leader matters only to steps that name nodes.
+        let names_nodes =
+            steps.iter().any(|step| !step.nodes.is_empty() || step.settings.contains_key("links"));
+        Self { nodes: Some(schedule.nodes), leader: schedule.leader.filter(|_| names_nodes), steps }
+    }
+}
+
+/// Writes the text that [`Script::parse`] reads.
+impl fmt::Display for Script {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(nodes) = self.nodes {
+            writeln!(f, "nodes = {nodes}")?;
+        }
+        if let Some(leader) = self.leader {
+            writeln!(f, "leader = \"{leader}\"")?;
+        }
+        for step in &self.steps {
+            writeln!(f, "\n[[step]]")?;
+            for (key, value) in keys(step) {
+                writeln!(f, "{key} = {}", inline(&value))?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The keys of a step that do not have their defaults, in the order in which a person would say them.
+fn keys(step: &ScriptStep) -> Vec<(&str, Value)> {
+    let time = |ms: u64| if ms == 0 { Value::Null } else { span::text(Duration::from_millis(ms)).into() };
+    let mut keys = Vec::new();
+    match step.begin {
+        Begin::AfterEarlier => {}
+        Begin::AfterRecovery => keys.push(("wait", "recovery".into())),
+        Begin::WithPrevious => keys.push(("overlap", true.into())),
+    }
+    keys.push(("after", time(step.after_ms)));
+    if let Some((trigger, delay_ms)) = &step.on {
+        keys.extend([("on", json!(trigger)), ("on-delay", time(*delay_ms))]);
+    }
+    keys.push(("fault", json!(step.fault)));
+    if !step.nodes.is_empty() {
+        keys.push(("nodes", json!(step.nodes)));
+    }
+    keys.extend(step.settings.iter().map(|(key, value)| (key.as_str(), value.clone())));
+    keys.push(("for", time(step.for_ms.unwrap_or(0))));
+    if let Some(until) = &step.until {
+        keys.extend([("until", json!(until.trigger)), ("until-node", json!(until.node))]);
+        keys.push(("until-delay", time(until.delay_ms)));
+    }
+    keys.retain(|(_, value)| !value.is_null());
+    keys
+}
+
+/// A value as TOML on one line. Only its tables differ from JSON.
+fn inline(value: &Value) -> String {
+    match value {
+        Value::Array(items) => format!("[{}]", Vec::from_iter(items.iter().map(inline)).join(", ")),
+        Value::Object(members) => {
+            let members = members.iter().map(|(key, member)| format!("{key} = {}", inline(member)));
+            format!("{{ {} }}", Vec::from_iter(members).join(", "))
+        }
+        other => other.to_string(),
+    }
+}
