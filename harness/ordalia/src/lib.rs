@@ -36,6 +36,8 @@
 
 mod builder;
 #[cfg(feature = "real")]
+pub mod calibration;
+#[cfg(feature = "real")]
 pub mod campaign;
 pub mod catalog;
 #[cfg(feature = "real")]
@@ -49,6 +51,7 @@ pub mod requests;
 pub mod results;
 pub mod resume;
 pub mod run;
+pub mod script;
 #[cfg(feature = "real")]
 pub mod search;
 #[cfg(feature = "real")]

@@ -51,7 +51,7 @@ pub(super) fn with_drawn_defaults(command: clap::Command) -> clap::Command {
         let default = match setting.spec.name {
             // A search always draws.
             "draw" => return flag.hide(true),
-            "time-limit" => "8s for each test",
+            "time-limit" => "8s for each test, or what a slow system needs",
             "workload" | "nodes" => "that of a target file; drawn for a built-in target",
             name if DRAWN.contains(&name) => "that of a target file, or drawn for each test",
             _ => return flag,

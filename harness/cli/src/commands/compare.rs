@@ -29,7 +29,7 @@ pub fn compare(catalog: &Catalog, args: &CompareArgs) -> Outcome {
     }
 
     let limits = &args.batch.limits;
-    let sides = Sides {
+    let mut sides = Sides {
         catalog,
         sides: &args.sides,
         plan: args.plan(catalog),
@@ -45,6 +45,10 @@ pub fn compare(catalog: &Catalog, args: &CompareArgs) -> Outcome {
 
     let size = Size { count: sides.plan.seeds.len(), unit: "seed" };
     let assignment = batch::assignment(&args.batch, &outputs, size)?;
+    let is_sharded = assignment.is_some() || args.batch.on.is_some();
+    if is_sharded {
+        sides.calibrate(None, &tokio::sync::watch::Sender::new(false).subscribe())?;
+    }
     if let (None, Some(on)) = (&assignment, args.batch.on) {
         let define = |shards| sides.definition(shards);
         let submitter = Submitter::new(catalog, &args.batch, &outputs, size, &define);
@@ -58,6 +62,7 @@ pub fn compare(catalog: &Catalog, args: &CompareArgs) -> Outcome {
         drop(view);
         return batch::conclude_shard(assignment, &published, "seed");
     }
+    sides.calibrate(Some(&view), &interrupted)?;
     if let Some(by) = &args.by {
         let (curves, directory) = sides.curves(by, args.trade_off.clone(), &view, &interrupted)?;
         drop(view);

@@ -18,7 +18,7 @@ use crate::commands::report::show;
 use crate::commands::{consent, interrupt};
 use crate::exit::Outcome;
 use crate::streams::{note, stdout};
-use crate::view::{View, waiting};
+use crate::view::{Notes, View, waiting};
 
 /// Runs one test, or with `--seeds` one test for each seed. Returns the verdict of the last test that ran.
 pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
@@ -40,6 +40,7 @@ pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
 
     // Only now may there be a second thread: the target may have had to enter a user namespace.
     let interrupted = interrupt::flag("stopping the test")?;
+    let first = first.calibrated(catalog, &Notes, &interrupted)?;
     let mut verdict = run_one(catalog, args, &first, &interrupted)?;
 
     // Run the remaining seeds until a test is not valid or the user interrupts.
@@ -48,12 +49,8 @@ pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
             break;
         }
         note!("\ntest {number} of {}", plan.seeds.len());
-        let mut next = RealTest::new(catalog, &plan.with_seed(seed), &args.output.results)?;
-
-        // The user's consent to the hazards of the first test also covers the later tests.
-        if first.settings().allows_hazards {
-            next.allow_hazards();
-        }
+        // The later tests have the timing of the first one, and the user's consent to its hazards.
+        let next = first.with_plan(catalog, &first.given().with_seed(seed))?;
         verdict = run_one(catalog, args, &next, &interrupted)?;
     }
     Ok(Some(verdict))

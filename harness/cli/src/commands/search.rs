@@ -17,7 +17,7 @@ use crate::commands::run::note_shrink;
 use crate::commands::{consent, interrupt};
 use crate::exit::Outcome;
 use crate::streams::{note, print_json, stdout, wrapped};
-use crate::view::waiting;
+use crate::view::{Notes, waiting};
 
 /// How many unknown tests are listed at the end.
 const LISTED: usize = 3;
@@ -43,8 +43,9 @@ pub fn search(catalog: &Catalog, args: &SearchArgs) -> Outcome {
     consent::ask_about_hazards(&mut search.first, args.yes)?;
     // Only now may there be a second thread: the target may have had to enter a user namespace.
     let interrupted = interrupt::flag("stopping the tests")?;
+    let search = search.calibrated(&Notes, &interrupted)?;
     note!(
-        "searching {} for {}, {} at a time",
+        "searching {} for {}, up to {} at a time",
         plan.target_words(),
         span::text(budget),
         many(search.jobs(), "test")
@@ -136,6 +137,12 @@ fn text(searched: &Searched) -> String {
         ));
         lines.push(format!("profiles    {}", counted(&searched.profiles)));
         lines.push(format!("faults      with an effect: {}", counted(&searched.effective)));
+        if let Some(failovers) = searched.failovers {
+            lines.push(format!("tested      {} under load", many(failovers, "failover")));
+        }
+        for what in &searched.left_out {
+            lines.push(format!("left out    {}", one_line(what)));
+        }
         for what in &searched.not_tested {
             lines.push(format!("unknown     {}", one_line(what)));
         }

@@ -85,6 +85,19 @@ impl View {
     }
 }
 
+/// Prints the phases and the notes of a calibration, each as a line.
+pub struct Notes;
+
+impl Observer for Notes {
+    fn phase(&self, name: &str) {
+        crate::streams::note!("{name}");
+    }
+
+    fn note(&self, text: &str) {
+        crate::streams::note!("{text}");
+    }
+}
+
 impl Observer for View {
     fn directory(&self, root: &Path) {
         note!("recording to {}", root.display());

@@ -89,7 +89,8 @@ impl Test<Real> {
         for seed in self.chosen_seeds()? {
             let plan = TestPlan { mode: Mode::Real, ..self.plan.with_seed(seed) };
             let command = self.repeat_command(seed);
-            let test = RealTest::new(&self.catalog, &plan, &results)?;
+            let test =
+                RealTest::new(&self.catalog, &plan, &results)?.calibrated(&self.catalog, &Silent, &never)?;
             let test = test.in_test_function(&self.catalog, &test_function(), command.clone())?;
             let (run, verdict) = test.run(&Silent, never.clone())?;
             if verdict.valid != Verdict::Valid {

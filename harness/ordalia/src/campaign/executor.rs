@@ -183,6 +183,11 @@ impl<'a> LocalExecutor<'a> {
         on_directory: OnDirectory<'_>,
     ) -> Result<Option<TestResult>, Failure> {
         let test = self.real_test(&self.plan(cell, seed))?;
+        let calibrated = test.calibrated(self.campaign.catalog, &ordalia_runner::Silent, &self.interrupted);
+        if *self.interrupted.borrow() {
+            return Ok(None);
+        }
+        let test = calibrated?;
         let repeat = test.settings().command.clone();
         let ran = test.run(&DirectoryObserver { on_directory }, self.interrupted.clone());
         if *self.interrupted.borrow() {

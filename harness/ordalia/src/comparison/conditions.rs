@@ -8,6 +8,7 @@ use ordalia_store::record::{UNOPTIMISED_NOTE, is_optimised};
 use super::side::Side;
 use crate::Catalog;
 use crate::Failure;
+use crate::run::fitting;
 use crate::run::{check_schedule, random_schedule, resolve, wrong_faults};
 
 /// The conditions that all sides share.
@@ -54,10 +55,28 @@ impl Conditions {
         let others: Vec<Subject> =
             sides[1..].iter().map(|side| side.subject(groups.clone(), plan.mode)).collect();
         subject.triggers.retain(|trigger| others.iter().all(|other| other.triggers.contains(trigger)));
+        if plan.mode == Mode::Real && plan.failover_time.is_some() {
+            let given_plan = plan.clone();
+            subject.election_timeout = plan.election_timeout(subject.election_timeout);
+            if given.is_none() {
+                fitting::check_time_limit(&plan, &subject, &profile)?;
+                plan.time_limit = Some(fitting::time_limit(&plan, &subject, &profile));
+            }
+            plan = crate::run::with_default_rate(
+                plan.clone(),
+                &*catalog.find_workload(plan.workload.as_deref().unwrap_or_default())?,
+            );
+            fitting::fit_load(&mut plan, &given_plan, false);
+        }
         if plan.mode == Mode::Real && !is_optimised() {
             notes.push(format!("Latency and throughput were {UNOPTIMISED_NOTE}."));
         }
         Ok(Self { plan, notes, profile, subject, scope: common_scope(sides), given })
+    }
+
+    /// The faults that all sides get, as for `--faults`.
+    pub fn faults(&self) -> String {
+        self.profile.to_string()
     }
 
     /// The fault schedule of a seed.
@@ -133,5 +152,8 @@ fn profile(plan: &TestPlan, sides: &[Side], notes: &mut Vec<String>) -> Result<P
     let interval_ms = span::in_ms(plan.real_fault_interval());
     let kept = if kept.is_empty() && !left.is_empty() { "none".to_owned() } else { kept.join(",") };
     let profile = Profile::parse_for(&kept, &common).map_err(|error| wrong_faults(&error))?;
-    Ok(Profile { interval_ms, ..profile })
+    if plan.mode == Mode::Real {
+        return Ok(fitting::timed_profile(profile, plan));
+    }
+    Ok(Profile { interval_ms, fixed_ms: plan.fault_duration.map(span::in_ms), ..profile })
 }

@@ -16,6 +16,7 @@ mod shards;
 mod side;
 mod stored;
 
+use ordalia_store::plan::TestPlan;
 use std::path::Path;
 
 pub use by::By;
@@ -36,6 +37,8 @@ pub use stored::stored;
 use tokio::sync::watch;
 
 use crate::Failure;
+use crate::calibration::{slowest, with_timing};
+use crate::run::RealTest;
 
 /// The runs of a comparison.
 struct Runs {
@@ -55,6 +58,47 @@ impl Sides<'_> {
     /// Lets the targets acquire what they need. Errors are reported by the comparison itself.
     pub fn prepare(&self) {
         drop(side::sides(self, 1));
+    }
+
+    /// Gives all sides the timing of the slowest one, so that one schedule suits all. A side that does not declare its timing is
+    /// calibrated, if there is an `observer` for that.
+    ///
+    /// # Errors
+    /// Fails if a side cannot be calibrated, or needs a calibration and there is no observer: shards would measure different times.
+    pub fn calibrate(
+        &mut self,
+        observer: Option<&dyn Observer>,
+        interrupted: &watch::Receiver<bool>,
+    ) -> Result<(), Failure> {
+        if self.plan.mode == Mode::Sim {
+            return Ok(());
+        }
+        let (sides, notes) = side::sides(self, 1)?;
+        let conditions = Conditions::new(self.catalog, self.plan.clone(), &sides, notes)?;
+        let mut timings = Vec::new();
+        for side in &sides {
+            let plan = side.entry.with_defaults(side.plan(&conditions.plan));
+            let faults = plan.schedule.is_none().then(|| conditions.faults());
+            let test = RealTest::new(self.catalog, &TestPlan { faults, ..plan.clone() }, self.results)?;
+            if !test.needs_calibration(self.catalog) {
+                timings.push(plan);
+                continue;
+            }
+            let Some(observer) = observer else {
+                return Err(Failure::usage(format!(
+                    "all shards need the same timing of {}; put the lines that `target check` prints into its file, or give --failover-time",
+                    side.name
+                )));
+            };
+            observer.note(&format!("the timing of {}", side.name));
+            timings.push(with_timing(
+                self.catalog,
+                &plan,
+                &test.timing(self.catalog, observer, interrupted)?,
+            )?);
+        }
+        self.plan = self.plan.or_defaults(&slowest(&timings));
+        Ok(())
     }
 
     /// Makes all runs and compares them. When `interrupted` becomes true, it compares the runs so far.

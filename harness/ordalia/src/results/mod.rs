@@ -21,7 +21,8 @@ use crate::Failure;
 use crate::run::target_of;
 
 /// The directories in the results directory that have no runs.
-const OTHERS: [&str; 5] = ["campaigns", "comparisons", "baselines", "shards", ordalia_campaign::UNFINISHED];
+const OTHERS: [&str; 6] =
+    ["calibration", "campaigns", "comparisons", "baselines", "shards", ordalia_campaign::UNFINISHED];
 
 /// A stored run, known by the name of its directory.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

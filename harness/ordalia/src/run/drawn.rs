@@ -3,6 +3,7 @@
 //! The seeds take turns with the [profiles](PROFILES) that the target allows. What the user or a target file has given is
 //! never drawn.
 
+use ordalia_nemesis::FaultKind;
 use std::time::Duration;
 
 use ordalia_nemesis::{Profile, Scope};
@@ -18,11 +19,16 @@ use crate::{Catalog, Failure};
 /// The maximum number of nodes in a cluster whose size is drawn.
 const MAX_NODES: u16 = 5;
 
+/// The longest failover of a system whose nodes lead in turn without being asked to.
+const MAX_ROTATED_FAILOVER: Duration = Duration::from_secs(1);
+
 /// The profile of a test, by name.
 pub(super) struct Chosen {
     pub profile: &'static str,
     /// The profiles among which the seed has chosen. They depend on the drawn cluster.
     pub among: Vec<&'static str>,
+    /// The kinds of fault that no seed draws, each group with its reason. Empty if the faults are given.
+    pub left_out: Vec<String>,
 }
 
 /// The random choices of a seed. Each choice depends only on the seed and the name of its setting, so giving one setting
@@ -68,6 +74,9 @@ pub(super) fn sample_plan(
         plan = with_cluster(catalog, own, plan, seed);
     }
     let target = entry.make(&plan)?;
+    if let Some(workload) = other_workload(entry, target.as_ref(), &plan, draws) {
+        plan.workload = Some(workload.to_owned());
+    }
     let cluster = plan.clone();
     let allowed = Allowed::new(target.as_ref(), entry, &cluster);
 
@@ -95,7 +104,11 @@ pub(super) fn sample_plan(
 
     // `--leaders-in-turn` cuts links, so it is not added to faults that were given.
     let leads_in_turn = draws.pick("leaders-in-turn", profile.real.leaders_in_turn) == Some(true);
-    plan.leaders_in_turn |= leads_in_turn && !has_faults && allowed.can_lead_in_turn();
+    // A slow system would spend most of the test with it.
+    let is_quick = plan
+        .failover_time
+        .is_none_or(|failover| failover.time().is_some_and(|time| time <= MAX_ROTATED_FAILOVER));
+    plan.leaders_in_turn |= leads_in_turn && is_quick && !has_faults && allowed.can_lead_in_turn();
     // Reads are not aimed at one node in a Byzantine protocol, whose clients trust no single node.
     plan.aimed_reads |= profile.real.aimed_reads && !allowed.scope.tolerates_byzantine();
 
@@ -111,8 +124,23 @@ pub(super) fn sample_plan(
     let mut plan = with_default_rate(plan, &workload);
     plan.rate = plan.rate.or(draws.pick("rate", profile.real.rates).map(|rate| Rate(Some(rate.into()))));
 
+    let left_out = if has_faults { Vec::new() } else { allowed.left_out() };
     let name = |profile: &TestProfile| if has_faults { profile.real.name } else { profile.name };
-    Ok((plan, Chosen { profile: name(profile), among: profiles.into_iter().map(name).collect() }))
+    Ok((plan, Chosen { profile: name(profile), among: profiles.into_iter().map(name).collect(), left_out }))
+}
+
+/// Draws another workload for a described system that leaves the choice open. In registers, the next write soon covers a lost
+/// one. So half of the tests write each key only once, which any store of registers must allow.
+fn other_workload(
+    entry: &Startable,
+    target: &dyn Target,
+    plan: &TestPlan,
+    draws: Draws,
+) -> Option<&'static str> {
+    let Startable::System(system) = entry else { return None };
+    let is_open = plan.workload.is_none() && !system.names_workload() && target.info().programs.is_empty();
+    let has_registers = ["register", "plain-register"].contains(&entry.workload());
+    (is_open && has_registers && draws.index("workload", 2) == 0).then_some("set")
 }
 
 /// Draws the size and the options of a built-in target as the simulator does, and one of its workloads. If the simulator cannot
@@ -165,6 +193,46 @@ impl<'a> Allowed<'a> {
     fn has(&self, name: &str) -> bool {
         let alone = TestPlan { faults: Some(name.to_owned()), ..self.plan.clone() };
         generate(&alone, self.target, &self.scope, self.nodes, 0).is_ok()
+    }
+
+    /// The common kinds of fault that are not drawn, grouped by their reasons.
+    fn left_out(&self) -> Vec<String> {
+        let mut by_reason = std::collections::BTreeMap::<String, Vec<&str>>::new();
+        for &kind in FaultKind::ALL {
+            // These exist only for built-in nodes, or are never drawn.
+            let is_special =
+                [FaultKind::Crash, FaultKind::Byzantine, FaultKind::ClientCut, FaultKind::Custom]
+                    .contains(&kind);
+            if is_special || self.kinds.contains(&kind.name()) {
+                continue;
+            }
+            by_reason.entry(self.why_left_out(kind)).or_default().push(kind.name());
+        }
+        by_reason.into_iter().map(|(why, names)| format!("{}: {why}", names.join(", "))).collect()
+    }
+
+    fn why_left_out(&self, kind: FaultKind) -> String {
+        let info = self.target.info();
+        let is_described = self.target.probes().is_some();
+        if self.scope.possible.contains(&kind) && !kind.is_within(&info.fault_model.assumes) {
+            return "the target assumes that they do not happen; see --beyond-assumptions".to_owned();
+        }
+        if kind.is_of_links() && (self.plan.direct || self.nodes < 2) {
+            return "the nodes have no links that can be disturbed".to_owned();
+        }
+        let why = match kind {
+            FaultKind::Membership if is_described => "the target file has no [membership]",
+            FaultKind::Upgrade => "there is no second version",
+            _ if !self.scope.possible.contains(&kind) => match info.note {
+                Some(note) if kind.is_of_links() => return note,
+                _ => "not possible with this target and its network, or not among the `faults` of its file",
+            },
+            FaultKind::PowerLoss if is_described => "the target file does not say durable = true",
+            FaultKind::Disk if is_described => "the target file has no [disk]",
+            _ if is_described => "not listed in `faults` in the target file",
+            _ => "drawn only if --faults names them",
+        };
+        why.to_owned()
     }
 
     fn can_lead_in_turn(&self) -> bool {

@@ -5,6 +5,8 @@
 
 #[cfg(feature = "real")]
 mod drawn;
+#[cfg(feature = "real")]
+pub(crate) mod fitting;
 mod keep;
 mod rate;
 #[cfg(feature = "real")]
@@ -94,6 +96,7 @@ pub(crate) fn random_schedule(
     subject: &Subject,
     profile: &Profile,
 ) -> Result<Schedule, Failure> {
+    let plan = &TestPlan { time_limit: Some(fitting::time_limit(plan, subject, profile)), ..plan.clone() };
     check_length(plan, subject.groups.iter().map(|group| group.nodes.len()).sum(), profile)?;
     let schedule = generate_for(seed, subject, span::in_ms(plan.time_limit()), profile);
     if schedule.faults.is_empty() && !profile.is_none() {
@@ -113,12 +116,14 @@ fn impossible_faults(plan: &TestPlan, nodes: u16, profile: &Profile) -> Failure 
     }
     let nodes = many(nodes, "node");
     let limit = span::text(plan.time_limit());
-    let hint = if profile.kinds.contains_key(&ordalia_nemesis::FaultKind::Disk) {
+    let hint = if profile.fixed_ms.is_some_and(|fixed_ms| fixed_ms + 1_000 > span::in_ms(plan.time_limit())) {
+        "; the load must be longer than --fault-duration"
+    } else if profile.kinds.contains_key(&ordalia_nemesis::FaultKind::Disk) {
         "; data is damaged only on a minority, unless `damaged_nodes` in [disk] of a target file says otherwise"
     } else if profile.kinds.values().any(|variants| variants.contains("leader")) {
         "; the variant leader needs nodes that elect one, or [leader] in a target file"
     } else if !profile.presets.is_empty() {
-        "; sequences of faults need three nodes that elect a leader, and in a target file election_timeout"
+        "; sequences of faults need three nodes that elect a leader, and a failover time"
     } else {
         ""
     };

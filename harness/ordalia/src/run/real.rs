@@ -1,6 +1,6 @@
 //! One test with real processes.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use ordalia_checker::{Budget, Checker, TestVerdict};
@@ -16,12 +16,14 @@ use tokio::runtime::Runtime;
 use tokio::sync::watch;
 
 use super::drawn::{Chosen, sample_plan};
+use super::fitting;
 use super::{
     Resolved, check_schedule, random_schedule, real_scope, resolve, with_default_rate, wrong_faults,
 };
 use crate::Catalog;
 use crate::Failure;
 use crate::catalog::Startable;
+use crate::script::Script;
 
 /// The async runtime of clients, proxies and faults. It has a single thread, because the nodes need the other
 /// processors, and switching between threads costs more than it gains.
@@ -48,6 +50,10 @@ pub struct RealTest {
     settings: TestSettings,
     note: Option<String>,
     profile: Option<Chosen>,
+    /// The plan from which the test was made, before anything was filled in.
+    given: TestPlan,
+    /// The directory of results that its command names.
+    results: PathBuf,
 }
 
 impl RealTest {
@@ -70,7 +76,7 @@ impl RealTest {
             let (_, resolved) = resolve(catalog, &plan)?;
             (resolved, plan, Some(profile))
         } else {
-            (resolved, default_plan, None)
+            (resolved, default_plan.clone(), None)
         };
         let Resolved { workload, schedule, nodes } = resolved;
 
@@ -83,10 +89,9 @@ impl RealTest {
         entry.check_size(nodes, &plan.options)?;
         let target = entry.make(&plan)?;
 
-        // Write the remaining defaults into the plan, so that the stored plan and the command name them explicitly.
-        let mut plan = with_default_rate(plan, &workload).with_seed(seed).with_real_defaults();
+        let mut plan = with_default_rate(plan, &workload).with_seed(seed);
         plan.nodes = Some(nodes);
-        plan.concurrency = plan.concurrency.map(|clients| Concurrency::Total(clients.total(nodes)));
+        plan.concurrency = Some(Concurrency::Total(plan.real_concurrency().total(nodes)));
         plan.workload = Some(workload.name.clone());
         let scope = real_scope(target.as_ref(), entry.nodes(), &plan);
         // Without link faults there is no need for proxies.
@@ -99,15 +104,26 @@ impl RealTest {
             None => failure,
         };
         let schedule = match schedule {
-            Some(schedule) => {
+            Some(mut schedule) => {
                 check_schedule(&scope, &schedule).map_err(with_note)?;
+                if plan.time_limit.is_none() && plan.schedule.as_deref().is_some_and(Script::is_script) {
+                    plan.time_limit = Some(fitting::fit_script(&plan, &mut schedule));
+                }
                 schedule
             }
             None => {
                 plan.faults.get_or_insert_with(|| default_faults(&scope, plan.direct));
+                let profile = profile(&plan, &scope).map_err(with_note)?;
+                let subject = subject(&plan, target.as_ref(), &scope, nodes);
+                fitting::check_time_limit(&plan, &subject, &profile)?;
+                plan.time_limit = Some(fitting::time_limit(&plan, &subject, &profile));
                 generate(&plan, target.as_ref(), &scope, nodes, seed).map_err(with_note)?
             }
         };
+
+        // Write the remaining defaults into the plan, so that the stored plan and the command name them explicitly.
+        fitting::fit_load(&mut plan, &default_plan, !target.info().programs.is_empty());
+        let plan = plan.with_real_defaults();
 
         // A short test need not have all default faults, but it needs each fault that the user has chosen.
         let unspecified = entry.with_defaults(TestPlan { faults: None, ..given.clone() });
@@ -119,7 +135,10 @@ impl RealTest {
             _ => Vec::new(),
         };
 
-        let command = command_to_repeat(given, &plan, catalog.program(), results);
+        // With a time limit in its command, a script would not end its load.
+        let time_limit = plan.time_limit.filter(|_| given.time_limit.is_some() || schedule.tail_ms.is_none());
+        let command =
+            command_to_repeat(given, &TestPlan { time_limit, ..plan.clone() }, catalog.program(), results);
         let settings = TestSettings {
             plan,
             schedule,
@@ -132,7 +151,36 @@ impl RealTest {
         let workload = workload.with_programs(&target.info().programs, &settings.workload());
         check_test(target.as_ref(), &settings).map_err(as_usage)?;
         let note = entry.note().map(str::to_owned).or(target.info().note);
-        Ok(Self { target, workload, settings, note, profile })
+        Ok(Self {
+            target,
+            workload,
+            settings,
+            note,
+            profile,
+            given: given.clone(),
+            results: results.to_owned(),
+        })
+    }
+
+    /// The same test with another plan. It is stored in the same place, and has the same consent.
+    ///
+    /// # Errors
+    /// Fails like [`RealTest::new`].
+    pub fn with_plan(&self, catalog: &Catalog, plan: &TestPlan) -> Result<Self, Failure> {
+        let mut test = Self::new(catalog, plan, &self.results)?.stored_in(&self.settings.results);
+        test.settings.allows_hazards = self.settings.allows_hazards;
+        Ok(test)
+    }
+
+    /// The plan from which the test was made.
+    pub fn given(&self) -> &TestPlan {
+        &self.given
+    }
+
+    /// The same test with another schedule, which is not in its command.
+    pub(crate) fn with_schedule(mut self, schedule: Schedule) -> Self {
+        self.settings.schedule = schedule;
+        self
     }
 
     /// The same test with a workload that is not in the catalog.
@@ -189,6 +237,11 @@ impl RealTest {
         self.profile.as_ref().map_or(&[], |chosen| &chosen.among)
     }
 
+    /// The kinds of fault that no seed draws for this target, each group with its reason. Empty unless the faults are drawn.
+    pub fn left_out(&self) -> &[String] {
+        self.profile.as_ref().map_or(&[], |chosen| &chosen.left_out)
+    }
+
     /// Returns how many tests of this target run in parallel. The default is two for each processor, because tests
     /// mostly wait.
     ///
@@ -213,6 +266,18 @@ impl RealTest {
         self.target.as_ref()
     }
 
+    /// Runs the test without checking it.
+    pub(crate) fn record(
+        &self,
+        observer: &dyn Observer,
+        interrupted: watch::Receiver<bool>,
+    ) -> Result<RunDirectory, Failure> {
+        let target = self.target.as_ref();
+        let workload = self.workload.as_ref();
+        let test = async || run_test(target, workload, &self.settings, observer, interrupted).await;
+        block_on(target, test)?.map_err(as_usage)
+    }
+
     /// Runs and checks the test. It stops cleanly when `interrupted` becomes true.
     ///
     /// # Errors
@@ -222,13 +287,9 @@ impl RealTest {
         observer: &dyn Observer,
         interrupted: watch::Receiver<bool>,
     ) -> Result<(RunDirectory, TestVerdict), Failure> {
-        let target = self.target.as_ref();
-        let workload = self.workload.as_ref();
-        let test = async || run_test(target, workload, &self.settings, observer, interrupted).await;
-        let directory = block_on(target, test)?.map_err(as_usage)?;
-
+        let directory = self.record(observer, interrupted)?;
         observer.phase("checking the history");
-        let checkers = workload.checkers_for(&target.info().settings.options);
+        let checkers = self.workload.checkers_for(&self.target.info().settings.options);
         let verdict = judge_run(&directory, &checkers, &self.settings.plan.budget())?;
         Ok((directory, verdict))
     }
@@ -324,9 +385,8 @@ fn profile(plan: &TestPlan, scope: &Scope) -> Result<Profile, Failure> {
         }
         _ => wrong_faults(&error),
     };
-    let interval_ms = span::in_ms(plan.real_fault_interval());
     let faults = plan.faults.as_deref().unwrap_or("none");
-    Ok(Profile { interval_ms, ..Profile::parse_for(faults, scope).map_err(usage)? })
+    Ok(fitting::timed_profile(Profile::parse_for(faults, scope).map_err(usage)?, plan))
 }
 
 /// Generates the fault schedule of a seed with the faults of the plan.
@@ -338,16 +398,21 @@ pub(super) fn generate(
     seed: u64,
 ) -> Result<Schedule, Failure> {
     let profile = profile(plan, scope)?;
+    random_schedule(plan, seed, &subject(plan, target, scope, nodes), &profile)
+        .map(|schedule| scope.fit(schedule))
+}
+
+/// The cluster of a plan, as the generator of faults sees it.
+fn subject(plan: &TestPlan, target: &dyn Target, scope: &Scope, nodes: u16) -> Subject {
     let groups = target.layout().groups(nodes);
     let model = target.info().fault_model;
-    let subject = Subject {
+    Subject {
         within_first: has_inner_links(target, nodes, &groups),
         groups,
         triggers: target.info().triggers(),
-        election_timeout: model.election_timeout,
+        election_timeout: plan.election_timeout(model.election_timeout),
         byzantine_nodes: plan.byzantine_nodes.unwrap_or(scope.byzantine_nodes(nodes)),
-    };
-    random_schedule(plan, seed, &subject, &profile).map(|schedule| scope.fit(schedule))
+    }
 }
 
 /// Whether the nodes of the first group are connected to each other.

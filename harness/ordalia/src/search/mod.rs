@@ -2,12 +2,15 @@
 //!
 //! Each is the test that `run --draw` makes from its seed, and consecutive seeds take turns with the profiles.
 
+mod admission;
 mod settings;
 mod shards;
 mod source;
 mod summary;
 mod tested;
 
+use crate::run::fitting::{DRAWN_TIME_LIMIT, PRESET_ELECTION_TIMEOUTS};
+use ordalia_runner::Observer;
 use std::path::Path;
 use std::time::Duration;
 
@@ -24,20 +27,21 @@ use crate::resume::{Note, Resume};
 use crate::run::RealTest;
 use crate::{Catalog, Failure};
 
-/// The length of a test's load, unless it is given. Two faults that outlast an election fit into it.
-const TIME_LIMIT: Duration = Duration::from_secs(8);
-
-/// The load is longer for a system with slow elections, so that one of the sequences of faults that follow them fits.
-const ELECTION_TIMEOUTS: u32 = 20;
+/// A multiple of every number of profiles. With such a seed, a search begins with the first profile, and they are listed in the order of
+/// what they have found.
+const ROUND: u64 = 720_720;
 
 /// A search that is ready to run.
 pub struct Search<'a> {
     catalog: &'a Catalog,
+    /// The settings that all tests share, without a measured timing. They identify the search.
     plan: TestPlan,
     results: &'a Path,
     /// Its first test. [Consent to its hazards](RealTest::allow_hazards) applies to all tests.
     pub first: RealTest,
     jobs: usize,
+    /// True if the user has given the number of jobs. Otherwise fewer tests run while the machine is busy.
+    has_given_jobs: bool,
     /// No test begins after this time. That of earlier processes counts.
     time: Duration,
 }
@@ -68,25 +72,52 @@ impl<'a> Search<'a> {
     ) -> Result<Self, Failure> {
         let entry = catalog.startable_with(&plan.target, &plan.options)?;
         let mut plan = TestPlan { draw: true, ..entry.with_defaults(plan.clone()) };
-        if plan.time_limit.is_none() && plan.schedule.is_none() {
+        let seed = plan.seeds.get(0).unwrap_or_else(|| u64::from(rand::random::<u32>()) / ROUND * ROUND);
+        let mut first = RealTest::new(catalog, &plan.with_seed(seed), results)?;
+
+        // With a timing, each test gets the time that its own faults need.
+        let has_timing = plan.failover_time.is_some() || first.needs_calibration(catalog);
+        if plan.time_limit.is_none()
+            && plan.schedule.is_none()
+            && plan.fault_duration.is_none()
+            && !has_timing
+        {
             // This target has no drawn options, so that the length does not depend on the seed.
-            let target = entry.make(&plan)?;
-            let election_timeout = target.info().fault_model.election_timeout.unwrap_or_default();
-            plan.time_limit = Some(TIME_LIMIT.max(election_timeout.saturating_mul(ELECTION_TIMEOUTS)));
+            let election_timeout = entry.make(&plan)?.info().fault_model.election_timeout.unwrap_or_default();
+            plan.time_limit =
+                Some(DRAWN_TIME_LIMIT.max(election_timeout.saturating_mul(PRESET_ELECTION_TIMEOUTS)));
+            first = RealTest::new(catalog, &plan.with_seed(seed), results)?;
         }
-        let seed = plan.seeds.get(0).unwrap_or_else(|| rand::random::<u32>().into());
-        let first = RealTest::new(catalog, &plan.with_seed(seed), results)?;
-        let jobs = first.jobs(jobs)?;
-        Ok(Self { catalog, plan, results, first, jobs, time })
+        Ok(Self {
+            catalog,
+            plan,
+            results,
+            jobs: first.jobs(jobs)?,
+            has_given_jobs: jobs.is_some(),
+            first,
+            time,
+        })
     }
 
-    /// How many tests run at a time.
+    /// Gives all tests the timing of the system, which is measured first unless it is given or cached.
+    ///
+    /// # Errors
+    /// Fails like [`RealTest::calibrated`].
+    pub fn calibrated(
+        self,
+        observer: &dyn Observer,
+        interrupted: &watch::Receiver<bool>,
+    ) -> Result<Self, Failure> {
+        Ok(Self { first: self.first.calibrated(self.catalog, observer, interrupted)?, ..self })
+    }
+
+    /// The most tests that run at a time.
     pub fn jobs(&self) -> usize {
         self.jobs
     }
 
-    /// Begins tests until one is invalid, the search is interrupted, or its time is over. An unfinished search with the same
-    /// plan is resumed, unless `fresh` is true.
+    /// Begins tests until one is invalid, the search is interrupted, or its time is over. Unless `fresh` is true, a search with
+    /// the same plan goes on if it was interrupted, or if it has found nothing in less time than this one has.
     ///
     /// # Errors
     /// Fails if no test could be completed yet, if another process runs the same search, or if a file cannot be written.

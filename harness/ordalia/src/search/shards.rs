@@ -96,6 +96,7 @@ pub fn merge(
     for attempt in merged.attempts {
         expected.profiles.extend(attempt.header.totals.profiles);
         expected.triggers = attempt.header.totals.triggers;
+        expected.left_out = attempt.header.totals.left_out;
     }
     let mut searched = Searched::new(&tests, &expected, false);
     for gap in merged.gaps {

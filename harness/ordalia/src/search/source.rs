@@ -1,5 +1,8 @@
 //! The tests of a search, as an endless source of jobs for the pool.
 
+use super::admission::Admission;
+use ordalia_store::record::RunDirectory;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
@@ -29,6 +32,11 @@ pub(super) struct TestSource<'a> {
     directory: &'a Path,
     watcher: SearchWatcher<'a>,
     checkpoint: Checkpoint<Tested>,
+    /// Opens the journals of this search.
+    resume: Resume<'a>,
+    /// `None` if the user has given the number of jobs.
+    admission: Option<Admission>,
+    running: usize,
     /// The finished tests, including those of earlier processes.
     tests: Vec<Tested>,
     next_seed: u64,
@@ -38,6 +46,13 @@ pub(super) struct TestSource<'a> {
     started: Instant,
     /// Tells the running tests to stop.
     cancel: watch::Sender<bool>,
+}
+
+/// A search that has found nothing in its time. One with more time goes on from it.
+#[derive(Serialize, Deserialize)]
+struct Exhausted {
+    time: Duration,
+    tests: Vec<Tested>,
 }
 
 /// A test that has ended.
@@ -55,9 +70,20 @@ impl<'a> TestSource<'a> {
         resume: Resume<'a>,
         watcher: SearchWatcher<'a>,
     ) -> Result<Self, Failure> {
-        let (mut checkpoint, tests) =
+        let (mut checkpoint, mut tests) =
             resume.open::<Tested>("search", &(), std::slice::from_ref(&search.plan))?;
         checkpoint.lock()?;
+        // With the same time again, the user wants to test anew, probably because the system has changed.
+        let (_, mut exhausted) =
+            resume.open::<Exhausted>("searched", &(), std::slice::from_ref(&search.plan))?;
+        if let Some(earlier) =
+            exhausted.pop().filter(|earlier| tests.is_empty() && earlier.time < search.time)
+        {
+            for tested in &earlier.tests {
+                checkpoint.add(tested)?;
+            }
+            tests = earlier.tests;
+        }
 
         let time_before = Duration::from_millis(tests.last().map_or(0, |last| last.after_ms));
         if !tests.is_empty() {
@@ -77,6 +103,9 @@ impl<'a> TestSource<'a> {
             directory: resume.directory,
             watcher,
             checkpoint,
+            resume,
+            admission: (!search.has_given_jobs).then(|| Admission::new(search.jobs)),
+            running: 0,
             tests,
             next_seed,
             profiles: search.first.allowed_profiles().iter().copied().collect(),
@@ -96,6 +125,11 @@ impl<'a> TestSource<'a> {
 
         let expected = self.expected();
         if self.has_finding() || !*self.watcher.interrupted.borrow() {
+            let plans = std::slice::from_ref(&self.search.plan);
+            let (mut exhausted, _) = Resume { fresh: true, ..self.resume }.open("searched", &(), plans)?;
+            if !self.has_finding() {
+                exhausted.add(&Exhausted { time: self.search.time, tests: self.tests.clone() })?;
+            }
             // `removed.jsonl` still has the command of each test whose run was not kept.
             self.checkpoint.finish()?;
         }
@@ -114,7 +148,11 @@ impl<'a> TestSource<'a> {
         let first = &self.search.first;
         let info = first.target().info();
         let has_faults = info.faults.iter().any(|kind| *kind != FaultKind::ClientCut);
-        let mut expected = Expected { profiles: BTreeSet::new(), triggers: info.own_triggers };
+        let mut expected = Expected {
+            profiles: BTreeSet::new(),
+            triggers: info.own_triggers,
+            left_out: first.left_out().to_vec(),
+        };
         if first.settings().has_drawn_kinds && has_faults {
             expected.profiles = self.profiles.iter().map(|name| (*name).to_owned()).collect();
         }
@@ -151,23 +189,34 @@ impl JobSource for TestSource<'_> {
         if *self.cancel.borrow() || self.elapsed() >= self.search.time {
             return Ok(None);
         }
+        if self.admission.as_mut().is_some_and(|admission| !admission.admits(self.running)) {
+            return Ok(None);
+        }
         // Tests that were running when an earlier process ended are run again, and the finished ones are skipped.
         while self.tests.iter().any(|tested| tested.seed == self.next_seed) {
             self.next_seed = self.next_seed.wrapping_add(1);
         }
-        let plan = self.search.plan.with_seed(self.next_seed);
+        let plan = self.search.first.given().with_seed(self.next_seed);
         self.next_seed = self.next_seed.wrapping_add(1);
 
-        let mut test =
-            RealTest::new(self.search.catalog, &plan, self.search.results)?.stored_in(self.directory);
+        let test = self.search.first.with_plan(self.search.catalog, &plan)?.stored_in(self.directory);
         self.profiles.extend(test.allowed_profiles());
-        if self.search.first.settings().allows_hazards {
-            test.allow_hazards();
-        }
+        self.running += 1;
         Ok(Some(Box::new(test)))
     }
 
     fn finish(&mut self, test: Self::Job, ended: Ended) -> Result<(), Failure> {
+        if let Some(admission) = &mut self.admission
+            && ended.run.as_deref().is_some_and(has_suffered)
+            && let Some(limit) = admission.note_overload(self.running)
+        {
+            (self.watcher.note)(&format!(
+                "the machine was overloaded, so at most {} at a time from now on",
+                many(limit, "test")
+            ));
+        }
+        self.running -= 1;
+
         // A test that was cancelled proves nothing, unless it has found a violation all the same.
         let is_invalid = ended.verdict.as_ref().is_ok_and(|verdict| verdict.valid == Verdict::Invalid);
         if *self.cancel.borrow() && !is_invalid {
@@ -201,6 +250,15 @@ impl JobSource for TestSource<'_> {
         (self.watcher.on_test)(&self.tests);
         Ok(())
     }
+}
+
+/// True if the controller of a run could not run for more than a twentieth of its time.
+fn has_suffered(run: &Path) -> bool {
+    let Some(info) = RunDirectory::open(run).ok().and_then(|run| crate::run::info_of(&run).ok()) else {
+        return false;
+    };
+    let stalled_ns: u64 = info.stalls.iter().map(|stall| stall.end_ns.saturating_sub(stall.start_ns)).sum();
+    info.phases.last().is_some_and(|phase| stalled_ns > phase.end_ns / 20)
 }
 
 /// Learns the directory of a run.

@@ -21,6 +21,10 @@ pub struct Searched {
     pub unknown: Vec<Tested>,
     /// What no test has shown, each as a sentence.
     pub not_tested: Vec<String>,
+    /// The faults that no test could draw, each group with its reason.
+    pub left_out: Vec<String>,
+    /// The number of failovers under load in all tests. `None` if the system has no leader.
+    pub failovers: Option<u64>,
     /// The number of tests of each profile.
     pub profiles: BTreeMap<String, u64>,
     /// The number of faults of each kind that had an effect.
@@ -40,6 +44,8 @@ pub struct Searched {
 pub(super) struct Expected {
     /// The profiles of the target. Empty if the search was not to choose faults.
     pub profiles: BTreeSet<String>,
+    /// The faults that no test draws, each group with its reason.
+    pub left_out: Vec<String>,
     /// The triggers that the target file declares.
     pub triggers: Vec<String>,
 }
@@ -97,6 +103,8 @@ impl Searched {
             finding,
             unknown: with(Verdict::Unknown).cloned().collect(),
             not_tested,
+            left_out: expected.left_out.clone(),
+            failovers: tests.iter().filter_map(|tested| tested.failovers).reduce(u64::saturating_add),
             profiles,
             effective,
             not_awaited: expected
@@ -126,6 +134,13 @@ fn not_tested(tests: &[Tested], effective: &BTreeMap<String, u64>, expected: &Ex
         gaps.push("no test with faults was completed; give the search more time".to_owned());
     } else if !untried.is_empty() {
         gaps.push(format!("these profiles had no test: {}; give the search more time", untried.join(", ")));
+    }
+    let is_failover_missing = |tested: &Tested| tested.failovers.is_none_or(|count| count == 0);
+    if tests.iter().any(|tested| tested.was_failover_due) && tests.iter().all(is_failover_missing) {
+        gaps.push(
+            "no test had a failover under load; if the system has none, set failover-time = \"none\""
+                .to_owned(),
+        );
     }
     if tests.iter().filter_map(|tested| tested.has_compared_states).max() == Some(false) {
         gaps.push(

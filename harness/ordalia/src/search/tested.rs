@@ -27,6 +27,10 @@ pub struct Tested {
     pub after_ms: u64,
     /// For each kind of fault in its schedule, how many had an effect.
     pub effective: BTreeMap<String, u64>,
+    /// The number of failovers under load; `None` if the system has no leader.
+    pub failovers: Option<u64>,
+    /// Whether one of its faults was meant to cause a failover.
+    pub was_failover_due: bool,
     /// For each trigger in its schedule, whether it fired.
     pub triggers: BTreeMap<String, bool>,
     /// Whether the states of all replicas were compared; `None` if the target gives none.
@@ -44,6 +48,8 @@ impl Tested {
             run: None,
             after_ms,
             effective: BTreeMap::new(),
+            failovers: None,
+            was_failover_due: false,
             triggers: BTreeMap::new(),
             has_compared_states: None,
         }
@@ -57,6 +63,10 @@ impl Tested {
         let detail = |checker: &str, name: &str| verdict.checkers.get(checker)?.details.get(name);
         if let Some(counts) = detail("faults", "effective") {
             self.effective = BTreeMap::deserialize(counts).unwrap_or_default();
+        }
+        if let Some(stakes) = ordalia_judge::Stakes::from_verdict(verdict) {
+            self.failovers = stakes.failovers;
+            self.was_failover_due = stakes.was_failover_due;
         }
         let never_fired =
             detail("faults", NEVER_FIRED).and_then(|names| Vec::<String>::deserialize(names).ok());

@@ -1,0 +1,220 @@
+//! Measures the timing of a system that does not declare it: how long it takes to serve its first write, to fail over and to
+//! recover, and which rate it sustains. The times of its tests [follow from these](crate::run).
+//!
+//! # A calibration is a run with a script
+//! It has the workload and the clients of the test, and its faults end as soon as the system has reacted. All numbers are read from
+//! its records. Its history is not checked, because its faults are not those that the user has asked for, and the test repeats them
+//! if they are. The run stays in `calibration/` in the directory of results, beside the cached numbers.
+
+mod cache;
+mod script;
+mod timing;
+mod watcher;
+
+use std::sync::Mutex;
+use std::time::Duration;
+
+use ordalia_history::verdict::text::one_line;
+use ordalia_runner::placement::Site;
+use ordalia_runner::{Observer, lock};
+use ordalia_store::plan::{Mode, Preload, Rate, TestPlan, span};
+use ordalia_store::record::{RunDirectory, last_lines};
+use tokio::sync::watch;
+
+use self::cache::Cache;
+use self::timing::{Measured, Problem};
+pub use self::timing::{lines, slowest, with_timing};
+use self::watcher::Watcher;
+use crate::catalog::Startable;
+use crate::run::{RealTest, info_of};
+use crate::script::Script;
+use crate::{Catalog, Failure};
+
+/// The directory of calibrations, in a directory of results.
+pub const DIRECTORY: &str = "calibration";
+/// With the value `never`, this variable of the environment turns calibration off. Faults then suit only a quick system.
+pub const VARIABLE: &str = "ORDALIA_CALIBRATE";
+/// The longest wait for the first write, for a failover and for a recovery, unless the target declares an election timeout.
+const LIMIT: Duration = Duration::from_secs(60);
+/// The data that is written before the load, if the system stores large values. Many systems send a snapshot in parts of 64 KiB.
+const PRELOAD: Preload = Preload(500_000);
+/// The number of lines that are shown of each log.
+const LOG_LINES: usize = 4;
+
+/// Two calibrations at a time would measure each other, and parallel tests of one system need only one.
+static CALIBRATING: Mutex<()> = Mutex::new(());
+
+impl RealTest {
+    /// True if the faults of the test depend on a timing that neither the user nor the target has given.
+    pub fn needs_calibration(&self, catalog: &Catalog) -> bool {
+        let plan = &self.settings().plan;
+        let is_external =
+            matches!(catalog.startable_with(&plan.target, &plan.options), Ok(Startable::System(_)));
+        let is_recorded = plan.schedule.as_deref().is_some_and(|path| !Script::is_script(path));
+        let has_faults = !self.settings().schedule.faults.is_empty();
+        let is_off = std::env::var_os(VARIABLE).is_some_and(|value| value == "never");
+        is_external && has_faults && !is_recorded && plan.failover_time.is_none() && !is_off
+    }
+
+    /// The same test with the timing of its system, which is measured first unless it is given or cached.
+    ///
+    /// # Errors
+    /// Fails like [`RealTest::timing`], or if the time limit of the plan is too short for the system.
+    pub fn calibrated(
+        self,
+        catalog: &Catalog,
+        observer: &dyn Observer,
+        interrupted: &watch::Receiver<bool>,
+    ) -> Result<Self, Failure> {
+        if !self.needs_calibration(catalog) {
+            return Ok(self);
+        }
+        let timing = self.timing(catalog, observer, interrupted)?;
+        self.with_plan(catalog, &with_timing(catalog, self.given(), &timing)?)
+    }
+
+    /// The timing of the system, from the cache or from a calibration, as a plan that has only these settings. The plan is empty
+    /// if the system never served: then the test itself shows why.
+    ///
+    /// # Errors
+    /// Fails if the calibration cannot be run or is interrupted, or if no other node ever takes the place of the leader.
+    pub fn timing(
+        &self,
+        catalog: &Catalog,
+        observer: &dyn Observer,
+        interrupted: &watch::Receiver<bool>,
+    ) -> Result<TestPlan, Failure> {
+        let _only_one = lock(&CALIBRATING);
+        let cache = Cache::new(&self.settings().results, &self.calibration_plan(catalog)?)?;
+        if let Some(timing) = cache.read() {
+            let summary = lines(&timing).join(", ");
+            observer.note(&format!(
+                "calibrated earlier: {summary}; remove {} to measure again",
+                cache.path().display()
+            ));
+            return Ok(timing);
+        }
+
+        let (timing, problem) = self.measure(catalog, observer, interrupted)?;
+        match problem {
+            Some(problem) => observer.note(&problem),
+            None => cache.write(&timing)?,
+        }
+        if timing.failover_time.is_some() {
+            observer.note(&format!("calibrated: {}", lines(&timing).join(", ")));
+        }
+        Ok(timing)
+    }
+
+    /// Measures the timing of the system, whatever is given or cached. Also returns what has gone wrong, with the logs.
+    ///
+    /// # Errors
+    /// Fails like [`RealTest::timing`].
+    pub fn measure(
+        &self,
+        catalog: &Catalog,
+        observer: &dyn Observer,
+        interrupted: &watch::Receiver<bool>,
+    ) -> Result<(TestPlan, Option<String>), Failure> {
+        let mut plan = self.calibration_plan(catalog)?;
+        let election_timeout = self.target().info().fault_model.election_timeout;
+        let limit = election_timeout.map_or(LIMIT, |timeout| timeout.saturating_mul(5).max(LIMIT / 4));
+        observer.note(&format!(
+            "calibrating, with at most {} for each failover; failover-time in [defaults] or --failover-time skips this",
+            span::text(limit)
+        ));
+
+        let (mut run, mut measured) = self.run_calibration(catalog, &plan, limit, observer, interrupted);
+        // A value that a system does not expect may end a node or confuse its client, so the next attempt has none.
+        let info = run.as_ref().and_then(|run| info_of(run).ok());
+        if let Some(why) = info.as_ref().and_then(|info| info.preload_error.as_ref()) {
+            observer.note(&format!("not tested: large values, because {}", one_line(why)));
+            plan.preload = None;
+            if measured.is_err() || info.as_ref().is_some_and(|info| !info.deaths.is_empty()) {
+                (run, measured) = self.run_calibration(catalog, &plan, limit, observer, interrupted);
+            }
+        }
+        if *interrupted.borrow() {
+            return Err(anyhow::anyhow!("the calibration was interrupted").into());
+        }
+
+        let Measured { mut timing, problem } = measured?;
+        if timing.failover_time.is_some() {
+            timing.preload = plan.preload.filter(|preload| preload.0 > 0);
+        }
+        let Some(problem) = problem else { return Ok((timing, None)) };
+        let mut text = problem.describe(limit);
+        if let Some(run) = &run {
+            text += &logs(run, self.settings().schedule.nodes);
+        }
+        if problem == Problem::NoSuccessor { Err(Failure::usage(text)) } else { Ok((timing, Some(text))) }
+    }
+
+    /// The plan of a calibration: the system and the clients of this test. Nothing in it depends on the seed.
+    fn calibration_plan(&self, catalog: &Catalog) -> Result<TestPlan, Failure> {
+        let entry = catalog.startable_with(&self.given().target, &self.given().options)?;
+        let given = entry.with_defaults(self.given().clone());
+        let workload = catalog.find_workload(given.workload.as_deref().unwrap_or(entry.workload()))?;
+        // A system that was already running keeps what is written to it, so it gets no ballast.
+        let stores_values =
+            ["write", "read"].iter().all(|request| workload.requires.iter().any(|own| own == request));
+        let takes_preload = stores_values && !matches!(self.target().info().site, Site::Running(_));
+        Ok(TestPlan {
+            mode: Mode::Real,
+            target: given.target,
+            options: given.options,
+            hosts: given.hosts,
+            workload: Some(workload.name.clone()),
+            nodes: Some(self.settings().schedule.nodes),
+            concurrency: given.concurrency,
+            // A rate of the user is a limit that the calibration keeps too, unless it allows no requests at all.
+            rate: given.rate.filter(|rate| *rate != Rate(Some(0.0))),
+            client_timeout: given.client_timeout,
+            preload: given.preload.or(takes_preload.then_some(PRELOAD)),
+            direct: given.direct,
+            ..TestPlan::default()
+        })
+    }
+
+    /// Runs one calibration. Returns its directory, if it has one, and what it has measured.
+    fn run_calibration(
+        &self,
+        catalog: &Catalog,
+        plan: &TestPlan,
+        limit: Duration,
+        observer: &dyn Observer,
+        interrupted: &watch::Receiver<bool>,
+    ) -> (Option<RunDirectory>, Result<Measured, Failure>) {
+        let watcher = Watcher::new(observer, interrupted, limit);
+        let measure = || {
+            let timeout = plan.client_timeout.unwrap_or(Duration::from_secs(2));
+            let plan = TestPlan {
+                faults: Some("none".to_owned()),
+                // The script ends the load long before this.
+                time_limit: Some(limit.saturating_mul(20)),
+                client_timeout: Some(timeout),
+                patient_timeout: Some(timeout.max(limit / 3)),
+                liveness: Some(limit),
+                ..plan.clone()
+            };
+            let test = self.with_plan(catalog, &plan)?.stored_in(&self.settings().results.join(DIRECTORY));
+            let schedule = script::schedule(&test, limit)?;
+            let run = test.with_schedule(schedule).record(&watcher, watcher.stop())?;
+            timing::read(&run)
+        };
+        let measured = measure();
+        (watcher.run(), measured)
+    }
+}
+
+/// The last lines of the log of each node, and where the rest is.
+fn logs(run: &RunDirectory, nodes: u16) -> String {
+    let mut text = String::new();
+    for node in ordalia_node::NodeId::all(nodes) {
+        for line in last_lines(&run.node(node).join("log"), u64::MAX, LOG_LINES).unwrap_or_default() {
+            text +=
+                &format!("\n    {node}: {}", ordalia_history::verdict::text::shorten(&one_line(&line), 200));
+        }
+    }
+    text + &format!("\nThe logs are in {}", run.root().join("nodes").display())
+}

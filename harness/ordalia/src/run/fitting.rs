@@ -1,0 +1,206 @@
+//! Fits a test to its system. The times, the rate and the sizes that a plan leaves open follow from the timing of the system.
+//!
+//! All of this is a function of the plan, so a seed gives one test for one timing, whether that was measured or declared.
+
+use std::time::Duration;
+
+use ordalia_nemesis::{Agenda, Profile, Schedule, Subject, Wait, needed_ms};
+use ordalia_store::plan::{Rate, TestPlan, ValueSize, span};
+
+use crate::Failure;
+
+/// The shortest load of a test whose faults and load are drawn. Two faults that outlast a quick election fit into it.
+pub(crate) const DRAWN_TIME_LIMIT: Duration = Duration::from_secs(8);
+/// A load with the sequences of a preset lasts so many election timeouts, so that one sequence fits.
+pub(crate) const PRESET_ELECTION_TIMEOUTS: u32 = 20;
+/// A long test gets a lower rate, so that it has about so many operations. More would only slow its checkers down.
+const OPERATIONS: f64 = 40_000.0;
+/// The rate below which the length of a test does not lower it.
+const MIN_LONG_RATE: f64 = 50.0;
+/// The lengths of values in a system that stores large ones.
+const VALUE_SIZE: ValueSize = ValueSize { min: Some(8), max: 1_000 };
+/// The load after the last step of a script, in addition to the recovery.
+const SCRIPT_TAIL_MS: u64 = 3_000;
+
+/// Gives a profile the times that a plan of real processes has.
+pub(crate) fn timed_profile(profile: Profile, plan: &TestPlan) -> Profile {
+    let pace = plan.pace();
+    // The tests of a search are short, and a quick built-in target has most of the full agenda by chance.
+    let agenda = if plan.draw || pace.is_none() { Agenda::Brief } else { Agenda::Full };
+    Profile {
+        interval_ms: span::in_ms(plan.real_fault_interval()),
+        fixed_ms: plan.fault_duration.map(span::in_ms),
+        pace,
+        agenda,
+        ..profile
+    }
+}
+
+/// The time limit of the plan, or else the time that its faults need.
+pub(crate) fn time_limit(plan: &TestPlan, subject: &Subject, profile: &Profile) -> Duration {
+    let is_fitted = profile.pace.is_some() || profile.fixed_ms.is_some();
+    if plan.time_limit.is_some() || !is_fitted {
+        return plan.time_limit();
+    }
+    let shortest = if plan.draw { DRAWN_TIME_LIMIT } else { plan.time_limit() };
+    let pace = profile.pace.clone().unwrap_or_default();
+    let mut needed_ms = needed_ms(subject, profile).agenda_ms;
+    if profile.agenda == Agenda::Brief {
+        // A brief agenda may be empty, and it is followed by at least one random fault.
+        needed_ms += profile.fixed_ms.unwrap_or(pace.long_fault_ms() / 2) + pace.planned_recovery_ms();
+        needed_ms = needed_ms.saturating_mul(10) / 9;
+    }
+    let mut limit = shortest.max(Duration::from_secs(needed_ms.div_ceil(1_000)));
+    if !profile.presets.is_empty() {
+        limit =
+            limit.max(subject.election_timeout.unwrap_or_default().saturating_mul(PRESET_ELECTION_TIMEOUTS));
+    }
+    limit
+}
+
+/// Checks that a time limit of the user is long enough for one failover.
+///
+/// # Errors
+/// Fails with the time that is needed.
+pub(crate) fn check_time_limit(plan: &TestPlan, subject: &Subject, profile: &Profile) -> Result<(), Failure> {
+    let (Some(limit), Some(failover)) =
+        (plan.time_limit, plan.failover_time.and_then(|failover| failover.time()))
+    else {
+        return Ok(());
+    };
+    // Without a leader, a system that goes on within a second is taken to have no failover to wait for.
+    let has_leader = subject.groups.iter().any(|group| group.elects);
+    if plan.fault_duration.is_some() || (!has_leader && failover <= Duration::from_secs(1)) {
+        return Ok(());
+    }
+    let needed = needed_ms(subject, profile);
+    let Some(failover_ms) = needed.failover_ms.filter(|needed_ms| *needed_ms > span::in_ms(limit)) else {
+        return Ok(());
+    };
+    let seconds = |ms: u64| span::text(Duration::from_secs(ms.div_ceil(1_000)));
+    let why = format!(
+        "a load of {} is too short for one failover, which takes this system {}; it needs --time-limit {}, or {} for all of its \
+         faults, which is the default",
+        span::text(limit),
+        span::text(failover),
+        seconds(failover_ms),
+        seconds(needed.agenda_ms),
+    );
+    Err(Failure::wrong("time-limit", why))
+}
+
+/// Lets the load end soon after the last step of a script, and returns a time limit that no step can reach.
+pub(crate) fn fit_script(plan: &TestPlan, schedule: &mut Schedule) -> Duration {
+    let pace = plan.pace().unwrap_or_default();
+    let tail_ms = pace.planned_recovery_ms().saturating_add(SCRIPT_TAIL_MS);
+    schedule.tail_ms = Some(tail_ms);
+
+    // A step that restarts nodes ends only when they are ready, so each wait may take as long as a recovery.
+    let waits = schedule.faults.iter().filter_map(|timed| timed.wait).map(|wait| match wait {
+        Wait::Recovery { limit_ms } => limit_ms.saturating_add(pace.wait_limit_ms()),
+        Wait::EarlierFaults => pace.wait_limit_ms(),
+    });
+    let limit_ms = waits.fold(schedule.end_ms().saturating_add(tail_ms), u64::saturating_add);
+    Duration::from_secs(limit_ms.div_ceil(1_000))
+}
+
+/// Fills the open settings of the load. `given` is the plan before anything was drawn or taken from the workload.
+/// `has_own_judges` is true if a model or a checker of the user sees the values.
+pub(crate) fn fit_load(plan: &mut TestPlan, given: &TestPlan, has_own_judges: bool) {
+    if plan.preload.is_some_and(|preload| preload.0 > 0) && !has_own_judges {
+        plan.value_size.get_or_insert(VALUE_SIZE);
+    }
+    let Some(pace) = plan.pace() else { return };
+    let failover = Duration::from_millis(pace.failover_ms.unwrap_or(0));
+    let recovery = Duration::from_millis(pace.recovery_ms);
+
+    if given.rate.is_none() {
+        let mut rate = plan.real_rate().0.unwrap_or(f64::MAX);
+        rate = rate.min((OPERATIONS / plan.time_limit().as_secs_f64()).max(MIN_LONG_RATE));
+        // Half of what the system can do leaves it room to catch up after a fault.
+        if let Some(sustained) = plan.sustained_rate {
+            rate = rate.min(sustained as f64 / 2.0);
+        }
+        plan.rate = Some(Rate(Some(rate.floor().max(1.0))));
+    }
+
+    if given.client_timeout.is_none() {
+        // By Little's law, this is the mean latency when the system is saturated.
+        let clients = plan.real_concurrency().total(plan.nodes.unwrap_or(1)) as u64;
+        let latency_ms = plan.sustained_rate.map_or(0, |sustained| 1_000 * clients / sustained.max(1));
+        // Each timeout leaves an operation of unknown outcome, and a long outage must not leave too many.
+        let shortest_ms = latency_ms.saturating_mul(8).max(span::in_ms(failover) / 10);
+        let timeout =
+            plan.real_client_timeout().max(Duration::from_millis(shortest_ms.next_multiple_of(100)));
+        plan.client_timeout = Some(timeout);
+
+        let longest_timeout_ms = pace.timeouts_ms.iter().copied().max().unwrap_or(0);
+        let longest_ms = pace.long_fault_ms().max(longest_timeout_ms.saturating_mul(2));
+        let fault = plan.fault_duration.unwrap_or(Duration::from_millis(longest_ms));
+        let patience =
+            fault.saturating_add(recovery.saturating_mul(2)).saturating_add(timeout.saturating_mul(5));
+        plan.patient_timeout.get_or_insert(whole_seconds(patience));
+    }
+
+    let liveness = plan.liveness().max(failover.saturating_add(recovery).saturating_mul(3));
+    plan.liveness.get_or_insert(whole_seconds(liveness));
+}
+
+fn whole_seconds(duration: Duration) -> Duration {
+    Duration::from_secs(span::in_ms(duration).div_ceil(1_000))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn slow_system(settings: &[(&str, &str)]) -> TestPlan {
+        let mut plan =
+            TestPlan { mode: ordalia_store::plan::Mode::Real, nodes: Some(3), ..TestPlan::default() };
+        let timing = [("failover-time", "20s"), ("recovery-time", "10s"), ("sustained-rate", "90")];
+        for (name, value) in timing.iter().chain(settings) {
+            plan.set(name, value).unwrap();
+        }
+        plan
+    }
+
+    fn fitted(given: &TestPlan) -> TestPlan {
+        let mut plan = given.clone();
+        fit_load(&mut plan, given, false);
+        plan
+    }
+
+    fn check(plan: &TestPlan) -> Result<(), Failure> {
+        check_time_limit(plan, &Subject::new(3), &timed_profile(Profile::default(), plan))
+    }
+
+    #[test]
+    fn the_rate_is_half_of_what_the_system_sustains() {
+        assert_eq!(fitted(&slow_system(&[])).rate, Some(Rate(Some(45.0))));
+    }
+
+    #[test]
+    fn patient_clients_outlast_the_longest_fault_and_the_recovery() {
+        let plan = fitted(&slow_system(&[]));
+        let longest_ms = plan.pace().unwrap().long_fault_ms();
+        assert!(plan.patient_timeout.unwrap() > Duration::from_millis(longest_ms + 10_000));
+    }
+
+    #[test]
+    fn what_the_user_sets_wins() {
+        let given = slow_system(&[("rate", "900"), ("client-timeout", "100ms"), ("liveness", "2s")]);
+        assert_eq!(fitted(&given), given);
+    }
+
+    #[test]
+    fn a_time_limit_that_is_too_short_is_refused_with_one_that_suffices() {
+        let error = check(&slow_system(&[("time-limit", "20s")])).unwrap_err().to_string();
+        assert!(error.contains("--time-limit 31s"), "{error}");
+        check(&slow_system(&[("time-limit", "31s")])).unwrap();
+    }
+
+    #[test]
+    fn a_given_fault_duration_allows_any_time_limit() {
+        check(&slow_system(&[("time-limit", "5s"), ("fault-duration", "1s")])).unwrap();
+    }
+}
