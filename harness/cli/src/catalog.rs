@@ -17,29 +17,44 @@ use ordalia_algorithms::paxos::Paxos;
 use ordalia_algorithms::pbft::Pbft;
 use ordalia_algorithms::primary_backup::PrimaryBackup;
 use ordalia_coordination::Coordination;
+use ordalia_external::BuiltInFile;
 use ordalia_raft_kv::RaftKv;
 use ordalia_sensor_barrier::SensorBarrier;
 use ordalia_zookeeper::WithZookeeper;
 
-/// The target files that are built in, each with its name.
-const SYSTEMS: [(&str, &str); 10] = [
-    ("etcd", include_str!("../systems/etcd.toml")),
-    ("zookeeper", include_str!("../systems/zookeeper.toml")),
-    ("redis", include_str!("../systems/redis.toml")),
-    ("redis-sentinel", include_str!("../systems/redis-sentinel.toml")),
-    ("redis-cluster", include_str!("../systems/redis-cluster.toml")),
-    ("nats", include_str!("../systems/nats.toml")),
-    ("postgres", include_str!("../systems/postgres.toml")),
-    ("mariadb", include_str!("../systems/mariadb.toml")),
-    ("galera", include_str!("../systems/galera.toml")),
-    ("maelstrom", include_str!("../systems/maelstrom.toml")),
+/// The target file of that name in `targets/systems`, with the files there that its commands need.
+macro_rules! built_in {
+    ($name:literal $(, $beside:literal)*) => {
+        BuiltInFile {
+            name: $name,
+            text: include_str!(concat!("../systems/", $name, ".toml")),
+            beside: &[$(($beside, include_str!(concat!("../systems/", $beside)))),*],
+        }
+    };
+}
+
+/// The target files that are built in.
+const SYSTEMS: &[BuiltInFile] = &[
+    built_in!("etcd"),
+    built_in!("zookeeper"),
+    built_in!("redis"),
+    built_in!("redis-sentinel"),
+    built_in!("redis-cluster"),
+    built_in!("nats"),
+    built_in!("rabbitmq", "programs/rabbitmq_client.py"),
+    built_in!("postgres"),
+    built_in!("patroni", "programs/patroni_client.py"),
+    built_in!("mariadb"),
+    built_in!("galera"),
+    built_in!("pysyncobj", "programs/pysyncobj_server.py"),
+    built_in!("maelstrom"),
 ];
 
 /// The external systems that are built in.
 pub fn systems() -> Vec<SystemEntry> {
     let system =
-        |(name, text)| ordalia_external::from_text(name, text).expect("the built-in files are tested");
-    SYSTEMS.map(system).into()
+        |file: &BuiltInFile| ordalia_external::from_built_in(file).expect("the built-in files are tested");
+    SYSTEMS.iter().map(system).collect()
 }
 
 /// All workloads and report sections, and all targets but the [`systems`].
@@ -94,3 +109,17 @@ const SENSORS_ON_ZOOKEEPER: MixedEntry = MixedEntry {
     note: "the first 3 nodes are ZooKeeper servers. They can be killed and paused, and their links to the sensors can \
            have faults, but not the links between servers",
 };
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_program_that_a_built_in_file_names_is_built_in_too() {
+        for file in SYSTEMS {
+            let named = file.text.split_whitespace().filter_map(|word| word.strip_prefix("{directory}/"));
+            let included = file.beside.iter().map(|(path, _)| *path);
+            assert_eq!(Vec::from_iter(named), Vec::from_iter(included), "{}", file.name);
+        }
+    }
+}

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `file/` | the format of the file, and its errors |
 //! | `compose/` | a Compose file as such a file |
+//! | `built_in.rs` | a file that is part of the program, with the programs beside it |
 //! | `system.rs` | a file as an entry of the catalog; `samples.rs` has the requests of `target check` |
 //! | `target/`, `deployment.rs`, `probe.rs` | a file with its options in one run: commands, addresses, readiness |
 //! | `clients/` | one module for each protocol |
@@ -16,6 +17,7 @@
 
 mod access;
 mod big_integers;
+mod built_in;
 mod clients;
 mod compose;
 mod deployment;
@@ -36,10 +38,11 @@ mod triggers;
 
 use ordalia_runner::lock;
 
+pub use built_in::BuiltInFile;
 pub use clients::zookeeper;
 pub use compose::{StarterSection, add_section};
 pub use sink::{behind_redis, behind_redis_at};
-pub use system::{from_text, load};
+pub use system::{from_built_in, load};
 
 /// The file that `ordalia target new` writes.
 pub const TEMPLATE: &str = include_str!("../template.toml");

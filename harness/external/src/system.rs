@@ -10,6 +10,7 @@ use ordalia_store::plan::TestPlan;
 use ordalia_store::record::Programs;
 use ordalia_vocabulary::txn;
 
+use crate::built_in::BuiltInFile;
 use crate::file::{Description, OptionSpec, Source};
 use crate::target::{ENGINE, External};
 use crate::template::Values;
@@ -45,19 +46,22 @@ pub(crate) struct Described {
     pub source: Source,
     /// The directory of the file. For a built-in one, the current directory.
     pub directory: PathBuf,
+    /// The files beside a built-in file. If there are any, each target gets a directory with them in place of `directory`.
+    pub beside: &'static [(&'static str, &'static str)],
     pub info: Declaration,
     /// The description with the default value of each option.
     default_description: Description,
     defaults: TestPlan,
 }
 
-/// The system that a text in the format of a target file describes. Paths in it are relative to the current directory.
+/// The system that a built-in file describes. Unless it has files beside it, paths in it are relative to the current directory.
 ///
 /// # Errors
 /// Fails if the text has a mistake. The error names the line.
-pub fn from_text(name: &str, text: &str) -> Result<Arc<dyn System>, String> {
-    let source = Source::new(format!("{name}.toml"), text.to_owned());
-    Ok(Arc::new(Described::new(source, name, std::env::current_dir().unwrap_or_default())?))
+pub fn from_built_in(file: &BuiltInFile) -> Result<Arc<dyn System>, String> {
+    let source = Source::new(format!("{}.toml", file.name), file.text.to_owned());
+    let system = Described::new(source, file.name, std::env::current_dir().unwrap_or_default())?;
+    Ok(Arc::new(Described { beside: file.beside, ..system }))
 }
 
 /// Reads a target file or a Compose file, and checks it with each value of each option.
@@ -110,7 +114,7 @@ impl Described {
             bugs: &[],
         };
         let defaults = defaults(&default_description, &info, &directory);
-        Ok(Self { source, directory, defaults, info, default_description })
+        Ok(Self { source, directory, beside: &[], defaults, info, default_description })
     }
 }
 

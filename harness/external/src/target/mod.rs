@@ -25,7 +25,9 @@ use ordalia_runner::target::{
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{Finding, StateHash, TargetSettings, Traffic};
 pub(crate) use site::{ENGINE, host_of};
+use tempfile::TempDir;
 
+use crate::built_in::unpack;
 use crate::clients::{CLIENT_LOG, Caller, EqualValues, OwnKeys, Spellings, nats};
 use crate::deployment::{Deployment, Member};
 use crate::file::{Description, Protocol, Role, Words};
@@ -56,6 +58,8 @@ pub(crate) struct External {
     spellings: Arc<Spellings>,
     /// Whether a leader has given its term. From then on, the description is taken to be right.
     has_seen_term: AtomicBool,
+    /// The `{directory}` of a built-in file that has files beside it. It is removed with the target.
+    _unpacked: Option<TempDir>,
 }
 
 /// Completes the files of a run when its nodes have stopped.
@@ -79,7 +83,14 @@ impl External {
         let given = &plan.options;
         let file = system.source.read(given)?;
         file.client.missing_feature().map_or(Ok(()), Err)?;
-        let mut common = Values::from([("directory".to_owned(), system.directory.display().to_string())]);
+        let unpacked = unpack(system.beside).map_err(|error| {
+            format!(
+                "the programs of {} cannot be written to $TMPDIR, or else /tmp: {error}",
+                system.info.name
+            )
+        })?;
+        let directory = unpacked.as_ref().map_or(system.directory.as_path(), TempDir::path);
+        let mut common = Values::from([("directory".to_owned(), directory.display().to_string())]);
         for (name, option) in &file.options {
             let value = given
                 .get(name)
@@ -131,7 +142,7 @@ impl External {
                 settle: file.settle.map_or(Duration::ZERO, |span| span.0),
             },
             note: note.or_else(|| site::missing_commands(&file)),
-            programs: file.programs(&common, &system.directory),
+            programs: file.programs(&common, directory),
             site,
         };
         Ok(Self {
@@ -143,6 +154,7 @@ impl External {
             hub: OnceLock::new(),
             spellings: Arc::default(),
             has_seen_term: AtomicBool::new(false),
+            _unpacked: unpacked,
         })
     }
 

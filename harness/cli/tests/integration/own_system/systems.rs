@@ -206,6 +206,15 @@ fn redis_alone_needs_its_file_and_can_store_the_means_of_the_sensors() {
     expect("sim sensor-barrier --sink redis", 254, "needs real processes");
 }
 
+/// The home has no copy of the server, so this also shows that the program brings it along.
+#[needs("namespaces /usr/local/lib/ordalia/pysyncobj-0.3.17/pysyncobj/__init__.py")]
+#[test]
+fn pysyncobj_with_its_guard_runs_from_any_directory() {
+    let test = "--faults none -t 3s -r 20 --client-timeout 5s --seed 1";
+    let (status, said) = Home::new().run(&format!("run pysyncobj --guard on --compact 20 {test}"));
+    assert_eq!(status, 0, "{said}");
+}
+
 #[needs("namespaces etcd etcdctl iptables-nft")]
 #[test]
 fn nothing_outlives_a_killed_controller() {

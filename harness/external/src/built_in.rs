@@ -1,0 +1,56 @@
+//! Target files that are part of the program, with the files beside them.
+
+use std::{fs, io};
+
+use tempfile::TempDir;
+
+/// A target file that is part of the program, so that it works from any directory.
+#[derive(Clone, Copy, Debug)]
+pub struct BuiltInFile {
+    /// The name of the system, unless the text gives another one.
+    pub name: &'static str,
+    /// The content of the target file.
+    pub text: &'static str,
+    /// The files that its commands need, such as a client program. Each has its path relative to the target file, and its content.
+    pub beside: &'static [(&'static str, &'static str)],
+}
+
+/// Writes the files beside a target file to a new directory, which is removed when the result is dropped. It takes the place of
+/// the directory of the target file, so commands and uploads to hosts find them as usual. `None` if there are no files.
+pub(crate) fn unpack(beside: &[(&str, &str)]) -> io::Result<Option<TempDir>> {
+    if beside.is_empty() {
+        return Ok(None);
+    }
+    let directory = tempfile::Builder::new().prefix("ordalia-").tempdir()?;
+    for (name, text) in beside {
+        let path = directory.path().join(name);
+        if let Some(parent) = path.parent() {
+            fs::create_dir_all(parent)?;
+        }
+        fs::write(path, text)?;
+    }
+    Ok(Some(directory))
+}
+
+#[cfg(test)]
+mod tests {
+    use ordalia_runner::placement::Site;
+    use ordalia_store::plan::TestPlan;
+
+    use super::*;
+
+    #[test]
+    fn a_program_beside_a_built_in_file_exists_as_long_as_its_target_and_goes_to_hosts() {
+        let text = r#"node.command = "python3 {directory}/programs/server.py {listen}"
+            client.protocol = "maelstrom""#;
+        let file = BuiltInFile { name: "store", text, beside: &[("programs/server.py", "print()")] };
+        let plan = TestPlan { hosts: vec!["a".to_owned()], ..TestPlan::default() };
+        let target = crate::from_built_in(&file).unwrap().target(&plan).unwrap();
+
+        let Site::Hosts(hosts) = target.info().site else { panic!("expected hosts") };
+        let program = &hosts.uploads[0].source;
+        assert_eq!(fs::read_to_string(program).unwrap(), "print()");
+        drop(target);
+        assert!(!program.exists());
+    }
+}
