@@ -34,6 +34,8 @@ pub fn final_phase(workload: &dyn Workload, invoked: u64, limit_ns: u64) -> impl
         begun_ns: 0,
         has_operations: false,
         was_answered: false,
+        refused_rounds: 0,
+        was_refused: false,
         reads: Reads { are_all_reads: workload.repeats_final_operations(), ..Reads::default() },
     }
 }
@@ -47,6 +49,10 @@ struct FinalPhase<'w> {
     begun_ns: u64,
     has_operations: bool,
     was_answered: bool,
+    /// The number of rounds that have ended with a refusal before any operation was answered.
+    refused_rounds: u32,
+    /// Whether the last operation that completed was refused by its node, or did not reach it.
+    was_refused: bool,
     reads: Reads,
 }
 
@@ -78,9 +84,6 @@ impl Reads {
             self.answered.insert(keys);
             return;
         }
-        let is_refusal = |error: &OpError| {
-            error.kind == ErrorCode::TemporarilyUnavailable.name() || error.is_unreachable()
-        };
         self.is_refused = event.error.as_ref().is_some_and(is_refusal);
         if !self.answered.contains(&keys) && self.failed.iter().all(|(other, _)| *other != keys) {
             self.failed.push((keys, op));
@@ -97,6 +100,22 @@ impl Reads {
     fn repeat(&mut self) -> Box<dyn Generator> {
         self.repetitions += 1;
         Box::new(super::ops(Vec::from_iter(self.failed.iter().map(|(_, op)| op.clone()))))
+    }
+}
+
+/// Whether an error sends a client on to the next node.
+fn is_refusal(error: &OpError) -> bool {
+    error.kind == ErrorCode::TemporarilyUnavailable.name() || error.is_unreachable()
+}
+
+impl FinalPhase<'_> {
+    /// Whether the next round keeps its distance from the last one. See [`MAX_REDIRECTIONS`] for those that do not.
+    fn pauses(&self) -> bool {
+        if self.was_answered {
+            return self.reads.repetitions < MAX_REPETITIONS;
+        }
+        // A node may begin to serve at any time before the limit, so the rounds without a pause come again and again.
+        !self.was_refused || self.refused_rounds % (MAX_REPETITIONS + MAX_REDIRECTIONS) < MAX_REPETITIONS
     }
 }
 
@@ -121,10 +140,11 @@ impl Generator for FinalPhase<'_> {
                 return Next::Pending { until: None };
             }
             let again_ns = self.begun_ns.saturating_add(ROUND_INTERVAL_NS);
-            if context.time < again_ns && self.reads.repetitions < MAX_REPETITIONS {
+            if context.time < again_ns && self.pauses() {
                 return Next::Pending { until: Some(again_ns) };
             }
             self.begun_ns = context.time;
+            self.refused_rounds += u32::from(self.was_refused && !self.was_answered);
             self.round =
                 if self.was_answered { self.reads.repeat() } else { self.workload.final_phase(self.invoked) };
         }
@@ -133,6 +153,7 @@ impl Generator for FinalPhase<'_> {
     fn update(&mut self, context: &Context<'_>, event: &Event) {
         self.was_answered |= event.is_answer();
         if let (Process::Client(process), false) = (event.process, event.kind == EventType::Invoke) {
+            self.was_refused = event.error.as_ref().is_some_and(is_refusal);
             self.reads.complete(event, process as Thread % context.threads);
         }
         self.round.update(context, event);
@@ -200,6 +221,18 @@ mod tests {
     }
 
     #[test]
+    fn rounds_that_are_all_refused_are_also_repeated_without_a_pause() {
+        let refuse = |_: usize, _: &Op| {
+            Completion::info(Value::Null, OpError::new(ErrorCode::TemporarilyUnavailable.name()))
+        };
+        let steps = play_with(final_phase(&Finals(1), 7, 7 * SECOND), 2, 999, SECOND / 1000, refuse);
+        let is_pause = |pair: &[Step]| pair[1].time - pair[0].time >= ROUND_INTERVAL_NS;
+        let pauses = Vec::from_iter(steps.windows(2).map(is_pause));
+        let cycle = [vec![true; MAX_REPETITIONS as usize], vec![false; MAX_REDIRECTIONS as usize]].concat();
+        assert!(pauses.starts_with(&cycle.repeat(2)), "{pauses:?}");
+    }
+
+    #[test]
     fn a_read_that_failed_is_repeated_a_few_times() {
         let played = |failures: usize, error: &'static str| {
             let read = |key: u64| Op { f: "read", key: Some(key.into()), value: key.into() };
@@ -218,6 +251,8 @@ mod tests {
                 begun_ns,
                 has_operations,
                 was_answered,
+                refused_rounds: 0,
+                was_refused: false,
                 reads: Reads::default(),
             };
             let outcome = |ended: usize, op: &Op| match op.value == 0 || ended > failures {
