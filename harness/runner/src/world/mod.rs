@@ -1,5 +1,6 @@
 //! The processes and the network of one test.
 
+mod advice;
 mod damages;
 mod deaths;
 mod disks;
@@ -72,6 +73,8 @@ pub(crate) struct World<'t> {
     /// Whether any node has become ready with the new version.
     new_version_works: AtomicBool,
     seed: u64,
+    /// Whether the plan connects the nodes without proxies or a router.
+    is_direct: bool,
     /// The absolute path of each node's directory on its machine.
     pub(crate) directories: BTreeMap<NodeId, PathBuf>,
     /// What the next launch of each node depends on.
@@ -139,6 +142,7 @@ impl<'t> World<'t> {
             deaths: Deaths::default(),
             new_version_works: AtomicBool::new(false),
             seed: settings.seed(),
+            is_direct: settings.plan.direct,
             directories: places.iter().map(|place| (place.node, place.log.with_file_name(""))).collect(),
             launches,
             places: Mutex::new(places.into_iter().map(|place| (place.node, place)).collect()),
@@ -158,7 +162,20 @@ impl<'t> World<'t> {
             }
             for node in stage {
                 match self.wait_first_ready(node).await {
-                    Err(error @ RunError::NotReady { why: NotReady::TimedOut { .. }, .. }) => {
+                    Err(RunError::NotReady {
+                        node,
+                        why: NotReady::TimedOut { limit, mut last_seen },
+                        log_tail,
+                    }) => {
+                        // Some nodes become ready only when they have found their peers.
+                        if let Some(hint) = self.proxy_hint() {
+                            last_seen = format!("{last_seen} ({hint})");
+                        }
+                        let error = RunError::NotReady {
+                            node,
+                            why: NotReady::TimedOut { limit, last_seen },
+                            log_tail,
+                        };
                         return Err(self.explain(error).await);
                     }
                     outcome => outcome?,
@@ -265,7 +282,7 @@ impl<'t> World<'t> {
                 }
             }
             if begun.elapsed() > self.info.timing.start {
-                let why = format!("the cluster does not work, although there was no fault: {why}");
+                let why = self.describe_unhealthy(&why);
                 return Err(self.explain(RunError::Target(why)).await);
             }
             sleep(POLL_INTERVAL * 5).await;

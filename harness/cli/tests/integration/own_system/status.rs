@@ -101,6 +101,20 @@ fn a_description_that_selects_nothing_does_not_pass_in_silence() {
 
 #[needs("python3")]
 #[test]
+fn a_cluster_without_a_leader_is_said_with_a_log_and_behind_proxies_with_a_hint() {
+    let run = |peers: &str| {
+        let change =
+            format!("start_timeout = '5s'\nwhen.flaw.none.leader.contains = 'primary'\n{peers}\n[defaults]");
+        expect_in(senate(("[defaults]", &change), "").path(), &format!("{RUN} -t 1s"), 254, "nodes/n1/log")
+    };
+    let said = run("when.flaw.none.node.env.PEERS = '{peers}'");
+    assert!(said.contains(r#"network = "userns""#), "{said}");
+    let said = run("");
+    assert!(!said.contains("userns"), "{said}");
+}
+
+#[needs("python3")]
+#[test]
 fn a_fault_ends_at_a_line_or_is_said_to_have_waited_in_vain() {
     let run = |trigger: &str, for_ms: u64| {
         let until = format!(r#""until":{{"trigger":"{trigger}"}}"#);

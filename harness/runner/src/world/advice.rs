@@ -1,0 +1,30 @@
+//! What may help if the nodes run, but do not form a cluster before the first fault.
+
+use super::World;
+use crate::target::Transport;
+
+/// A proxy has another address than its node. Nodes that know each other by address then take a peer for a stranger.
+const PROXIES: &str = "the nodes reach each other through proxies; if they identify each other by their addresses, they need \
+                       `network = \"userns\"` at the top of the target file, or --network userns";
+
+impl World<'_> {
+    /// The hint at network namespaces, if the nodes are foreign programs with proxies between them.
+    pub(super) fn proxy_hint(&self) -> Option<&'static str> {
+        let is_described = self.target.probes().is_some() && self.is_external();
+        let has_proxies = self.info.wiring.transport == Transport::Streams && !self.is_direct;
+        (is_described && has_proxies && self.nodes.len() > 1).then_some(PROXIES)
+    }
+
+    /// The error for a cluster whose probes never pass, with the path of a log and what may help. `why` is the last failure.
+    pub(super) fn describe_unhealthy(&self, why: &str) -> String {
+        let mut lines = vec![format!("the cluster does not work, although there was no fault: {why}")];
+        if let Some(&node) = self.for_clients.first() {
+            let log = self.place(node).records.join("log");
+            let others =
+                if self.nodes.len() > 1 { ", and the other nodes have directories beside it" } else { "" };
+            lines.push(format!("the log of {node} is {}{others}", log.display()));
+        }
+        lines.extend(self.proxy_hint().map(str::to_owned));
+        lines.join("\n")
+    }
+}
