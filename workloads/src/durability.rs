@@ -20,6 +20,7 @@ use serde_json::json;
 
 use crate::register::Register;
 use crate::shared::averages::mean;
+use crate::shared::losses::with_unread;
 use crate::shared::settings::{reads_value, request_key, retried, with_general};
 
 /// The value of the final reads, by which the checker finds them.
@@ -178,8 +179,16 @@ impl Checker for Durable {
         let mut lost = 0;
         let mut critical = 0;
         let mut longest_ns = 0;
+        let mut unread = 0;
         for of in by_key(&run.history.operations) {
-            let mut fates = fates(&of).unwrap_or_default();
+            let Some(mut fates) = fates(&of) else {
+                unread += of
+                    .operations
+                    .iter()
+                    .filter(|write| write.f == "cas" && write.outcome == Outcome::Ok)
+                    .count();
+                continue;
+            };
             fates.retain(|(write, _)| write.outcome == Outcome::Ok);
             for row in fates.split(|(_, has_survived)| *has_survived).filter(|row| !row.is_empty()) {
                 lost += row.len();
@@ -196,8 +205,7 @@ impl Checker for Durable {
                     .max(longest_ns);
             }
         }
-        let writes = run.load("cas").filter(|write| write.outcome == Outcome::Ok);
-        vec![
+        let losses = vec![
             Metric::cost("lost", "acknowledged writes that were lost", Unit::Count, lost as f64),
             Metric::cost("lost_critical", "lost writes of critical keys", Unit::Count, critical as f64),
             Metric::cost(
@@ -206,12 +214,11 @@ impl Checker for Durable {
                 Unit::Milliseconds,
                 longest_ns as f64 / 1e6,
             ),
-            Metric::cost(
-                "write_ms",
-                "mean latency of a write",
-                Unit::Milliseconds,
-                mean(writes.filter_map(|write| Some(write.latency_ns()? as f64 / 1e6))),
-            ),
-        ]
+        ];
+        let writes = run.load("cas").filter(|write| write.outcome == Outcome::Ok);
+        let write_ms = mean(writes.filter_map(|write| Some(write.latency_ns()? as f64 / 1e6)));
+        let mut metrics = with_unread(losses, unread);
+        metrics.push(Metric::cost("write_ms", "mean latency of a write", Unit::Milliseconds, write_ms));
+        metrics
     }
 }

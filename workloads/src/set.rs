@@ -13,6 +13,7 @@ use ordalia_judge::Stats;
 use ordalia_node::Body;
 
 use crate::register::Register;
+use crate::shared::losses::with_unread;
 use crate::shared::settings::{reads_value, with_general};
 
 /// The types of request that a target must support.
@@ -82,7 +83,9 @@ struct Fates<'a> {
     lost: Vec<(&'a Operation, &'a Operation)>,
     /// Reads of a value that no write, or only a failed one, explains.
     unexpected: Vec<&'a Operation>,
-    /// Keys that were not written exactly once, or not read after an acknowledged write.
+    /// The number of acknowledged writes that no later read has returned a result for.
+    unread: usize,
+    /// The number of keys that were not written exactly once.
     unjudged: usize,
 }
 
@@ -120,7 +123,7 @@ impl<'a> Fates<'a> {
             };
             let wrong = finals.clone().find(|read| is_lost(read) || is_unexpected(read));
             match (write.outcome, wrong.or(later.next_back())) {
-                (Outcome::Ok, None) => fates.unjudged += 1,
+                (Outcome::Ok, None) => fates.unread += 1,
                 (_, Some(read)) if is_lost(read) => fates.lost.push((write, read)),
                 (_, Some(read)) if is_unexpected(read) => fates.unexpected.push(read),
                 _ => {}
@@ -159,6 +162,16 @@ fn lost_group(writes: &[(&Operation, &Operation)], fault: Option<&FaultWindow>) 
     message!("{number} of them went to {node} {when}. The first: {}", example).with([expected(&first.input)])
 }
 
+/// Says how many acknowledged writes were not read, and why the last read that failed did so.
+fn describe_unread(unread: usize, acknowledged: usize, operations: &[Operation]) -> String {
+    let reads = operations.iter().rev().filter(|operation| operation.f == "read");
+    let mut errors = reads.filter(|read| read.outcome != Outcome::Ok).filter_map(|read| read.error.as_ref());
+    let cause =
+        errors.next().map_or(String::new(), |error| format!("; the last error of a read was {error}"));
+    let writes = many(acknowledged, "acknowledged write");
+    format!("{} of {writes} could not be read, and may be lost{cause}", count(unread as u64))
+}
+
 struct LostWrites;
 
 impl Checker for LostWrites {
@@ -167,7 +180,7 @@ impl Checker for LostWrites {
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
-        let Fates { acknowledged, lost, unexpected, unjudged } = Fates::new(&seen.operations);
+        let Fates { acknowledged, lost, unexpected, unread, unjudged } = Fates::new(&seen.operations);
         let mut judgement = Judgement::new(Verdict::Valid);
         let faults = fault_windows(seen.events);
 
@@ -203,7 +216,9 @@ impl Checker for LostWrites {
             );
             judgement.broken("unexpected", reason);
         }
-        if unjudged > 0 || acknowledged == 0 {
+        if unread > 0 {
+            judgement.unknown("unread", describe_unread(unread, acknowledged, &seen.operations));
+        } else if unjudged > 0 || acknowledged == 0 {
             let found = format!(
                 "{} and {} without that",
                 many(acknowledged, "acknowledged write"),
@@ -219,15 +234,16 @@ impl Checker for LostWrites {
     }
 
     fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
-        let lost = Fates::new(&run.history.operations).lost.len();
-        vec![Metric::cost("lost", "acknowledged writes that were lost", Unit::Count, lost as f64)]
+        let Fates { lost, unread, .. } = Fates::new(&run.history.operations);
+        let lost = Metric::cost("lost", "acknowledged writes that were lost", Unit::Count, lost.len() as f64);
+        with_unread(vec![lost], unread)
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use ordalia_history::Process;
     use ordalia_history::verdict::History;
+    use ordalia_history::{OpError, Process};
 
     use super::*;
 
@@ -264,5 +280,30 @@ mod tests {
     fn a_write_with_an_unknown_outcome_must_stay_once_a_final_read_has_found_it() {
         assert_eq!(lost(EventType::Info, 9 * SETTLE_NS, 2 * SETTLE_NS), 0);
         assert_eq!(lost(EventType::Info, 2 * SETTLE_NS, 9 * SETTLE_NS), 1);
+    }
+
+    #[test]
+    fn a_write_that_cannot_be_read_is_not_counted_as_kept() {
+        let steps = [
+            ("write", EventType::Invoke),
+            ("write", EventType::Ok),
+            ("read", EventType::Invoke),
+            ("read", EventType::Fail),
+        ];
+        let mut events = Vec::new();
+        for (index, (f, kind)) in (0..).zip(steps) {
+            let event = Event::new(index, index * SETTLE_NS, Process::Client(0), kind, f.into(), 1.into());
+            let error = (kind == EventType::Fail).then(|| OpError::new("http-500"));
+            events.push(Event { key: Some("k0".into()), error, ..event });
+        }
+        let history = History::new(events).unwrap();
+
+        let metrics =
+            LostWrites.metrics(&Measured { history: &history, nodes: 1, load_ns: 0, messages: None });
+        assert_eq!(Vec::from_iter(metrics.iter().map(|metric| metric.name.as_str())), ["unread"]);
+        assert_eq!(
+            describe_unread(1, 1, &history.operations),
+            "1 of 1 acknowledged write could not be read, and may be lost; the last error of a read was http-500"
+        );
     }
 }

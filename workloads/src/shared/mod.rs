@@ -2,6 +2,7 @@
 
 pub(crate) mod averages;
 pub(crate) mod keys;
+pub(crate) mod losses;
 pub(crate) mod operations;
 pub(crate) mod outages;
 pub(crate) mod settings;
