@@ -26,6 +26,6 @@ mod run;
 
 pub use evidence::{Stats, WriteCounts, judge_opaque_keys, require_observation};
 pub use run::{
-    ASSERTIONS, CLIENTS, EXCEPTIONS, JUDGEMENTS, LEFT_OUT, LIVENESS, NEVER_FIRED, NOT_COMPARED,
-    REQUIRED_AVAILABILITY, Recorded, SPARED, STATUS, judge, judge_directory, judge_faults,
+    ASSERTIONS, CLIENTS, DOUBTFUL_LEADER, EXCEPTIONS, JUDGEMENTS, LEFT_OUT, LIVENESS, NEVER_FIRED,
+    NOT_COMPARED, REQUIRED_AVAILABILITY, Recorded, SPARED, STATUS, judge, judge_directory, judge_faults,
 };

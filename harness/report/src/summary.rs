@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_history::verdict::TestVerdict;
 use ordalia_judge::WriteCounts;
-use ordalia_judge::{CLIENTS, EXCEPTIONS, LEFT_OUT, NEVER_FIRED, NOT_COMPARED, SPARED, STATUS};
+use ordalia_judge::{
+    CLIENTS, DOUBTFUL_LEADER, EXCEPTIONS, LEFT_OUT, NEVER_FIRED, NOT_COMPARED, SPARED, STATUS,
+};
 use ordalia_store::record::{ConfinedPath, RunInfo, UNOPTIMISED_NOTE};
 use serde::Deserialize;
 use serde_json::Value;
@@ -154,6 +156,7 @@ fn not_compared(verdict: &TestVerdict) -> Option<String> {
     [
         (NOT_COMPARED, "the states of the replicas were not compared"),
         (LEFT_OUT, "not all replicas were compared"),
+        (DOUBTFUL_LEADER, "one status was not counted"),
     ]
     .into_iter()
     .find_map(|(detail, what)| {

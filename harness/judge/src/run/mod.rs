@@ -33,7 +33,7 @@ use ordalia_history::verdict::{Budget, Checker, History, Judgement, Measured, Me
 use ordalia_node::Assertions;
 pub use recorded::Recorded;
 use recorded::Replayed;
-pub use status::{LEFT_OUT, NOT_COMPARED};
+pub use status::{DOUBTFUL_LEADER, LEFT_OUT, NOT_COMPARED};
 
 use ordalia_store::record::RunInfo;
 

@@ -6,11 +6,15 @@
 //! A status shows the memory of a node, which can be ahead of its disk. So a restart may set the commit index back, and a term
 //! that the node had only just reached. During a fault that may change its data, both may be anything, and its
 //! disk is not trusted afterwards.
+//!
+//! Many programs read their role and their term without a lock, so an answer can be torn: a leader that is being deposed gives its
+//! old role with the new term. That needs a change of the term during the request. So an answer counts as a claim to lead unless
+//! the answers before and after it show such a change. Then it counts only if the next answer repeats it.
 
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_history::verdict::wording::{at, node};
 use ordalia_history::verdict::{Judgement, Message, Verdict, message};
@@ -36,12 +40,17 @@ pub const NOT_COMPARED: &str = "states_not_compared";
 /// The detail of the judgement with the reason why a state was compared with no other, although some states were compared.
 pub const LEFT_OUT: &str = "state_left_out";
 
+/// The detail of the judgement with a second leader of a term that only an answer shows that may be torn. It is usually absent.
+pub const DOUBTFUL_LEADER: &str = "doubtful_leader";
+
 /// Judges the samples of a run one by one, in order of time.
 pub(super) struct StatusJudge<'a> {
     info: &'a RunInfo,
     faults: Vec<FaultWindow>,
     /// The first node that was seen to lead in each term of each replica set, and when.
     leaders: BTreeMap<(&'a str, u64), (NodeId, u64)>,
+    /// The terms and nodes of the claims to lead that may be torn.
+    doubtful_claims: BTreeSet<(u64, NodeId)>,
     nodes: BTreeMap<NodeId, Seen>,
     /// The highest term that any node of each replica set has reported.
     highest_terms: BTreeMap<&'a str, u64>,
@@ -55,6 +64,15 @@ pub(super) struct StatusJudge<'a> {
 struct Since {
     value: u64,
     time: u64,
+}
+
+/// An answer in which a node says that it leads.
+#[derive(Clone, Copy)]
+struct Claim {
+    term: u64,
+    time: u64,
+    /// Whether the answer before it had a lower term.
+    follows_lower_term: bool,
 }
 
 /// What is known of one node.
@@ -82,6 +100,10 @@ struct Seen {
     has_led: bool,
     /// True if the node has ever reported a term.
     has_term: bool,
+    /// The term in its last answer that had one.
+    last_term: Option<u64>,
+    /// The claim in that answer, which is judged when the next one has come.
+    claim: Option<Claim>,
     /// The highest numbers of the present process.
     term: Option<Since>,
     commit_index: Option<Since>,
@@ -96,6 +118,7 @@ impl<'a> StatusJudge<'a> {
             info,
             faults,
             leaders: BTreeMap::new(),
+            doubtful_claims: BTreeSet::new(),
             nodes: BTreeMap::new(),
             highest_terms: BTreeMap::new(),
             terms: 0,
@@ -128,9 +151,16 @@ impl<'a> StatusJudge<'a> {
         }
         if let Some(term) = status.as_ref().and_then(|status| status.term) {
             self.add_term(node, &mut seen, Since { value: term, time });
-            if is_leader && Some(term) > seen.forgotten_term {
-                self.add_leader(node, term, time);
+            if let Some(claim) = seen.claim.take() {
+                let is_repeated = is_leader && term == claim.term;
+                let has_risen = claim.follows_lower_term || term > claim.term;
+                self.add_claim(node, claim, has_risen && !is_repeated);
             }
+            if is_leader && Some(term) > seen.forgotten_term {
+                let follows_lower_term = seen.last_term.is_some_and(|last| last < term);
+                seen.claim = Some(Claim { term, time, follows_lower_term });
+            }
+            seen.last_term = Some(term);
         }
 
         // The commit index of a process must not fall.
@@ -171,10 +201,44 @@ impl<'a> StatusJudge<'a> {
         seen.term = if now.value > 0 { Some(since) } else { None };
     }
 
+    fn add_claim(&mut self, node: NodeId, claim: Claim, may_be_torn: bool) {
+        if may_be_torn {
+            self.doubtful_claims.insert((claim.term, node));
+        } else {
+            self.add_leader(node, claim.term, claim.time);
+        }
+    }
+
+    /// Judges the claims that no answer has followed, and notes the first doubtful claim that contradicts another.
+    fn finish_claims(&mut self) {
+        let mut open = Vec::from_iter(self.nodes.iter().filter_map(|(id, seen)| Some((*id, seen.claim?))));
+        open.sort_by_key(|(_, claim)| claim.time);
+        for (id, claim) in open {
+            self.add_claim(id, claim, claim.follows_lower_term);
+        }
+
+        // The last answer of each leader before its successor's term is doubtful too, but it contradicts nothing.
+        let mut leaders = self.leaders.clone();
+        for &(term, id) in &self.doubtful_claims {
+            let (leader, _) = *leaders.entry((self.info.replica_set_of(id), term)).or_insert((id, 0));
+            if leader != id {
+                let why = format!(
+                    "{id} said once that it leads in term {term}, like {leader}, but its term was changing then"
+                );
+                self.judgement.detail(DOUBTFUL_LEADER, why);
+                return;
+            }
+        }
+    }
+
     fn add_leader(&mut self, leader: NodeId, term: u64, time: u64) {
         let replica_set = self.info.replica_set_of(leader);
         let (first, then) = *self.leaders.entry((replica_set, term)).or_insert((leader, time));
         if first != leader {
+            // A claim is judged only at the next answer of its node, so the claims may have come in another order.
+            let mut claims = [(then, first), (time, leader)];
+            claims.sort_unstable();
+            let [(then, first), (time, leader)] = claims;
             let term =
                 if replica_set.is_empty() { term.to_string() } else { format!("{term} of {replica_set}") };
             let first_leader = node(&first.to_string());
@@ -245,6 +309,7 @@ impl<'a> StatusJudge<'a> {
     }
 
     pub(super) fn finish(mut self) -> Judgement {
+        self.finish_claims();
         let expected = [
             (Reported::Term, "term", self.terms),
             (Reported::CommitIndex, "commit index", self.commit_indexes),

@@ -60,6 +60,42 @@ fn a_term_has_one_leader_even_at_different_times() {
     assert_eq!(judgement.reasons(), ["term 2 has two leaders: n1 said so at 1.000 s, and n2 at 5.000 s"]);
 }
 
+/// The judgement if n2 leads in term 3, and n1 gives these roles and terms.
+fn beside_the_leader_of_term_3(answers: &[(&'static str, u64)]) -> Judgement {
+    let mut lines = Vec::new();
+    for (second, &(role, term)) in (1..).zip(answers) {
+        lines.push((second, 1, Some((role, term, 0))));
+        lines.push((second, 2, Some(("leader", 3, 0))));
+    }
+    judged(&reporting(&[]), &[], &lines)
+}
+
+#[test]
+fn one_answer_during_a_change_of_the_term_may_be_torn() {
+    let old_role = [("leader", 2), ("leader", 3), ("follower", 3)];
+    let old_term = [("follower", 3), ("leader", 3), ("leader", 4)];
+    for answers in [&old_role[..], &old_role[..2], &old_term[..]] {
+        let judgement = beside_the_leader_of_term_3(answers);
+        assert_eq!(judgement.valid, Verdict::Valid, "{answers:?}");
+        assert!(judgement.details.contains_key(DOUBTFUL_LEADER), "{answers:?}");
+    }
+}
+
+#[test]
+fn a_second_leader_is_found_if_it_repeats_its_claim_or_its_term_is_steady() {
+    let repeated = [("follower", 2), ("leader", 3), ("leader", 3), ("follower", 4)];
+    let steady = [("follower", 3), ("leader", 3), ("follower", 3)];
+    for answers in [&repeated[..], &steady[..]] {
+        assert_eq!(beside_the_leader_of_term_3(answers).kinds(), ["two-leaders"], "{answers:?}");
+    }
+}
+
+#[test]
+fn an_ordinary_change_of_the_leader_raises_no_doubt() {
+    let judgement = beside_the_leader_of_term_3(&[("leader", 2), ("leader", 2), ("follower", 3)]);
+    assert!(!judgement.details.contains_key(DOUBTFUL_LEADER));
+}
+
 #[test]
 fn a_running_node_never_goes_back() {
     assert_eq!(kinds(&[], &follower(&[(1, 5), (1, 5), (2, 7)])), "");
@@ -114,7 +150,8 @@ fn a_fault_that_may_lose_data_excuses_nothing_that_happens_long_after_it() {
     let mut lines = follower(&[(2, 0); 4]);
     lines.insert(0, leads(1, 2, 2));
     assert_eq!(kinds(&custom, &[&lines[..], &[leads(5, 1, 2)]].concat()), "");
-    assert_eq!(kinds(&custom, &[&lines[..], &[leads(5, 2, 3), leads(6, 1, 3)]].concat()), "two-leaders");
+    let both = [leads(5, 2, 3), leads(6, 1, 3), leads(7, 2, 3), leads(8, 1, 3)];
+    assert_eq!(kinds(&custom, &[&lines[..], &both].concat()), "two-leaders");
 }
 
 #[test]
