@@ -122,4 +122,29 @@ mod tests {
             assert_eq!(Vec::from_iter(named), Vec::from_iter(included), "{}", file.name);
         }
     }
+
+    #[test]
+    fn the_default_workload_of_a_file_follows_from_its_operations() {
+        let catalog = catalog();
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("own.toml");
+        let mut defaults = Vec::new();
+        for workload in catalog.workloads().iter().filter(|workload| !workload.requires.is_empty()) {
+            let client =
+                format!("{{ protocol = 'exec', command = 'true', operations = {:?} }}", workload.requires);
+            std::fs::write(&path, format!("node.command = 'true'\nclient = {client}")).unwrap();
+            let system = ordalia_external::load(&path).unwrap();
+            let Some(default) = system.defaults().workload.clone() else { continue };
+            let needed = catalog.find_workload(&default).unwrap().requires.clone();
+            assert!(
+                needed.iter().all(|request| workload.requires.contains(request)),
+                "{default} for {}",
+                workload.name
+            );
+            defaults.push(default);
+        }
+        for expected in ["queue", "counter", "election", "register", "list-append", "lease", "kafka"] {
+            assert!(defaults.iter().any(|default| default == expected), "{expected}");
+        }
+    }
 }

@@ -26,19 +26,27 @@ pub(crate) const NETWORK: OptionInfo = OptionInfo::one_of(
 pub(crate) const LEVEL: OptionInfo =
     OptionInfo::new(txn::LEVEL, "claimed", "the isolation level that transactions are judged by");
 
-/// The usual workload of a system that has a request. The first that fits counts.
-const WORKLOADS: [(&str, &str); 11] = [
-    (Programs::REQUEST, Programs::WORKLOAD),
-    ("txn", "list-append"),
-    ("cas", "register"),
-    ("write", "plain-register"),
-    ("acquire", "lock"),
-    ("grant_lease", "lease"),
-    ("broadcast", "broadcast"),
-    ("send", "kafka"),
-    ("add", "g-set"),
-    ("generate", "unique-ids"),
-    ("echo", "echo"),
+/// The usual workloads, each with the requests that it needs. A file gets the first one for which it offers all of them.
+const WORKLOADS: &[(&str, &[&str])] = &[
+    (Programs::WORKLOAD, &[Programs::REQUEST]),
+    ("list-append", &["txn"]),
+    ("register", &["read", "write", "cas"]),
+    ("plain-register", &["read", "write"]),
+    ("durability", &["read", "cas"]),
+    ("lock", &["acquire", "release"]),
+    ("lease", &["grant_lease", "keep_alive", "read_lease"]),
+    ("broadcast", &["topology", "broadcast", "read"]),
+    ("kafka", &["send", "poll", "commit_offsets", "list_committed_offsets"]),
+    ("queue", &["enqueue", "dequeue"]),
+    ("counter", &["add", "total"]),
+    ("g-set", &["add", "read"]),
+    ("election", &["campaign", "resign", "leader"]),
+    ("watch-revisions", &["change", "watch_changes"]),
+    ("watch", &["watch_log", "SET"]),
+    ("ephemeral", &["hold", "holders"]),
+    ("membership", &["join", "leave", "members"]),
+    ("unique-ids", &["generate"]),
+    ("echo", &["echo"]),
 ];
 
 #[derive(Debug)]
@@ -118,15 +126,15 @@ impl Described {
     }
 }
 
-/// The table `[defaults]`, completed with a workload and a number of nodes. `directory` is that of the file.
+/// The table `[defaults]`, completed with a number of nodes, and with a workload if one fits. `directory` is that of the file.
 fn defaults(file: &Description, info: &Declaration, directory: &Path) -> TestPlan {
     let given = &file.defaults.0;
     let (counted, has_rest) = file.counted();
-    let is_supported = |request: &str| info.supports.iter().any(|kind| kind == request);
-    let fitting = WORKLOADS.iter().find(|(request, _)| is_supported(request)).unwrap_or(&WORKLOADS[1]).1;
+    let is_supported = |request: &&str| info.supports.iter().any(|kind| kind == request);
+    let fitting = WORKLOADS.iter().find(|(_, requests)| requests.iter().all(is_supported));
     let default_nodes = if has_rest { counted.saturating_add(1).max(3) } else { counted };
     TestPlan {
-        workload: Some(given.workload.clone().unwrap_or_else(|| fitting.to_owned())),
+        workload: given.workload.clone().or_else(|| fitting.map(|(name, _)| (*name).to_owned())),
         nodes: file.listed_nodes().map(|count| count as u16).or(given.nodes).or(Some(default_nodes)),
         schedule: given.schedule.as_ref().map(|schedule| directory.join(schedule)),
         ..given.clone()

@@ -74,7 +74,7 @@ impl Startable {
         }
     }
 
-    /// The name of the target's default workload.
+    /// The name of the target's default workload. It is empty for a system whose requests fit no usual workload.
     pub fn workload(&self) -> &str {
         match self {
             Startable::Own(entry) | Startable::Mixed(entry, _) => entry.workload(),

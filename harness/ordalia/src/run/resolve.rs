@@ -85,7 +85,11 @@ fn settings(
     default_workload: &str,
     check_size: &dyn Fn(u16) -> Result<(), Failure>,
 ) -> Result<Resolved, Failure> {
-    let workload = catalog.find_workload(plan.workload.as_deref().unwrap_or(default_workload))?;
+    let name = plan.workload.as_deref().unwrap_or(default_workload);
+    if name.is_empty() && default_workload.is_empty() {
+        return Err(Failure::wrong("workload", without_default_workload(catalog, info)));
+    }
+    let workload = catalog.find_workload(name)?;
     if let Some(request) = unsupported(&workload.requires, &info.supports) {
         let possible = catalog.workloads_for(info);
         let target = &info.name;
@@ -108,6 +112,21 @@ fn settings(
         }
     }
     Ok(Resolved { workload, schedule, nodes })
+}
+
+/// Says that no usual workload fits the requests of a target, and which others do.
+fn without_default_workload(catalog: &Catalog, info: &Declaration) -> String {
+    let target = &info.name;
+    let offered = info.supports.join(", ");
+    let possible = catalog.workloads_for(info);
+    if possible.is_empty() {
+        format!(
+            "no workload fits the requests that {target} offers: {offered}; `ordalia list requests` shows which requests \
+             each workload needs"
+        )
+    } else {
+        format!("{target} has no default workload for its requests; choose one with --workload: {possible}")
+    }
 }
 
 /// Checks that the nodes of this program accept their options, and tolerate the requested number of Byzantine nodes.

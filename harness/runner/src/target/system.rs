@@ -12,7 +12,7 @@ pub trait System: Debug + Send + Sync {
     /// The system's name, requests and options.
     fn info(&self) -> &Declaration;
 
-    /// The system's usual settings: at least a workload and a number of nodes.
+    /// The system's usual settings: at least a number of nodes, and a workload if a usual one fits its requests.
     fn defaults(&self) -> &TestPlan;
 
     /// What is missing and how to install it; `None` if the system is installed.

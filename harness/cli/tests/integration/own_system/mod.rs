@@ -3,6 +3,7 @@
 mod bad_input;
 mod blame;
 mod credentials;
+mod default_workload;
 mod disks_and_clocks;
 mod examples;
 mod gossip_glomers;
