@@ -2,10 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use ordalia_node::NodeId;
+use ordalia_node::{Group, NodeId};
 
 use crate::label::{isolated, links_label, percent, sides};
 use crate::{Injection, Link, LinkChange, Version};
+
+/// The most roles that one clause names. More would bury what happened.
+const MAX_ROLES: usize = 3;
 
 /// `n2`, `n1 and n3`, `n1–n5`
 fn named(nodes: &[NodeId]) -> String {
@@ -28,17 +31,53 @@ fn named(nodes: &[NodeId]) -> String {
 pub struct Surroundings<'a> {
     /// All nodes of the cluster. It may be empty if they are not known.
     pub nodes: &'a [NodeId],
+    /// The groups of the nodes. It is empty if all nodes are in one group.
+    pub groups: &'a [Group],
     /// The leader when the fault began, if there was one.
     pub leader: Option<NodeId>,
 }
 
 impl Surroundings<'_> {
-    /// `the leader n2 was killed`, `n1 and n3 were killed`
+    /// The role of a node. A primary and its replicas change places in a failover, so the names of their groups would mislead.
+    fn role_of(&self, node: NodeId) -> Option<&str> {
+        let group = self.groups.iter().find(|group| group.nodes.contains(&node))?;
+        let changes_places = group.elects && group.replica_set.is_some();
+        (!changes_places).then_some(group.name.as_str())
+    }
+
+    /// `n2 (cache)`, `n1 (db), n3 and n4 (app)`
+    fn with_roles(&self, nodes: &[NodeId]) -> String {
+        let mut roles: Vec<(Option<&str>, Vec<NodeId>)> = Vec::new();
+        for &node in BTreeSet::from_iter(nodes) {
+            let role = self.role_of(node);
+            match roles.iter().position(|(other, _)| *other == role) {
+                Some(at) => roles[at].1.push(node),
+                None => roles.push((role, vec![node])),
+            }
+        }
+        if roles.is_empty() || roles.len() > MAX_ROLES {
+            return named(nodes);
+        }
+
+        // Nodes without a role come last, so that the role of other nodes does not seem to be theirs.
+        roles.sort_by_key(|(role, _)| role.is_none());
+        let mut parts = Vec::new();
+        for (role, members) in &roles {
+            parts.push(match role {
+                Some(role) => format!("{} ({role})", named(members)),
+                None => named(members),
+            });
+        }
+        parts.join(", ")
+    }
+
+    /// `the leader n2 was killed`, `n1 and n3 (cache) were killed`
     fn were(&self, nodes: &[NodeId], what: &str) -> String {
+        let subject = self.with_roles(nodes);
         match nodes {
-            [one] if Some(*one) == self.leader => format!("the leader {one} was {what}"),
-            [one] => format!("{one} was {what}"),
-            _ => format!("{} were {what}", named(nodes)),
+            [one] if Some(*one) == self.leader => format!("the leader {subject} was {what}"),
+            [_] => format!("{subject} was {what}"),
+            _ => format!("{subject} were {what}"),
         }
     }
 
@@ -61,7 +100,11 @@ fn describe_links(links: &[Link], change: LinkChange, around: &Surroundings<'_>)
             return around.were(&sides[0], &format!("cut off from {}", named(&sides[1])));
         }
         (LinkChange::Cut(_), Some(([from, to], false))) => {
-            return format!("messages from {} did not reach {}", named(&from), named(&to));
+            return format!(
+                "messages from {} did not reach {}",
+                around.with_roles(&from),
+                around.with_roles(&to)
+            );
         }
         (LinkChange::Cut(_), None) => "links were cut".to_owned(),
         (LinkChange::Delay { delay_ms, .. }, _) => format!("messages were delayed by {delay_ms} ms"),
@@ -85,10 +128,14 @@ impl Injection {
             Injection::CutClients(nodes) => around.were(nodes, "cut off from the clients"),
             Injection::Crash { nodes, .. } => around.were(nodes, "killed in the middle of a step"),
             Injection::Byzantine { nodes, strategy } => {
-                format!("{} turned Byzantine ({})", named(nodes), format!("{strategy:?}").to_lowercase())
+                format!(
+                    "{} turned Byzantine ({})",
+                    around.with_roles(nodes),
+                    format!("{strategy:?}").to_lowercase()
+                )
             }
-            Injection::Clock { nodes, .. } => format!("{} had a wrong clock", named(nodes)),
-            Injection::Disk { nodes, .. } => format!("{} had a faulty disk", named(nodes)),
+            Injection::Clock { nodes, .. } => format!("{} had a wrong clock", around.with_roles(nodes)),
+            Injection::Disk { nodes, .. } => format!("{} had a faulty disk", around.with_roles(nodes)),
             Injection::Leave { nodes, .. } => around.were(nodes, "removed from the cluster for a while"),
             Injection::Restart { nodes, to: Some(Version::New) } => around.were(nodes, "upgraded"),
             Injection::Restart { nodes, to: Some(Version::Old) } => around.were(nodes, "downgraded"),
@@ -108,12 +155,33 @@ mod tests {
     #[test]
     fn a_clause_names_the_nodes() {
         let all = NodeId::all(5);
-        let around = Surroundings { nodes: &all, leader: Some(all[0]) };
+        let around = Surroundings { nodes: &all, groups: &[], leader: Some(all[0]) };
         assert_eq!(Injection::Kill(all.clone()).clause(&around), "n1–n5 were killed");
         let cut = Fault::cut(&all[2..3], 5).resolve(&Roles::default(), &all).unwrap();
         assert_eq!(cut.clause(&around), "n3 was cut off from n1, n2, n4 and n5");
         assert_eq!(Injection::Pause(vec![all[0]]).clause(&around), "the leader n1 was paused");
         let star = Injection::Links { links: all_links(&all[..4]), change: LinkChange::Cut(CutMode::Drop) };
         assert_eq!(star.clause(&around), "all links were cut except those of n5");
+    }
+
+    #[test]
+    fn a_clause_names_the_roles_that_nodes_keep() {
+        let all = NodeId::all(5);
+        let replicated = |name: &str, node: NodeId| Group {
+            elects: true,
+            replica_set: Some("nodes".to_owned()),
+            ..Group::new(name, vec![node])
+        };
+        let groups = [
+            replicated("primary", all[0]),
+            replicated("replica", all[1]),
+            Group::new("cache", vec![all[2]]),
+            Group::new("app", all[3..].to_vec()),
+        ];
+        let around = Surroundings { nodes: &all, groups: &groups, leader: Some(all[1]) };
+        let killed = |nodes: &[NodeId]| Injection::Kill(nodes.to_vec()).clause(&around);
+        assert_eq!(killed(&all[2..3]), "n3 (cache) was killed");
+        assert_eq!(killed(&all[2..]), "n3 (cache), n4 and n5 (app) were killed");
+        assert_eq!(killed(&all[1..2]), "the leader n2 was killed");
     }
 }

@@ -109,7 +109,9 @@ impl<'a> Explanation<'a> {
         let nodes = self.loaded.nodes();
         let leader = self.leader_at(fault.start_ns).map(|(node, _)| node);
         let injection = records.find_map(|record| Injection::deserialize(&record.resolved).ok());
-        let clause = injection.map(|injection| injection.clause(&Surroundings { nodes: &nodes, leader }));
+        let groups = self.loaded.info.as_ref().map(|info| info.groups.as_slice()).unwrap_or_default();
+        let around = Surroundings { nodes: &nodes, groups, leader };
+        let clause = injection.map(|injection| injection.clause(&around));
         format::shorten(&clause.unwrap_or_else(|| format!("the fault “{}” was in force", fault.label)), 110)
     }
 
