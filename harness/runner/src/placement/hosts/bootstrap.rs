@@ -16,6 +16,16 @@ const BLOCK: usize = 1 << 20;
 /// The start of the line with which the script names its system. The user's shell may print other lines before it.
 const GREETING: &str = "ordalia-host ";
 
+/// The start of the line with which the script ends the copy. The rest is 0, or the status of the command that has failed.
+const COPIED: &str = "ordalia-copied ";
+
+/// The status of `timeout` if a block has not arrived in time.
+const TIMED_OUT: &str = "124";
+
+/// The error if the program does not reach the host.
+const CUT: &str =
+    "the connection was cut or stalled while this program was copied to it; check the network, and try again";
+
 /// The running executable, filled up to whole blocks. Zeros at its end mean nothing to the kernel.
 pub(super) fn program() -> io::Result<Vec<u8>> {
     let mut bytes = fs::read("/proc/self/exe")?;
@@ -48,8 +58,8 @@ fn script(bytes: usize) -> String {
         "trap clean EXIT; trap exit HUP INT PIPE TERM",
         &format!(r#"echo; echo "{GREETING}$(uname -sm)"; i=0"#),
         &format!("while [ $i -lt {blocks} ]; do i=$((i+1))"),
-        &format!(r#"timeout {lease} dd bs={BLOCK} count=1 iflag=fullblock status=none >>"$d/ordalia" || exit; done"#),
-        &format!(r#"[ $(wc -c <"$d/ordalia") -eq {bytes} ] && chmod +x "$d/ordalia" && "$d/ordalia" agent "$d""#),
+        &format!(r#"timeout {lease} dd bs={BLOCK} count=1 iflag=fullblock status=none >>"$d/ordalia" || {{ echo "{COPIED}$?"; exit 1; }}; done"#),
+        &format!(r#"[ $(wc -c <"$d/ordalia") -eq {bytes} ] && echo "{COPIED}0" && chmod +x "$d/ordalia" && "$d/ordalia" agent "$d""#),
     ]
     .join("; ")
 }
@@ -61,22 +71,35 @@ pub(super) async fn send(
     program: &[u8],
 ) -> Result<(), String> {
     let unreachable = "ssh cannot log in, which must work without any question. It says:";
-    let system = timeout(3 * LEASE, greeting(output)).await.ok().flatten().ok_or(unreachable)?;
+    let system = timeout(3 * LEASE, line_after(GREETING, output)).await.ok().flatten().ok_or(unreachable)?;
     check_system(&system)?;
     for block in program.chunks(BLOCK) {
-        if !matches!(timeout(2 * LEASE, input.write_all(block)).await, Ok(Ok(()))) {
-            return Err("this program cannot be copied; $TMPDIR there, or else /var/tmp, needs room for it"
-                .to_owned());
+        match timeout(2 * LEASE, input.write_all(block)).await {
+            Ok(Ok(())) => {}
+            // `ssh` has ended. If the script ended first, it has said why.
+            Ok(Err(_)) => break,
+            Err(_) => return Err(CUT.to_owned()),
         }
     }
-    Ok(())
+
+    // The last blocks may still be on their way.
+    let status = timeout(4 * LEASE, line_after(COPIED, output)).await.ok().flatten();
+    match status.as_deref() {
+        Some("0") => Ok(()),
+        None | Some(TIMED_OUT) => Err(CUT.to_owned()),
+        Some(_) => {
+            Err("this program cannot be copied; $TMPDIR there, or else /var/tmp, needs room for it"
+                .to_owned())
+        }
+    }
 }
 
-async fn greeting(output: &mut BufReader<Receiver>) -> Option<String> {
+/// The rest of the next line that has this start. `None` if the output ends before it.
+async fn line_after(start: &str, output: &mut BufReader<Receiver>) -> Option<String> {
     let mut lines = output.split(b'\n');
     loop {
-        if let Some(system) = lines.next_segment().await.ok()??.strip_prefix(GREETING.as_bytes()) {
-            return Some(String::from_utf8_lossy(system).into_owned());
+        if let Some(rest) = lines.next_segment().await.ok()??.strip_prefix(start.as_bytes()) {
+            return Some(String::from_utf8_lossy(rest).into_owned());
         }
     }
 }
@@ -121,5 +144,32 @@ mod tests {
         assert!(!output.contains("started") && left == 0, "{output}");
         assert_eq!(check_system(output.trim().strip_prefix(GREETING).unwrap()), Ok(()));
         assert!(check_system("Linux sparc64").is_err());
+    }
+
+    /// The result of sending two blocks to the script, which runs after these commands of the shell.
+    async fn sent_after(commands: &str) -> Result<(), String> {
+        let directory = tempfile::tempdir().unwrap();
+        let (mut input, stdin) = tokio::net::unix::pipe::pipe().unwrap();
+        let (stdout, output) = tokio::net::unix::pipe::pipe().unwrap();
+        let mut child = Command::new("sh")
+            .args(["-c", &format!("{commands} sh -c '{}'", script(2 * BLOCK))])
+            .env("TMPDIR", directory.path())
+            .current_dir(directory.path())
+            .stdin(stdin.into_blocking_fd().unwrap())
+            .stdout(stdout.into_blocking_fd().unwrap())
+            .stderr(Stdio::null())
+            .spawn()
+            .unwrap();
+        let result = send(&mut input, &mut BufReader::new(output), &vec![b'#'; 2 * BLOCK]).await;
+        drop(input);
+        child.wait().unwrap();
+        result
+    }
+
+    #[tokio::test]
+    async fn a_cut_during_the_copy_is_not_taken_for_a_full_disk() {
+        assert_eq!(sent_after("").await, Ok(()));
+        assert_eq!(sent_after("head -c 1000 |").await, Err(CUT.to_owned()));
+        assert!(sent_after("trap '' XFSZ; ulimit -f 1;").await.unwrap_err().contains("needs room"));
     }
 }

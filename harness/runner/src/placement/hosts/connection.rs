@@ -210,7 +210,7 @@ impl Shared {
         let mut mirror = Mirror::new(self.records.clone());
         let mut at_end = End::NotStarted;
         let end = loop {
-            // At first, the rest of the program may still be on its way.
+            // At first, the agent may still be starting.
             let limit = if at_end == End::NotStarted { 4 * LEASE } else { LEASE };
             match timeout(limit, lines.next_line()).await {
                 Ok(Ok(Some(line))) => match self.take(&line, &mut mirror) {
