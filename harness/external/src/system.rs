@@ -10,6 +10,7 @@ use ordalia_store::plan::TestPlan;
 use ordalia_store::record::Programs;
 use ordalia_vocabulary::txn;
 
+use crate::built_in::BuiltInFile;
 use crate::file::{Description, OptionSpec, Source};
 use crate::target::{ENGINE, External};
 use crate::template::Values;
@@ -25,19 +26,27 @@ pub(crate) const NETWORK: OptionInfo = OptionInfo::one_of(
 pub(crate) const LEVEL: OptionInfo =
     OptionInfo::new(txn::LEVEL, "claimed", "the isolation level that transactions are judged by");
 
-/// The usual workload of a system that has a request. The first that fits counts.
-const WORKLOADS: [(&str, &str); 11] = [
-    (Programs::REQUEST, Programs::WORKLOAD),
-    ("txn", "list-append"),
-    ("cas", "register"),
-    ("write", "plain-register"),
-    ("acquire", "lock"),
-    ("grant_lease", "lease"),
-    ("broadcast", "broadcast"),
-    ("send", "kafka"),
-    ("add", "g-set"),
-    ("generate", "unique-ids"),
-    ("echo", "echo"),
+/// The usual workloads, each with the requests that it needs. A file gets the first one for which it offers all of them.
+const WORKLOADS: &[(&str, &[&str])] = &[
+    (Programs::WORKLOAD, &[Programs::REQUEST]),
+    ("list-append", &["txn"]),
+    ("register", &["read", "write", "cas"]),
+    ("plain-register", &["read", "write"]),
+    ("durability", &["read", "cas"]),
+    ("lock", &["acquire", "release"]),
+    ("lease", &["grant_lease", "keep_alive", "read_lease"]),
+    ("broadcast", &["topology", "broadcast", "read"]),
+    ("kafka", &["send", "poll", "commit_offsets", "list_committed_offsets"]),
+    ("queue", &["enqueue", "dequeue"]),
+    ("counter", &["add", "total"]),
+    ("g-set", &["add", "read"]),
+    ("election", &["campaign", "resign", "leader"]),
+    ("watch-revisions", &["change", "watch_changes"]),
+    ("watch", &["watch_log", "SET"]),
+    ("ephemeral", &["hold", "holders"]),
+    ("membership", &["join", "leave", "members"]),
+    ("unique-ids", &["generate"]),
+    ("echo", &["echo"]),
 ];
 
 #[derive(Debug)]
@@ -45,19 +54,22 @@ pub(crate) struct Described {
     pub source: Source,
     /// The directory of the file. For a built-in one, the current directory.
     pub directory: PathBuf,
+    /// The files beside a built-in file. If there are any, each target gets a directory with them in place of `directory`.
+    pub beside: &'static [(&'static str, &'static str)],
     pub info: Declaration,
     /// The description with the default value of each option.
     default_description: Description,
     defaults: TestPlan,
 }
 
-/// The system that a text in the format of a target file describes. Paths in it are relative to the current directory.
+/// The system that a built-in file describes. Unless it has files beside it, paths in it are relative to the current directory.
 ///
 /// # Errors
 /// Fails if the text has a mistake. The error names the line.
-pub fn from_text(name: &str, text: &str) -> Result<Arc<dyn System>, String> {
-    let source = Source::new(format!("{name}.toml"), text.to_owned());
-    Ok(Arc::new(Described::new(source, name, std::env::current_dir().unwrap_or_default())?))
+pub fn from_built_in(file: &BuiltInFile) -> Result<Arc<dyn System>, String> {
+    let source = Source::new(format!("{}.toml", file.name), file.text.to_owned());
+    let system = Described::new(source, file.name, std::env::current_dir().unwrap_or_default())?;
+    Ok(Arc::new(Described { beside: file.beside, ..system }))
 }
 
 /// Reads a target file or a Compose file, and checks it with each value of each option.
@@ -110,19 +122,19 @@ impl Described {
             bugs: &[],
         };
         let defaults = defaults(&default_description, &info, &directory);
-        Ok(Self { source, directory, defaults, info, default_description })
+        Ok(Self { source, directory, beside: &[], defaults, info, default_description })
     }
 }
 
-/// The table `[defaults]`, completed with a workload and a number of nodes. `directory` is that of the file.
+/// The table `[defaults]`, completed with a number of nodes, and with a workload if one fits. `directory` is that of the file.
 fn defaults(file: &Description, info: &Declaration, directory: &Path) -> TestPlan {
     let given = &file.defaults.0;
     let (counted, has_rest) = file.counted();
-    let is_supported = |request: &str| info.supports.iter().any(|kind| kind == request);
-    let fitting = WORKLOADS.iter().find(|(request, _)| is_supported(request)).unwrap_or(&WORKLOADS[1]).1;
+    let is_supported = |request: &&str| info.supports.iter().any(|kind| kind == request);
+    let fitting = WORKLOADS.iter().find(|(_, requests)| requests.iter().all(is_supported));
     let default_nodes = if has_rest { counted.saturating_add(1).max(3) } else { counted };
     TestPlan {
-        workload: Some(given.workload.clone().unwrap_or_else(|| fitting.to_owned())),
+        workload: given.workload.clone().or_else(|| fitting.map(|(name, _)| (*name).to_owned())),
         nodes: file.listed_nodes().map(|count| count as u16).or(given.nodes).or(Some(default_nodes)),
         schedule: given.schedule.as_ref().map(|schedule| directory.join(schedule)),
         ..given.clone()

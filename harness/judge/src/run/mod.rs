@@ -35,7 +35,7 @@ use ordalia_node::Assertions;
 pub use recorded::Recorded;
 use recorded::Replayed;
 pub use stakes::Stakes;
-pub use status::{LEFT_OUT, NOT_COMPARED};
+pub use status::{DOUBTFUL_LEADER, LEFT_OUT, NOT_COMPARED};
 
 use ordalia_store::record::RunInfo;
 
