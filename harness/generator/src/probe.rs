@@ -37,6 +37,9 @@ const LONGEST_PAUSE_NS: u64 = 100_000_000;
 /// How often the clock of the load is put forward to get one operation.
 const MAX_SKIPS: usize = 100;
 
+/// How long the probe waits for a load whose pause does not end when its clock is put forward. Such a load waits for a program.
+const PROGRAM_PAUSE_NS: u64 = 1_000_000;
+
 /// The operations of one thread at one node. A thread stays while it succeeds, because a lock or a session may belong to
 /// the node.
 #[derive(Debug, Default)]
@@ -131,18 +134,22 @@ impl<'w> Probe<'w> {
         self.progress_ns.saturating_add(self.limit_ns.saturating_mul(factor))
     }
 
-    /// The next operation of the load for one of these threads, without waiting for its time.
-    fn generate(&mut self, context: &Context<'_>, free: &[Thread]) -> Option<(Op, Thread)> {
+    /// The next operation of the load for one of these threads, without waiting for its time. If there is none, the result says
+    /// when to ask again, on the clock of the probe.
+    fn generate(&mut self, context: &Context<'_>, free: &[Thread]) -> Next {
+        let mut is_paused = false;
         for _ in (0..MAX_SKIPS).take_while(|_| !free.is_empty()) {
             let time = context.time.saturating_add(self.ahead_ns);
-            match self.load.next(&Context { time, free, threads: context.threads }) {
-                Next::Op { op, thread, .. } => return Some((op, thread)),
-                Next::Pending { until } => self.ahead_ns = until?.max(time) - context.time,
-                Next::Done if context.free.len() < context.threads => return None,
+            let next = self.load.next(&Context { time, free, threads: context.threads });
+            is_paused = matches!(next, Next::Pending { until: Some(_) });
+            match next {
+                Next::Op { .. } | Next::Pending { until: None } => return next,
+                Next::Pending { until: Some(until) } => self.ahead_ns = until.max(time) - context.time,
+                Next::Done if context.free.len() < context.threads => break,
                 Next::Done => (self.load, self.ahead_ns) = (self.workload.load(), 0),
             }
         }
-        None
+        Next::Pending { until: is_paused.then_some(context.time.saturating_add(PROGRAM_PAUSE_NS)) }
     }
 
     /// The next unconfirmed node after this one, of those with the fewest threads.
@@ -212,13 +219,14 @@ impl Generator for Probe<'_> {
         let free: Vec<Thread> =
             context.free.iter().copied().filter(|free| self.threads.contains(free)).collect();
         let mut next = self.generate(context, &free);
-        if next.is_none() && is_idle {
+        if is_idle && !matches!(next, Next::Op { .. }) {
             // The load may wait for all of its threads.
             next = self.generate(context, context.free);
         }
-        let Some((op, thread)) = next else {
-            return if is_idle { Next::Done } else { Next::Pending { until: None } };
-        };
+        if is_idle && next == (Next::Pending { until: None }) {
+            return Next::Done;
+        }
+        let Next::Op { op, thread, .. } = next else { return next };
         self.route(&op, thread);
         self.invoked_ns = context.time;
         Next::Op { op, thread, intended: context.time }

@@ -4,6 +4,7 @@ use ordalia_judge::Stats;
 use ordalia_node::Body;
 
 use super::*;
+use crate::interpreter::InvokedKind;
 use crate::{Completion, Interpreter, Poll, Reply, generators};
 
 const SECOND: u64 = 1_000_000_000;
@@ -111,4 +112,43 @@ fn followers_may_refuse_only_if_that_is_declared() {
         probe(&Slow(9_999), true, 1_000, |_, f| (f == "write").then_some("txn-conflict"));
     assert_eq!(Vec::from_iter(read_only.failing_kinds()), ["write"]);
     assert!(values.len() < 1_000, "refusals are not repeated at full speed");
+}
+
+/// A load that has a read only when it is asked for the thousandth time, whatever its clock says.
+struct FromProgram {
+    asked: u64,
+}
+
+impl Generator for FromProgram {
+    fn next(&mut self, context: &Context<'_>) -> Next {
+        self.asked += 1;
+        if self.asked < 1_000 {
+            return Next::Pending { until: Some(context.time + 1_000) };
+        }
+        self.asked = 0;
+        let op = Op { f: "read", key: None, value: Value::Null };
+        Next::Op { op, thread: context.free[0], intended: context.time }
+    }
+}
+
+#[test]
+fn the_probe_waits_for_a_load_that_waits_for_its_program() {
+    let workload = Slow(0);
+    let kinds = BTreeMap::from([("read", InvokedKind { f: "read", thread: 0 })]);
+    let load = SuspendedLoad { generator: Box::new(FromProgram { asked: 0 }), time_ns: 0, kinds };
+    let probe = Probe::new(&workload, load, &Group::all_electing(3), |_| true, LIMIT).unwrap();
+    let mut interpreter = Interpreter::new(1);
+    let mut now = 0;
+    interpreter.begin_probe(probe, now);
+    loop {
+        match interpreter.poll(now) {
+            Poll::Invoke(_) => {
+                interpreter.complete(now, 0, Completion::ok(Value::Null));
+            }
+            Poll::Wait { until } => now = until.unwrap(),
+            Poll::Finished => break,
+        }
+    }
+    let probed = interpreter.end_probe().unwrap();
+    assert!(probed.nodes.iter().all(|node| node.served("read")), "{probed:?}");
 }
