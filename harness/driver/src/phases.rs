@@ -127,6 +127,11 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
     /// Runs the final operations, and repeats them under each leader if the plan asks for that.
     async fn run_final_phase(&mut self) -> Result<(), E::Error> {
         self.engine.show_activity("final phase");
+        // The time that a workload program needs must not count as time in which the cluster has failed to answer.
+        while !self.workload.poll_final_phase() {
+            self.engine.tick().await?;
+        }
+
         let start_ns = self.engine.now_ns();
         let reads = self.run_final_operations().await?;
         if self.engine.info().plan.leaders_in_turn && self.has_recovered() {

@@ -5,7 +5,8 @@
 //!
 //! # Operations do not depend on replies
 //! The kind, key and value of the n-th operation of a load depend only on the seed and n. So the same seed gives the same
-//! operations, whatever the cluster replies. Only the client and the time of an operation can differ.
+//! operations, whatever the cluster replies. Only the client and the time of an operation can differ. The exception is a
+//! generator for each client, such as [`generators::per_client`], whose operations follow from the results of earlier ones.
 
 mod aimed_reads;
 mod final_reads;

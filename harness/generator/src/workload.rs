@@ -216,6 +216,12 @@ pub trait Workload: Send + Sync {
     /// The load, with the requested rate. It may be endless, because the time limit of the test ends it.
     fn load(&self) -> Box<dyn Generator>;
 
+    /// Whether [`Workload::final_phase`] can be called. If the final operations come from a program, the first call asks for
+    /// them, and the result is false until the program has answered or failed. It never waits.
+    fn poll_final_phase(&self) -> bool {
+        true
+    }
+
     /// The operations of the final phase, after all faults are healed, for example final reads. `invoked` is the number
     /// of operations of the load.
     fn final_phase(&self, invoked: u64) -> Box<dyn Generator>;

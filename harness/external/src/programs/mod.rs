@@ -130,6 +130,10 @@ impl Workload for Judged {
         self.workload.load()
     }
 
+    fn poll_final_phase(&self) -> bool {
+        self.workload.poll_final_phase()
+    }
+
     fn final_phase(&self, invoked: u64) -> Box<dyn Generator> {
         self.workload.final_phase(invoked)
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ordalia_history::{Operation, Outcome, Process, Value};
+use ordalia_history::{Event, EventType, Operation, Outcome, Process, Value};
 use serde::{Deserialize, Deserializer, Serialize};
 
 /// The only version of the protocol so far.
@@ -41,6 +41,13 @@ pub(super) enum Request<'a> {
     Next {
         /// The most operations of the answer. It needs at least one.
         count: usize,
+    },
+    /// Asks the script of a client for its next step. The answer is `resume_ok` or `wait`.
+    Resume {
+        /// The number of the client, from 0. It stays the same after an unknown outcome.
+        client: usize,
+        /// How the last operation of this client has ended. Null at the first step, and after a wait.
+        completion: Option<&'a Completed>,
     },
     /// Asks a workload for the operations that follow the heal. The answer is `final_ok`.
     Final {
@@ -123,11 +130,25 @@ pub(super) enum Answer {
     /// The program has started.
     Ready(Ready),
     /// The workload has taken its settings.
-    StartOk {},
+    StartOk {
+        /// Whether each client has a script of its own. The workload then gets `resume` in place of `next`.
+        #[serde(default)]
+        scripts: bool,
+    },
     /// The next operations of the load.
     NextOk {
         /// At least one operation.
         operations: Vec<Invocation>,
+    },
+    /// The next step of a script is an operation.
+    ResumeOk {
+        /// The operation, which the client invokes as soon as the rate allows it.
+        operation: Invocation,
+    },
+    /// The next step of a script is a wait, after which it is resumed.
+    Wait {
+        /// The length of the wait, in milliseconds.
+        ms: u64,
     },
     /// The operations that follow the heal. Each is repeated until it succeeds.
     FinalOk {
@@ -193,6 +214,18 @@ pub(super) enum Ended {
     Fail,
     /// It may have taken effect, or may do so at any later time.
     Info,
+}
+
+/// The end of an operation, as its script gets it.
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(super) struct Completed {
+    /// Whether the operation has taken effect.
+    outcome: Ended,
+    /// What the operation has returned. Null unless it is ok.
+    result: Value,
+    /// Why it is not ok.
+    error: Option<String>,
 }
 
 /// An operation as a model gets it.
@@ -310,6 +343,19 @@ fn result_of(operation: &Operation) -> &Value {
 
 fn completed_ns(operation: &Operation) -> Option<u64> {
     if operation.outcome == Outcome::Info { None } else { operation.completed_ns }
+}
+
+impl Completed {
+    /// The completion in an event of the history; `None` for an invocation.
+    pub fn new(event: &Event) -> Option<Self> {
+        let (outcome, result) = match event.kind {
+            EventType::Invoke => return None,
+            EventType::Ok => (Ended::Ok, event.value.clone()),
+            EventType::Fail => (Ended::Fail, Value::Null),
+            EventType::Info => (Ended::Info, Value::Null),
+        };
+        Some(Self { outcome, result, error: event.error.as_ref().map(ToString::to_string) })
+    }
 }
 
 impl ModelOperation {

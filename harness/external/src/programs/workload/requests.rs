@@ -1,0 +1,98 @@
+//! The requests to a workload program. Each function waits for the answer, and fails if the program does.
+
+use std::collections::BTreeSet;
+use std::sync::Mutex;
+use std::time::Duration;
+
+use ordalia_generator::{Op, Thread, WorkloadSettings};
+use ordalia_history::Value;
+
+use crate::lock;
+use crate::programs::channel::Channel;
+use crate::programs::protocol::{Answer, Completed, Invocation, Request};
+
+/// The time limit for each answer.
+const LIMIT: Duration = Duration::from_secs(10);
+
+/// The most names of operations. More would be arguments that belong in the value.
+const MAX_NAMES: usize = 100;
+
+/// What a script does next.
+pub(super) enum Step<T = Op> {
+    Invoke(T),
+    Wait { ms: u64 },
+}
+
+/// Sends the settings of the test. Returns whether each client has a script.
+pub(super) fn start(channel: &mut Channel, settings: &WorkloadSettings) -> Result<bool, String> {
+    let WorkloadSettings { seed, threads: clients, nodes, shape, .. } = *settings;
+    let request = Request::Start { seed, clients, nodes, keys: shape.keys };
+    channel.ask(&request, ("start_ok", LIMIT), |answer| match answer {
+        Answer::StartOk { scripts } => Some(scripts),
+        _ => None,
+    })
+}
+
+/// Asks a workload without scripts for up to `count` operations. The result has at least one.
+pub(super) fn next(channel: &mut Channel, count: usize) -> Result<Vec<Op>, String> {
+    let invocations = channel.ask(&Request::Next { count }, ("next_ok", LIMIT), |answer| match answer {
+        Answer::NextOk { operations } => Some(operations),
+        _ => None,
+    })?;
+    if invocations.is_empty() {
+        let why = "it has no more operations; expected endless ones, because the time limit ends the load";
+        return Err(channel.fail(why));
+    }
+    ops(channel, invocations)
+}
+
+/// Asks the script of a client for its next step. `completion` is absent at the first step, and after a wait.
+pub(super) fn resume(
+    channel: &mut Channel,
+    client: Thread,
+    completion: Option<&Completed>,
+) -> Result<Step, String> {
+    let request = Request::Resume { client, completion };
+    let step = channel.ask(&request, ("resume_ok", LIMIT), |answer| match answer {
+        Answer::ResumeOk { operation } => Some(Step::Invoke(operation)),
+        Answer::Wait { ms } => Some(Step::Wait { ms }),
+        _ => None,
+    })?;
+    match step {
+        Step::Invoke(invocation) => op(invocation).map(Step::Invoke).map_err(|why| channel.fail(&why)),
+        Step::Wait { ms } => Ok(Step::Wait { ms }),
+    }
+}
+
+/// Asks for the operations that follow the heal. `keys` are those that the load has used.
+pub(super) fn final_operations(channel: &mut Channel, keys: &[Value]) -> Result<Vec<Op>, String> {
+    let invocations = channel.ask(&Request::Final { keys }, ("final_ok", LIMIT), |answer| match answer {
+        Answer::FinalOk { operations } => Some(operations),
+        _ => None,
+    })?;
+    ops(channel, invocations)
+}
+
+fn ops(channel: &mut Channel, invocations: Vec<Invocation>) -> Result<Vec<Op>, String> {
+    invocations.into_iter().map(op).collect::<Result<_, _>>().map_err(|why| channel.fail(&why))
+}
+
+fn op(Invocation { f, key, value }: Invocation) -> Result<Op, String> {
+    // Operations have static names. Each of the few is allocated once, for all tests of this process.
+    static NAMES: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
+    let mut names = lock(&NAMES);
+    let f: &'static str = match names.get(f.as_str()) {
+        Some(known) => known,
+        None if f.is_empty() => {
+            return Err("expected the name of an operation in \"f\", found an empty one".to_owned());
+        }
+        None if names.len() < MAX_NAMES => f.leak(),
+        None => {
+            return Err(format!(
+                "expected at most {MAX_NAMES} names of operations, found {f:?} too; arguments belong in \"value\""
+            ));
+        }
+    };
+    names.insert(f);
+    Ok(Op { f, key, value })
+}

@@ -1,0 +1,149 @@
+//! The load of a program that has a script for each client thread. A script gets the outcome of each of its operations, and
+//! answers with its next step: an operation, or a wait.
+//!
+//! The rate is a limit for all scripts together. The script whose operation has been ready for the longest time gets the next turn.
+
+use std::sync::mpsc::Receiver;
+
+use ordalia_generator::{Context, Generator, Next, Op, Thread, WorkloadSettings, generators};
+use ordalia_history::{Event, Process, Value};
+
+use super::requests::{self, Step};
+use super::worker::{POLL_NS, Worker};
+use crate::programs::channel::Channel;
+use crate::programs::protocol::Completed;
+
+/// Where one script is. Times are in nanoseconds on the clock of the load.
+enum State {
+    /// The program has been asked for the next step.
+    Asked(Receiver<Step>),
+    /// The script is resumed at this time.
+    Waiting { until_ns: u64 },
+    /// The operation needs a turn.
+    Ready { op: Op, since_ns: u64 },
+    /// The operation is in progress.
+    Invoked,
+}
+
+impl State {
+    fn of_step(step: Step, now_ns: u64) -> Self {
+        match step {
+            Step::Invoke(op) => Self::Ready { op, since_ns: now_ns },
+            Step::Wait { ms } => {
+                Self::Waiting { until_ns: now_ns.saturating_add(ms.saturating_mul(1_000_000)) }
+            }
+        }
+    }
+
+    fn resumed(worker: &Worker, client: Thread, completion: Option<Completed>) -> Self {
+        Self::Asked(worker.submit(move |channel| requests::resume(channel, client, completion.as_ref())))
+    }
+}
+
+/// The scripts of all threads.
+pub(super) struct Scripts {
+    worker: Worker,
+    /// The state of each thread's script.
+    states: Vec<State>,
+    /// A load with the rate of the test. Each of its operations is a turn for one script.
+    turns: Box<dyn Generator>,
+    /// The time of the last call of [`Generator::next`], in nanoseconds on the clock of the load.
+    now_ns: u64,
+}
+
+impl Scripts {
+    /// Waits for the first step of each script, and then hands the program to a worker. Fails if the program does.
+    pub fn start(mut channel: Channel, clients: usize) -> Result<(Self, Worker), String> {
+        let mut states = Vec::new();
+        for client in 0..clients {
+            let step = requests::resume(&mut channel, client, None)?;
+            states.push(State::of_step(step, 0));
+        }
+        let worker = Worker::start(channel)?;
+        let turns = Box::new(generators::idle());
+        Ok((Self { worker: worker.clone(), states, turns, now_ns: 0 }, worker))
+    }
+
+    /// Begins a load with the rate of these settings. Its clock starts at 0, and the scripts continue where they are.
+    pub fn begin(&mut self, settings: &WorkloadSettings) {
+        let turn = Op { f: "turn", key: None, value: Value::Null };
+        self.turns = settings.paced(generators::repeat(turn));
+        for state in &mut self.states {
+            match state {
+                State::Waiting { until_ns } => *until_ns = until_ns.saturating_sub(self.now_ns),
+                State::Ready { since_ns, .. } => *since_ns = 0,
+                State::Asked(_) | State::Invoked => {}
+            }
+        }
+        self.now_ns = 0;
+    }
+
+    /// Takes the steps that have arrived, and resumes the scripts whose wait is over.
+    fn advance(&mut self, now_ns: u64) {
+        self.now_ns = now_ns;
+        for (client, state) in self.states.iter_mut().enumerate() {
+            if let State::Asked(answer) = state
+                && let Ok(step) = answer.try_recv()
+            {
+                *state = State::of_step(step, now_ns);
+            }
+            if let State::Waiting { until_ns } = state
+                && *until_ns <= now_ns
+            {
+                *state = State::resumed(&self.worker, client, None);
+            }
+        }
+    }
+
+    /// The earliest time at which [`Scripts::advance`] may have something to do; `None` if only a completion changes that.
+    fn wake_ns(&self) -> Option<u64> {
+        let wake_ns = |state: &State| match state {
+            State::Asked(_) => Some(self.now_ns.saturating_add(POLL_NS)),
+            State::Waiting { until_ns } => Some(*until_ns),
+            State::Ready { .. } | State::Invoked => None,
+        };
+        self.states.iter().filter_map(wake_ns).min()
+    }
+
+    /// Of these threads, the one whose operation has been ready for the longest time. The result is that time, and the thread.
+    fn longest_ready(&self, free: &[Thread]) -> Option<(u64, Thread)> {
+        let ready = |thread: &Thread| match self.states.get(*thread) {
+            Some(State::Ready { since_ns, .. }) => Some((*since_ns, *thread)),
+            _ => None,
+        };
+        free.iter().filter_map(ready).min()
+    }
+}
+
+impl Generator for Scripts {
+    fn next(&mut self, context: &Context<'_>) -> Next {
+        self.advance(context.time);
+        let Some((since_ns, thread)) = self.longest_ready(context.free) else {
+            return Next::Pending { until: self.wake_ns() };
+        };
+        let due_ns = match self.turns.next(context) {
+            Next::Op { intended, .. } => intended,
+            Next::Pending { until } => {
+                return Next::Pending { until: until.into_iter().chain(self.wake_ns()).min() };
+            }
+            Next::Done => return Next::Done,
+        };
+        let State::Ready { op, .. } = std::mem::replace(&mut self.states[thread], State::Invoked) else {
+            unreachable!("`longest_ready` has chosen this thread")
+        };
+        // An operation cannot be late before it exists. Otherwise the waits of a script would count as latency of the system.
+        Next::Op { op, thread, intended: due_ns.max(since_ns) }
+    }
+
+    fn update(&mut self, context: &Context<'_>, event: &Event) {
+        let Process::Client(process) = event.process else { return };
+        let Some(completion) = Completed::new(event) else { return };
+        // After each unknown outcome, the process of a thread grows by the number of threads.
+        let client = process as Thread % context.threads;
+        if let Some(state) = self.states.get_mut(client)
+            && matches!(state, State::Invoked)
+        {
+            *state = State::resumed(&self.worker, client, Some(completion));
+        }
+    }
+}

@@ -1,0 +1,71 @@
+//! The load of a program whose operations do not depend on results. They are fetched ahead, and go to any free thread.
+
+use std::collections::VecDeque;
+use std::sync::mpsc::Receiver;
+use std::time::{Duration, Instant};
+
+use ordalia_generator::{Context, Generator, Next, Op, Thread};
+
+use super::requests;
+use super::worker::{POLL_NS, Worker};
+use crate::programs::channel::Channel;
+
+/// The most operations of one answer, and the number that is fetched ahead.
+const BATCH: usize = 256;
+
+/// A program may answer with few operations. It is asked again for this time, before the load gets what has come.
+const FETCH_TIME: Duration = Duration::from_millis(5);
+
+/// The operations that the program has given, and that no thread has taken yet.
+pub(super) struct Stream {
+    worker: Worker,
+    ahead: VecDeque<Op>,
+    /// The operations that are being fetched, if any are.
+    fetching: Option<Receiver<Vec<Op>>>,
+    /// The thread that gets the next operation if it is free.
+    turn: Thread,
+}
+
+impl Stream {
+    /// Waits for the first operations, and then hands the program to a worker. Fails if the program does.
+    pub fn start(mut channel: Channel) -> Result<(Self, Worker), String> {
+        let ahead = VecDeque::from(requests::next(&mut channel, BATCH)?);
+        let worker = Worker::start(channel)?;
+        Ok((Self { worker: worker.clone(), ahead, fetching: None, turn: 0 }, worker))
+    }
+
+    /// Takes the operations that have arrived, and asks for more if few are left.
+    fn refill(&mut self) {
+        if let Some(fetching) = &self.fetching
+            && let Ok(operations) = fetching.try_recv()
+        {
+            self.ahead.extend(operations);
+            self.fetching = None;
+        }
+        if self.fetching.is_none() && self.ahead.len() <= BATCH {
+            self.fetching = Some(self.worker.submit(fetch));
+        }
+    }
+}
+
+fn fetch(channel: &mut Channel) -> Result<Vec<Op>, String> {
+    let begun = Instant::now();
+    let mut operations = requests::next(channel, BATCH)?;
+    while operations.len() < BATCH && begun.elapsed() < FETCH_TIME {
+        operations.extend(requests::next(channel, BATCH)?);
+    }
+    Ok(operations)
+}
+
+impl Generator for Stream {
+    fn next(&mut self, context: &Context<'_>) -> Next {
+        self.refill();
+        let Some(op) = self.ahead.pop_front() else {
+            return Next::Pending { until: Some(context.time.saturating_add(POLL_NS)) };
+        };
+        // Threads prefer different nodes, so all of them must get operations.
+        let thread = context.free.iter().copied().find(|free| *free >= self.turn).unwrap_or(context.free[0]);
+        self.turn = thread + 1;
+        Next::Op { op, thread, intended: context.time }
+    }
+}

@@ -1,0 +1,151 @@
+//! Workload programs in the shell, with an interpreter whose clock the test sets.
+
+use std::time::{Duration, Instant};
+
+use ordalia_generator::{Interpreter, Invocation, Poll};
+use ordalia_history::{OpError, Value};
+use serde_json::json;
+
+use super::*;
+
+const MILLISECOND: u64 = 1_000_000;
+
+/// Each operation has the request that has asked for it as its value.
+const ECHO: &str =
+    r#"echo "{\"type\": \"resume_ok\", \"operation\": {\"f\": \"echo\", \"key\": \"k\", \"value\": $line}}""#;
+
+/// A prepared workload with scripts. `cases` are branches of a `case` on the request, which come before [`ECHO`].
+fn scripts(cases: &str, threads: usize, rate: Option<f64>) -> OwnWorkload {
+    let text = format!(
+        r#"echo '{{"type": "ready", "version": 1}}'
+        read -r line
+        echo '{{"type": "start_ok", "scripts": true}}'
+        while read -r line; do
+            case $line in
+                {cases}
+                *) {ECHO} ;;
+            esac
+        done"#
+    );
+    let program = Program { words: vec!["sh".to_owned(), "-c".to_owned(), text], directory: ".".into() };
+    let programs = Programs { workload: Some(program), ..Programs::default() };
+    let settings = WorkloadSettings { threads, nodes: 1, rate, ..WorkloadSettings::default() };
+    let workload = OwnWorkload::new(&programs, &settings);
+    workload.prepare().unwrap();
+    workload
+}
+
+fn begin(workload: &OwnWorkload) -> Interpreter<'static> {
+    let mut interpreter = Interpreter::new(workload.settings.threads);
+    interpreter.begin(workload.load(), 0);
+    interpreter
+}
+
+/// Repeats an attempt until the program has answered.
+fn eventually<T>(mut attempt: impl FnMut() -> Option<T>) -> T {
+    let begun = Instant::now();
+    loop {
+        if let Some(found) = attempt() {
+            return found;
+        }
+        assert!(begun.elapsed() < Duration::from_secs(60), "the program does not answer");
+        std::thread::yield_now();
+    }
+}
+
+/// The next invocation, while the clock stands still.
+fn invoked(interpreter: &mut Interpreter<'_>, now_ns: u64) -> Invocation {
+    eventually(|| match interpreter.poll(now_ns) {
+        Poll::Invoke(invocation) => Some(*invocation),
+        _ => None,
+    })
+}
+
+fn timed_out() -> Completion {
+    Completion::info(json!("the arguments"), OpError::new("timeout"))
+}
+
+#[test]
+fn each_script_gets_the_outcomes_of_its_own_operations() {
+    let workload = scripts("", 2, None);
+    let mut interpreter = begin(&workload);
+    for client in 0..2 {
+        let first = json!({"type": "resume", "client": client, "completion": null});
+        assert_eq!(invoked(&mut interpreter, 0).op.value, first);
+    }
+
+    interpreter.complete(0, 1, timed_out());
+    let retry = invoked(&mut interpreter, 0);
+    assert_eq!((retry.thread, retry.process), (1, 3));
+    assert_eq!(retry.op.value["completion"], json!({"outcome": "info", "result": null, "error": "timeout"}));
+
+    // The thread has a new process now, and still the same script.
+    interpreter.complete(0, 1, Completion::ok(json!(7)));
+    let completion = json!({"outcome": "ok", "result": 7, "error": null});
+    let expected = json!({"type": "resume", "client": 1, "completion": completion});
+    assert_eq!(invoked(&mut interpreter, 0).op.value, expected);
+}
+
+#[test]
+fn a_wait_delays_the_next_operation_and_does_not_make_it_late() {
+    let workload = scripts(r#"*info*) echo '{"type": "wait", "ms": 5000}' ;;"#, 1, Some(1e6));
+    let mut interpreter = begin(&workload);
+    invoked(&mut interpreter, MILLISECOND);
+    interpreter.complete(MILLISECOND, 0, timed_out());
+
+    let end_ns = 5_001 * MILLISECOND;
+    let waits = Poll::Wait { until: Some(end_ns) };
+    eventually(|| (interpreter.poll(MILLISECOND) == waits).then_some(()));
+    assert_eq!(interpreter.poll(end_ns - 1), waits);
+
+    let next = invoked(&mut interpreter, end_ns);
+    assert_eq!(next.op.value["completion"], Value::Null);
+    assert_eq!(next.event.intended, Some(end_ns));
+}
+
+#[test]
+fn the_scripts_share_the_rate() {
+    let workload = scripts("", 100, Some(10.0));
+    let mut interpreter = begin(&workload);
+    let mut invocations = 0;
+    while let Poll::Invoke(_) = interpreter.poll(3_000 * MILLISECOND) {
+        invocations += 1;
+    }
+    assert!((10..=60).contains(&invocations), "{invocations}");
+}
+
+#[test]
+fn nothing_waits_for_a_program_that_hangs() {
+    let workload = scripts("*info*) read -r line; read -r line ;;", 2, None);
+    let mut interpreter = begin(&workload);
+    invoked(&mut interpreter, 0);
+    interpreter.complete(0, 0, timed_out());
+    assert_eq!(invoked(&mut interpreter, 0).thread, 1);
+    assert_eq!(interpreter.poll(0), Poll::Wait { until: Some(worker::POLL_NS) });
+    assert!(!workload.poll_final_phase());
+    assert_eq!(workload.failure(), None);
+}
+
+#[test]
+fn a_script_that_fails_is_reported_with_its_standard_error() {
+    let workload = scripts("*info*) echo no retry >&2; exit ;;", 1, None);
+    let mut interpreter = begin(&workload);
+    invoked(&mut interpreter, 0);
+    interpreter.complete(0, 0, timed_out());
+    let failure = eventually(|| workload.failure());
+    assert!(failure.ends_with("but it ended\n    no retry"), "{failure}");
+    assert!(workload.poll_final_phase(), "there is nothing more to wait for");
+}
+
+#[test]
+fn the_final_operations_follow_from_the_keys_of_the_scripts() {
+    let answer = r#"{\"type\": \"final_ok\", \"operations\": [{\"f\": \"echo\", \"value\": $line}]}"#;
+    let workload = scripts(&format!(r#"*final*) echo "{answer}" ;;"#), 1, None);
+    let mut interpreter = begin(&workload);
+    invoked(&mut interpreter, 0);
+    interpreter.complete(0, 0, timed_out());
+
+    eventually(|| workload.poll_final_phase().then_some(()));
+    interpreter.begin(workload.final_phase(1), 0);
+    assert_eq!(invoked(&mut interpreter, 0).op.value, json!({"type": "final", "keys": ["k"]}));
+}
