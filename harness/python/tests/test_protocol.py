@@ -8,6 +8,9 @@ from pathlib import Path
 
 import jsonschema
 
+import ordalia
+from ordalia import _serve
+
 HARNESS = Path(__file__).parents[2]
 SCHEMA = json.loads((HARNESS / "docs/protocol.schema.json").read_text())
 
@@ -27,3 +30,27 @@ def test_the_answers_of_a_model_fit():
     assert answers[1]["results"] == [[True, "None"], False]
     for answer in answers:
         jsonschema.validate(answer, SCHEMA)
+
+
+class Unique(ordalia.Checker):
+    """No two orders have
+    the same number.
+
+    A dict finds them.
+    """
+
+    def check(self, history):
+        return []
+
+    def observes(self, op):
+        return True
+
+
+class Inherits(Unique):
+    pass
+
+
+def test_the_promise_of_a_checker_is_the_first_paragraph_of_its_docstring():
+    for checker in (Unique(), Inherits()):
+        ready, _ = _serve._server(checker, [])
+        assert ready == {"about": "no two orders have the same number"}

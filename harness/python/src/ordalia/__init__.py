@@ -6,7 +6,7 @@ operations with a `Recorder`, and pass that to `check`. The guide is harness/doc
 
 from ._calls import check, run
 from ._errors import DefiniteError, IndefiniteError, OrdaliaError
-from ._operations import UNKNOWN, Finding, Op, Operation
+from ._operations import UNKNOWN, Finding, Op, Operation, Outcome, Wait
 from ._recorder import Call, Recorder
 from ._result import Result
 from ._roles import Checker, Client, Model, Node, Workload
@@ -25,8 +25,10 @@ __all__ = [
     "Op",
     "Operation",
     "OrdaliaError",
+    "Outcome",
     "Recorder",
     "Result",
+    "Wait",
     "Workload",
     "check",
     "run",

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from . import _values
 from ._errors import OrdaliaError
-from ._operations import Op
+from ._operations import Op, Wait
 from ._recorder import Recorder
 from ._result import Result
 from ._roles import Checker, Client, Model, Workload
@@ -28,7 +28,7 @@ def run(
     node: str | Sequence[str] | Mapping[str, Any] | os.PathLike[str],
     *,
     client: Client | type[Client],
-    workload: Workload | type[Workload] | Callable[[Random], Iterable[Op]] | str,
+    workload: Workload | type[Workload] | Callable[[Random], Iterable[Op]] | Callable[[Random, int], Iterable[Op | Wait]] | str,
     model: Model | type[Model] | None = None,
     checkers: Sequence[Checker | type[Checker]] = (),
     seed: int | None = None,
@@ -42,7 +42,8 @@ def run(
         node: The command of a node, with placeholders such as {listen}, {peers} and {data}. Or a whole target file, as a path that
             ends in .toml or as a dict. A command and a dict are relative to the directory of the calling file.
         client: Performs the operations.
-        workload: A `Workload`, a generator function, or the name of a built-in workload on registers.
+        workload: A `Workload`, a generator function like its `operations` or its `script`, or the name of a built-in
+            workload on registers.
         model: The model by which the history must be linearizable.
         checkers: Further properties of the history. An own workload needs a model or a checker.
         seed: Decides the operations and the faults. By default it is random.

@@ -48,6 +48,42 @@ class Op(NamedTuple):
     """Its object. A model checks each key alone, so either all operations have a key or none has."""
 
 
+class Wait(NamedTuple):
+    """A pause that a script yields, such as the back-off before a retry. Only its own client waits."""
+
+    seconds: float
+    """Its length, which is rounded up to a millisecond."""
+
+
+class Outcome(NamedTuple):
+    """How an operation has ended, as a script gets it from `yield`. Exactly one of `ok`, `fail` and `info` is true."""
+
+    type: str
+    """"ok", "fail" or "info"."""
+    result: Any = None
+    """What the client has returned, after a trip through JSON. None unless it is `ok`."""
+    error: str | None = None
+    """Why it is not `ok`, as the history says it."""
+
+    @property
+    def ok(self) -> bool:
+        """Whether the operation has taken effect."""
+        return self.type == "ok"
+
+    @property
+    def fail(self) -> bool:
+        """Whether the operation has certainly had no effect."""
+        return self.type == "fail"
+
+    @property
+    def info(self) -> bool:
+        """Whether the outcome is unknown: the operation may have taken effect, or may do so at any later time."""
+        return self.type == "info"
+
+    def __bool__(self) -> NoReturn:
+        raise TypeError("an outcome is ok, fail or info; test `outcome.ok`, or look at `outcome.result`")
+
+
 class Operation:
     """A recorded operation, as a model or a checker gets it.
 

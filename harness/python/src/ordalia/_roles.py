@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Generator, Iterable, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ._operations import Finding, Op, Operation
+from ._operations import Finding, Op, Operation, Wait
 
 if TYPE_CHECKING:
     from random import Random
@@ -45,25 +45,36 @@ class Client(ABC):
         """Releases what `open` has made, after an exception in `invoke`."""
 
 
-class Workload(ABC):
-    """The operations of a test. If you need no final operations, a generator function like `operations` will do instead."""
+class Workload:
+    """The operations of a test. Define either `operations`, or `script` if they depend on results.
+
+    If you need no final operations, a generator function with the arguments of one of these two will do instead.
+    """
 
     rare: Collection[str] = ()
     """The names of the operations that need not succeed in each run. All others must, also at each node after the faults."""
 
     clients: int
-    """The number of concurrent clients. It is set before `operations` is called, as are `nodes` and `keys`."""
+    """The number of concurrent clients. It is set before `operations` or `script` is called, as are `nodes` and `keys`."""
     nodes: int
     """The number of nodes."""
     keys: int | None
     """The number of keys that `--keys` or a search asks for, if any."""
 
-    @abstractmethod
     def operations(self, rng: Random) -> Iterable[Op]:
         """Yields operations without end. Take all random choices from `rng`, so that a seed repeats them.
 
         They are fetched ahead and given to any free client, so they cannot depend on results.
         """
+        raise NotImplementedError
+
+    def script(self, rng: Random, client: int) -> Generator[Op | Wait, Any, object]:
+        """What one client does. `outcome = yield Op(...)` gives the `Outcome` of an operation, and `yield Wait(seconds)` pauses.
+
+        Each client runs this with its number, from 0, and with an `rng` of its own. A script that ends is started again, with
+        the same `rng`. All scripts take turns in one thread, so they can share attributes without a lock, and must not block.
+        """
+        raise NotImplementedError
 
     def final(self, keys: Sequence[Any]) -> Iterable[Op]:
         """The operations that show the final state after all faults are healed. `keys` has each key that was used.
@@ -100,7 +111,7 @@ class Model(ABC):
 
 
 class Checker(ABC):
-    """A property of the whole history. The first line of the docstring of your class says what it demands."""
+    """A property of the whole history. The first paragraph of the docstring of your class says what the system promises."""
 
     @abstractmethod
     def check(self, history: Sequence[Operation]) -> Iterable[Finding]:

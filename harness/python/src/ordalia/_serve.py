@@ -63,10 +63,11 @@ def _server(part: Any, arguments: Sequence[str]) -> Server:
         case Model():
             return _model(part)
         case Checker():
-            about = (type(part).__dict__.get("__doc__") or "").strip().split("\n")[0].rstrip(".")
-            return {"about": about[:1].lower() + about[1:] or None}, functools.partial(_check, part)
+            return {"about": _promise(part)}, functools.partial(_check, part)
         case _ if isinstance(part, Workload) or callable(part):
-            return {}, _Load(part).answer
+            from ._load import Load  # Not at the top, because each client imports this module.
+
+            return {}, Load(part).answer
     raise TypeError(f"expected a Client, a Workload, a generator function, a Model or a Checker, found {part!r}")
 
 
@@ -82,6 +83,20 @@ def _model(model: Model) -> Server:
     gc.set_threshold(100_000)
     ready = {name: names(model, name) for name in ("reads", "refusals", "needs")}
     return {"init": steps.name(model.init()), **ready}, steps.answer
+
+
+def _promise(checker: Checker) -> str | None:
+    """The first paragraph of the docstring of a checker's class or of its nearest base, in the form of a clause."""
+    bases = type(checker).__mro__
+    docstrings = [base.__doc__ for base in bases[: bases.index(Checker)] if base.__doc__]
+    if not docstrings:
+        return None
+    lines = itertools.takewhile(str.strip, docstrings[0].strip().splitlines())
+    text = " ".join(line.strip() for line in lines).rstrip(".")
+    # A first word such as SQL keeps its capitals.
+    if not text[1:2].isupper():
+        text = text[:1].lower() + text[1:]
+    return text or None
 
 
 def _check(checker: Checker, request: Message) -> Message:
@@ -103,35 +118,6 @@ def _finding(finding: Finding) -> Message:
     if not isinstance(finding, Finding):
         raise TypeError(f"expected an ordalia.Finding, found {finding!r}")
     return {**finding._asdict(), "operations": [op.index for op in finding.operations]}
-
-
-class _Load:
-    def __init__(self, workload: Any) -> None:
-        self.workload = workload
-
-    def answer(self, request: Message) -> Message:
-        is_class = isinstance(self.workload, Workload)
-        if request["type"] == "start":
-            import random
-
-            if is_class:
-                for setting in ("clients", "nodes", "keys"):
-                    vars(self.workload).setdefault(setting, getattr(self.workload, setting, request[setting]))
-            generate = self.workload.operations if is_class else self.workload
-            self.operations = iter(generate(random.Random(request["seed"])))
-            return {"type": "start_ok"}
-        ops: Iterable[Op]
-        if request["type"] == "next":
-            ops = itertools.islice(self.operations, request["count"])
-        else:
-            ops = self.workload.final(request["keys"]) if is_class else ()
-        return {"type": request["type"] + "_ok", "operations": [self.fields(op) for op in ops]}
-
-    @staticmethod
-    def fields(op: Op) -> Message:
-        if not isinstance(op, Op):
-            raise TypeError(f"expected an ordalia.Op from the workload, found {op!r}")
-        return op._replace(value=_values.encode(op.value))._asdict()
 
 
 class _Session:

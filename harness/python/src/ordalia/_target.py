@@ -12,7 +12,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from . import _handover, _program
+from . import _handover, _load, _program
 from ._errors import OrdaliaError
 from ._roles import Checker, Client, Model, Workload
 from ._serve import names
@@ -91,6 +91,11 @@ def _checked(role: str, part: Any, base: type) -> Any:
         raise OrdaliaError(f"expected an ordalia.{base.__name__} as the {role}, found {part!r}{hint}")
     if missing := getattr(part, "__abstractmethods__", None):
         raise OrdaliaError(f"the {role} {part.__name__} lacks {', '.join(sorted(missing))}")
+    if role == "workload":
+        try:
+            _load.has_scripts(part)
+        except TypeError as error:
+            raise OrdaliaError(str(error)) from None
     return part
 
 
