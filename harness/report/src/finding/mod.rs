@@ -108,9 +108,18 @@ impl<'a> Explanation<'a> {
             (Isolation::NAME, _, Some(level)) => {
                 format!("transactions are isolated at the level {}", format::value(level))
             }
-            _ => reporter.promises.get(self.checker).copied().unwrap_or("this property holds").to_owned(),
+            _ => self.demand(reporter).unwrap_or("this property holds").to_owned(),
         };
         format::sentence(&format!("{text} ({})", self.checker))
+    }
+
+    /// What the catalog says about the checker. A checker of the user says that itself, as the rule of its findings.
+    fn demand<'r>(&'r self, reporter: &Reporter<'r>) -> Option<&'r str> {
+        let rule = self.finding.rule.as_deref();
+        // It may have the name of a built-in checker that the workload does not use.
+        let is_own =
+            self.loaded.info.as_ref().is_some_and(|info| info.programs.checkers.contains_key(self.checker));
+        if is_own { rule } else { reporter.promises.get(self.checker).copied().or(rule) }
     }
 
     /// What happened, as a sentence.

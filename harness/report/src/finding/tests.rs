@@ -192,3 +192,20 @@ fn the_violation_in_a_long_history_is_shown_without_loading_it() {
         assert!(long.history.in_memory().is_none());
     }
 }
+
+#[test]
+fn the_promise_of_a_checker_of_the_user_is_its_own_rule() {
+    let mut loaded = violations("k", ["a", "b"]).remove(0);
+    let name = Explanation::new(&loaded).unwrap().checker.to_owned();
+    let judgement = loaded.verdict.as_mut().unwrap().checkers.get_mut(&name).unwrap();
+    for finding in &mut judgement.findings {
+        finding.rule = Some("each order has its own number".to_owned());
+    }
+    let expected = format!("Each order has its own number ({name}).");
+    assert_eq!(Explanation::new(&loaded).unwrap().promise(&Reporter::default()), expected);
+
+    // A built-in checker with the same name does not hide it.
+    loaded.info.as_mut().unwrap().programs.checkers.insert(name.clone(), Default::default());
+    let reporter = Reporter { promises: [(name.as_str(), "something else")].into(), ..Reporter::default() };
+    assert_eq!(Explanation::new(&loaded).unwrap().promise(&reporter), expected);
+}
