@@ -26,7 +26,7 @@ pub(crate) const LEVEL: OptionInfo =
     OptionInfo::new(txn::LEVEL, "claimed", "the isolation level that transactions are judged by");
 
 /// The usual workload of a system that has a request. The first that fits counts.
-const WORKLOADS: [(&str, &str); 11] = [
+const WORKLOADS: [(&str, &str); 12] = [
     (Programs::REQUEST, Programs::WORKLOAD),
     ("txn", "list-append"),
     ("cas", "register"),
@@ -38,6 +38,7 @@ const WORKLOADS: [(&str, &str); 11] = [
     ("add", "g-set"),
     ("generate", "unique-ids"),
     ("echo", "echo"),
+    ("enqueue", "queue"),
 ];
 
 #[derive(Debug)]
