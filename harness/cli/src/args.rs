@@ -53,7 +53,7 @@ pub use results::{
 };
 pub use run::RunArgs;
 pub use search::SearchArgs;
-pub use settings::{CheckLimitArgs, TestArgs};
+pub use settings::{CheckLimitArgs, LoadArgs, TestArgs};
 pub use shrink::ShrinkArgs;
 pub use sim::SimArgs;
 pub use target::TargetCommand;

@@ -1,4 +1,4 @@
-//! The requests that `ordalia target check` sends.
+//! The requests with known answers that `ordalia target check` sends, before the operations of the workload.
 
 use ordalia_node::{Body, ErrorCode, Value};
 use ordalia_runner::target::{Sample, Samples};
@@ -33,19 +33,9 @@ pub(crate) fn requests(file: &Description, supports: &[&str]) -> Samples {
     {
         samples.advice.push("there is no [leader] probe, so no fault can aim at the leader".to_owned());
     }
-    if file.workload.is_none() && !supports.contains(&"write") {
-        let is_tried = |kind: &str| samples.in_order.iter().any(|sample| sample.request.kind() == kind);
-        let untried = Vec::from_iter(supports.iter().copied().filter(|kind| !is_tried(kind))).join(", ");
-        if !untried.is_empty() {
-            samples.advice.push(format!("{untried}: not tried; a run with --faults none -t 2s does that"));
-        }
-    }
-    if file.workload.is_some() {
-        samples.has_own_workload = true;
-        samples.advice.push(
-            "[workload], its client, the model and the checkers were not tried; a run with --faults none -t 2s does that"
-                .to_owned(),
-        );
+    if file.model.is_some() || !file.checkers.is_empty() {
+        let advice = "the model and the checkers of this file have judged no history; a run with --faults none -t 2s does that";
+        samples.advice.push(advice.to_owned());
     }
     let tables = [("membership", file.membership.is_some()), ("upgrade", file.upgrade.is_some())];
     let described = tables.into_iter().filter_map(|(name, is_there)| is_there.then_some(name));
@@ -77,7 +67,7 @@ fn store_samples(supports: &[&str]) -> Samples {
         // Twice, for a store that is always one write behind.
         control: vec![succeeds(&write("k3", 0)), succeeds(&write("k3", 0)), holds("k3", 0, VALUE)],
         update: Some(Body::new(&write("k0", 1))),
-        after_restart: Some(reads(0, KEPT)),
+        after_restart: Some(holds("kept", 2, KEPT)),
         ..Samples::default()
     };
     if supports.contains(&"cas") {
@@ -87,7 +77,6 @@ fn store_samples(supports: &[&str]) -> Samples {
             succeeds(&cas("k1", 0)),
             after(&[is_absent("k1"), reads(0, VALUE)], reads(2, REQUEST)),
         ]);
-        samples.after_restart = Some(reads(2, KEPT));
     } else if !supports.contains(&"txn") {
         samples.advice.push("there is no cas request; with it, tests also find lost updates".to_owned());
     }
@@ -98,6 +87,8 @@ fn store_samples(supports: &[&str]) -> Samples {
             after(&[holds("k2", 1, VALUE)], is_absent("k2")),
         ]);
     }
+    // The workload runs before the restart, and may overwrite the other keys.
+    samples.in_order.push(succeeds(&write("kept", 2)));
     samples
 }
 

@@ -8,7 +8,7 @@ import counter
 import pytest
 
 import ordalia
-from ordalia import _program
+from ordalia import _program, _target
 
 TEST = dict(client=counter.Client, workload=counter.Workload, model=counter.Model)
 FLAGS = dict(nodes=1, concurrency=2, rate=100, faults="none", time_limit="3s", client_timeout="30s", seed=7)
@@ -74,6 +74,43 @@ def test_a_failed_assertion_in_a_client_is_a_finding(ordalia_run):
     assert "client-assertion" in [finding["kind"] for finding in result.findings]
 
 
+class Digits(ordalia.Workload):
+    """Adds the last digit of the total that it was given."""
+
+    final = counter.Workload.final
+
+    def script(self, rng, client):
+        outcome = yield ordalia.Op("add", 1)
+        yield ordalia.Wait(0.005)
+        yield ordalia.Op("add-digit", outcome.result % 10)
+
+
+def test_a_script_uses_its_results_and_has_a_final_phase_and_a_probe(ordalia_run):
+    result = ordalia_run(server("counts"), **TEST | dict(workload=Digits), **FLAGS)
+    *load, last = result.operations()
+    assert last["f"] == "get"
+    for client in (0, 1):
+        own = [op for op in load if op["process"] == client]
+        assert len(own) >= 2
+        for first, second in zip(own[::2], own[1::2]):
+            assert second["value"] == first["result"] % 10
+            assert second["invoked_ns"] - first["completed_ns"] >= 4_000_000
+    assert json.loads((result.directory / "run.json").read_text())["probe"]["kinds"] == ["add", "add-digit"]
+
+
+def test_target_check_sends_each_kind_of_operation_of_a_script(tmp_path):
+    parts = _target.Parts("digits", tmp_path, **TEST | dict(workload=Digits), checkers=[])
+    file = parts.write_target(_target.describe(server("counts"), Path(__file__)))
+    said = _program.call(["target", "check", str(file), "-n", "1", "-c", "2", "--client-timeout", "2s"])
+    assert said.returncode == 0, said.stdout
+    assert "has sent: add, add-digit, get" in said.stdout and "is ready again" in said.stdout
+
+
+def raises_later(rng, client):
+    yield ordalia.Op("add", 1)
+    raise KeyError("no such order")
+
+
 def ends_early(rng):
     yield from [ordalia.Op("add", 1)] * 5
 
@@ -92,6 +129,7 @@ class ReturnsBytes(counter.Client):
     [
         (dict(workload=ends_early), "it has no more operations"),
         (dict(workload=yields_texts), "expected an ordalia.Op from the workload"),
+        (dict(workload=raises_later), r"(?s)test_run\.py.*in raises_later.*no such order"),
         (dict(client=ReturnsBytes), "must return what JSON can express"),
         (dict(client=counter.Model), "expected an ordalia.Client"),
         (dict(model=None), "expected a .model. or .checkers"),

@@ -1,4 +1,4 @@
-//! The flags for the settings of a test. They follow from [`SETTINGS`], so no setting is named here.
+//! The flags for the settings of a test. They follow from [`SETTINGS`]; only a command that takes a few of them names these.
 
 use std::time::Duration;
 
@@ -72,6 +72,39 @@ impl FromArgMatches for CheckLimitArgs {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, Error> {
         let TestPlan { check_time, check_memory, .. } = plan(matches, Self::settings())?;
         Ok(Self { check_time, check_memory })
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), Error> {
+        *self = Self::from_arg_matches(matches)?;
+        Ok(())
+    }
+}
+
+/// The settings that decide which requests a cluster gets, for a command that has no faults and no time limit.
+#[derive(Clone, Debug, Default)]
+pub struct LoadArgs(pub TestArgs);
+
+impl LoadArgs {
+    fn settings() -> impl Iterator<Item = &'static Setting> {
+        let names =
+            ["workload", "nodes", "concurrency", "keys", "value-size", "max-txn-length", "client-timeout"];
+        names.into_iter().filter_map(Setting::find)
+    }
+}
+
+impl Args for LoadArgs {
+    fn augment_args(command: Command) -> Command {
+        command.args(Self::settings().map(flag))
+    }
+
+    fn augment_args_for_update(command: Command) -> Command {
+        Self::augment_args(command)
+    }
+}
+
+impl FromArgMatches for LoadArgs {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, Error> {
+        plan(matches, Self::settings()).map(TestArgs).map(Self)
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), Error> {

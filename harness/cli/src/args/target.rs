@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Subcommand;
 
-use super::{HostArgs, TargetArgs};
+use super::{HostArgs, LoadArgs, TargetArgs};
 
 /// The subcommands of `target`.
 #[derive(Debug, Subcommand)]
@@ -18,16 +18,15 @@ pub enum TargetCommand {
         #[arg(long, value_name = "FILE", conflicts_with = "name")]
         from: Option<PathBuf>,
     },
-    /// Start a system, send one request of each kind, pause, kill and restart a node, and say what is missing
+    /// Start a system, send each kind of operation, pause, kill and restart a node, and say what is missing
     Check {
         #[command(flatten)]
         target: TargetArgs,
-        /// Number of nodes [default: depends on the target]
-        #[arg(short, long, value_parser = clap::value_parser!(u16).range(1..=99))]
-        nodes: Option<u16>,
         /// Do not ask before a test that can change your own data
         #[arg(long)]
         yes: bool,
+        #[command(flatten)]
+        load: Box<LoadArgs>,
         #[command(flatten)]
         hosts: HostArgs,
     },

@@ -52,8 +52,8 @@ pub fn execute(catalog: &Catalog, command: Command) -> Outcome {
         Command::Bench(args) => bench::bench(catalog, &args),
         Command::Target(TargetCommand::New { from: Some(file), .. }) => new::section(catalog, &file),
         Command::Target(TargetCommand::New { name, .. }) => new::target(catalog, &name.unwrap_or_default()),
-        Command::Target(TargetCommand::Check { target, nodes, yes, hosts }) => {
-            target_check::check(catalog, &target, nodes, &hosts, yes)
+        Command::Target(TargetCommand::Check { target, load, yes, hosts }) => {
+            target_check::check(catalog, &target, &load, &hosts, yes)
         }
         Command::Doctor => doctor::doctor(catalog),
         Command::Cluster(args) => cluster::cluster(catalog, args),

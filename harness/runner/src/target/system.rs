@@ -45,8 +45,6 @@ pub struct Samples {
     pub after_restart: Option<Sample>,
     /// Updates of a key that no other sample uses, and then its read. If that read fits, the description of both is right.
     pub control: Vec<Sample>,
-    /// True if the operations come from a workload program, so that no sample is expected.
-    pub has_own_workload: bool,
     /// What the description could have in addition.
     pub advice: Vec<String>,
 }

@@ -6,7 +6,9 @@ use ordalia_generator::Reply;
 use ordalia_history::verdict::Verdict;
 use ordalia_node::{Body, Value};
 use ordalia_runner::target::{ClientKind, Expected, Sample};
-use ordalia_store::record::{ACCESS_DENIED, CLIENT_ENDED, MALFORMED_ANSWER};
+use ordalia_store::record::{
+    ACCESS_DENIED, CLIENT_ASSERTION, CLIENT_ENDED, CLIENT_EXCEPTION, MALFORMED_ANSWER,
+};
 
 /// Why a reply is not the expected one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -19,6 +21,8 @@ pub(super) enum Problem {
     Denied,
     /// The client cannot read the answer, or has ended.
     Unreadable,
+    /// The client program has caught an exception that it did not expect.
+    Exception,
     /// A read returned a value that an acknowledged update had replaced, although both are described correctly.
     Stale,
     /// Any other answer.
@@ -33,6 +37,7 @@ impl Problem {
             Reply::NotSent(error) | Reply::Lost(error) => match error.kind.as_str() {
                 ACCESS_DENIED => Self::Denied,
                 MALFORMED_ANSWER | CLIENT_ENDED => Self::Unreadable,
+                CLIENT_ASSERTION | CLIENT_EXCEPTION => Self::Exception,
                 _ if took >= timeout => Self::Timeout(timeout),
                 _ => Self::Connection,
             },
@@ -44,12 +49,17 @@ impl Problem {
         match self {
             Self::Stale => Some(Verdict::Invalid),
             Self::Timeout(_) | Self::Connection => Some(Verdict::Unknown),
-            Self::Denied | Self::Unreadable | Self::Unexpected => None,
+            Self::Denied | Self::Unreadable | Self::Exception | Self::Unexpected => None,
         }
     }
 
     pub fn advice(self, sample: &Sample, client: &ClientKind) -> String {
         let expected = sample.expected.as_ref().map_or_else(|code| code.name().to_owned(), Body::to_string);
+        self.advice_for(&expected, sample.remedy, client)
+    }
+
+    /// What to do about the problem. `remedy` is for an unexpected answer to a request that the target file describes.
+    pub fn advice_for(self, expected: &str, remedy: &str, client: &ClientKind) -> String {
         match (self, client) {
             (Self::Timeout(timeout), _) => format!(
                 "no answer came within {timeout:?}: the node hangs or is slow. See its log; a slow node needs a longer --client-timeout"
@@ -61,12 +71,13 @@ impl Problem {
                 "the server demands credentials. Start it without authentication, or set `user` and `password`, or `token`, in [client]"
                     .to_owned()
             }
+            (Self::Exception, _) => client.remedy(),
             (Self::Stale, _) => format!(
                 "expected {expected}, which the node had acknowledged. This is a stale read or a lost update of the system: \
                  reads and writes are described correctly"
             ),
             (Self::Unexpected | Self::Unreadable, ClientKind::Described) => {
-                format!("expected {expected}; {}", sample.remedy)
+                format!("expected {expected}; {remedy}")
             }
             (Self::Unexpected | Self::Unreadable, _) => format!("expected {expected}; {}", client.remedy()),
         }

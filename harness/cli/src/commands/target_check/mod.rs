@@ -1,21 +1,24 @@
 //! `ordalia target check`: tries the description of a system step by step, and says what is wrong or missing.
 
 mod diagnosis;
+mod operations;
 mod triggers;
 
+use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::io::Write;
 use std::time::{Duration, Instant};
 
 use diagnosis::{Problem, describe, fits, is_definite_failure};
+use operations::{Attempt, Kind, Operations, Tried};
 use ordalia::Catalog;
 use ordalia::Failure;
 use ordalia::catalog::Startable;
 use ordalia::run::{RealTest, as_usage, block_on};
 use ordalia_generator::Reply;
 use ordalia_history::verdict::Verdict;
-use ordalia_history::verdict::text::many;
-use ordalia_node::{Body, NodeId, Status};
+use ordalia_history::verdict::text::{many, shorten};
+use ordalia_node::{Body, NodeId, NodeInfo, Status};
 use ordalia_runner::placement::Site;
 use ordalia_runner::target::{Client, ClientKind, Sample, Samples, Target};
 use ordalia_runner::{Live, RunError};
@@ -23,7 +26,7 @@ use ordalia_store::plan::{Mode, TestPlan};
 use ordalia_store::record::{RunDirectory, StateHash};
 use tokio::time::sleep;
 
-use crate::args::{HostArgs, TargetArgs, TestArgs};
+use crate::args::{HostArgs, LoadArgs, TargetArgs};
 use crate::commands::consent;
 use crate::exit::Outcome;
 use crate::streams::stdout;
@@ -34,31 +37,24 @@ const TIMEOUT: Duration = Duration::from_secs(3);
 const MOMENT: Duration = Duration::from_millis(300);
 /// How long a cluster may refuse requests after a start.
 const PATIENCE: Duration = Duration::from_secs(8);
+/// The most characters of a request or a reply of the workload in a line.
+const SHOWN: usize = 160;
 
 /// Checks a target. A problem of its description is wrong usage, and one of the system itself has a verdict.
-pub fn check(
-    catalog: &Catalog,
-    args: &TargetArgs,
-    nodes: Option<u16>,
-    hosts: &HostArgs,
-    yes: bool,
-) -> Outcome {
+pub fn check(catalog: &Catalog, args: &TargetArgs, load: &LoadArgs, hosts: &HostArgs, yes: bool) -> Outcome {
     let Startable::System(system) = catalog.startable(&args.target)? else {
         return Err(Failure::usage(format!(
             "{} is built in; expected a file such as my-kv.toml",
             args.target
         )));
     };
-    let plan = TestPlan {
-        nodes,
-        hosts: hosts.all(),
-        faults: Some("none".to_owned()),
-        ..args.plan(&TestArgs::default(), Mode::Real)
-    };
+    let plan =
+        TestPlan { hosts: hosts.all(), faults: Some("none".to_owned()), ..args.plan(&load.0, Mode::Real) };
     let files = std::env::temp_dir().join(format!("ordalia-check-{:08x}", rand::random::<u32>()));
     let mut test = RealTest::new(catalog, &plan, &files)?;
     consent::ask_about_hazards(&mut test, yes)?;
     let target = test.target();
+    let operations = Operations::prepare(catalog, &test)?;
     let directory = RunDirectory::create(&files, &system.info().name, "check", 0)?;
     test.note().inspect(|note| line("note", note));
     target.info().site.record(test.settings().schedule.nodes).inspect(|placed| line("note", placed));
@@ -67,9 +63,17 @@ pub fn check(
         let live = Live::start(target, test.settings(), &directory).await?;
         line("ok", format!("{} ready after {:.2?}", many(live.nodes().count(), "node"), begun.elapsed()));
         let client_timeout = test.settings().plan.real_client_timeout();
-        Check { live, target, client_timeout, slowest: Duration::ZERO, problems: Vec::new() }
-            .run(&system.samples())
-            .await
+        let check = Check {
+            live,
+            target,
+            supports: &system.info().supports,
+            operations: &operations,
+            client_timeout,
+            slowest: Duration::ZERO,
+            is_update_certain: true,
+            problems: Vec::new(),
+        };
+        Box::pin(check.run(&system.samples())).await
     })?;
     let logs = directory.root().join("nodes");
     // The logs explain a problem. The data do not, and may be large.
@@ -114,10 +118,15 @@ fn role_of(status: &Status) -> String {
 struct Check<'t> {
     live: Live<'t>,
     target: &'t dyn Target,
+    /// The types of request that the description has.
+    supports: &'t [String],
+    operations: &'t Operations,
     /// The time-out of clients in a run.
     client_timeout: Duration,
     /// The longest time that an expected answer has taken.
     slowest: Duration,
+    /// False if the faults are tried with an operation of the workload, which may only read.
+    is_update_certain: bool,
     /// What each problem says about the system; `None` for a problem of the description.
     problems: Vec<Option<Verdict>>,
 }
@@ -141,35 +150,120 @@ impl Check<'_> {
         Ok(self.problems)
     }
 
-    /// Tries the requests at a node, and then the faults.
+    /// Tries the samples at a node, then the operations of the workload, and then the faults.
     async fn try_all(&mut self, samples: &Samples) -> Result<(), RunError> {
-        if samples.in_order.is_empty() && !samples.has_own_workload {
-            let remedy = "a run with --faults none -t 2s shows whether the client works";
-            self.report(
-                "this check has no request for these operations, so it cannot try the client",
-                remedy,
-                Some(Verdict::Unknown),
-            );
+        let Some((node, mut client)) = self.serving(samples.update.as_ref()).await else { return Ok(()) };
+        self.try_samples(node, client.as_mut(), samples).await?;
+        let mut tried = Tried::default();
+        if self.problems.is_empty() {
+            tried = self.try_workload(samples).await?;
+        }
+        self.compare_states().await;
+        if !self.problems.is_empty() {
             return Ok(());
         }
-        let Some((node, mut client)) = self.serving(samples.update.as_ref()).await else { return Ok(()) };
-        let client = client.as_mut();
-        self.try_samples(node, client, samples).await?;
-        self.compare_states().await;
-        if let Some(update) = &samples.update
-            && self.problems.is_empty()
-        {
+
+        if let Some(update) = &samples.update {
             self.try_others(node, update).await;
-            if matches!(self.target.info().site, Site::Running(_)) {
-                line(
-                    "note",
-                    "the system was already running, so no fault was tried; a short run tries its commands",
-                );
-            } else if self.pause(node, client, update).await? && self.kill(node, client, update).await? {
-                self.restart(node, samples.after_restart.as_ref()).await?;
-            }
+            return self.try_faults(node, client.as_mut(), update, samples).await;
+        }
+        let Some(attempt) = tried.likely_update() else { return Ok(()) };
+        let clients = self.live.clients();
+        let Some((node, mut client)) = clients.into_iter().find(|(node, _)| *node == attempt.node) else {
+            return Ok(());
+        };
+        self.is_update_certain = false;
+        line("", format!("the faults are tried with {}", shorten(&attempt.request.to_string(), SHOWN)));
+        self.try_faults(node, client.as_mut(), &attempt.request, samples).await
+    }
+
+    /// Pauses, kills and restarts a node while its client sends an update.
+    async fn try_faults(
+        &mut self,
+        node: NodeId,
+        client: &mut dyn Client,
+        update: &Body,
+        samples: &Samples,
+    ) -> Result<(), RunError> {
+        if matches!(self.target.info().site, Site::Running(_)) {
+            line(
+                "note",
+                "the system was already running, so no fault was tried; a short run tries its commands",
+            );
+        } else if self.pause(node, client, update).await? && self.kill(node, client, update).await? {
+            self.restart(node, samples.after_restart.as_ref()).await?;
         }
         Ok(())
+    }
+
+    /// Sends the operations of the workload, and prints one of each kind.
+    async fn try_workload(&mut self, samples: &Samples) -> Result<Tried, RunError> {
+        let operations = self.operations;
+        let serving: Vec<NodeId> = self.live.clients().into_iter().map(|(node, _)| node).collect();
+        let addresses: BTreeMap<_, _> =
+            self.live.nodes().filter(|(node, _)| serving.contains(node)).collect();
+        // After a timeout, a client must have the time to try another node.
+        let patience = PATIENCE.max(self.timeout().saturating_mul(2));
+        let sent = operations.send(self.target, addresses, self.timeout(), patience);
+        let tried = Box::pin(sent).await.map_err(RunError::Target)?;
+
+        let name = &operations.name;
+        if tried.kinds.is_empty() {
+            let what =
+                format!("the workload {name} had no operation for {patience:?}, so it cannot be tried");
+            self.report(&what, "a run with --faults none shows whether it works", Some(Verdict::Unknown));
+            return Ok(tried);
+        }
+        let kinds = Vec::from_iter(tried.kinds.keys().copied());
+        line("", format!("the workload {name} has sent: {}", kinds.join(", ")));
+        for kind in tried.kinds.values() {
+            self.report_kind(kind);
+        }
+        if self.problems.is_empty() {
+            self.note_untried(samples, &tried);
+        }
+        Ok(tried)
+    }
+
+    /// Prints the best attempt of a kind of operation. It is a problem if a test needs an answer to this kind, and none came.
+    fn report_kind(&mut self, kind: &Kind) {
+        const REMEDY: &str =
+            "see the log of the node, and compare what the client sends with what the server expects";
+        let Attempt { node, request, reply, took, .. } = &kind.best;
+        let request = shorten(&request.to_string(), SHOWN);
+        let what = format!("{node}: {request} → {}", shorten(&describe(reply), SHOWN));
+        if kind.is_answered() {
+            self.slowest = self.slowest.max(*took);
+            line("ok", what);
+        } else if kind.is_required {
+            let problem = Problem::new(reply, *took, self.timeout());
+            // A client that reports a refusal of the server has done its part.
+            let client = match reply {
+                Reply::Refused(_) => ClientKind::Described,
+                _ => self.target.inspector().client_kind(*node),
+            };
+            let advice = problem.advice_for("that some operation of this kind succeeds", REMEDY, &client);
+            self.report(&what, &advice, problem.verdict());
+        } else {
+            line("note", format!("{what}; a test can pass without this kind of operation"));
+        }
+    }
+
+    /// Names the rare operations and the types of request that were not sent.
+    fn note_untried(&self, samples: &Samples, tried: &Tried) {
+        for f in self.operations.rare.iter().filter(|f| !tried.has(f)) {
+            line("note", format!("{f}: not tried, because the workload had no such operation in this time"));
+        }
+        let mut untried = Vec::new();
+        for kind in self.supports {
+            let has_sample = samples.in_order.iter().any(|sample| sample.request.kind() == kind.as_str());
+            if !has_sample && !tried.requests.contains(kind) && kind != NodeInfo::ANY_REQUEST {
+                untried.push(kind.as_str());
+            }
+        }
+        if !untried.is_empty() {
+            line("note", format!("{}: not tried; --workload chooses other operations", untried.join(", ")));
+        }
     }
 
     /// Prints the states of the replicas. Those at the same index must have the same hash.
@@ -366,6 +460,9 @@ impl Check<'_> {
             // A stopped node cannot complete a TLS handshake, so a client that needs a new connection sends nothing.
             Reply::NotSent(_) => {
                 line("note", format!("{what}; no connection could be opened, so this case was not tried"))
+            }
+            _ if is_definite_failure(reply) && !self.is_update_certain => {
+                line("note", format!("{what}; this is right only if the operation never changes anything"))
             }
             _ if is_definite_failure(reply) => self.report(&what, REMEDY, None),
             _ => line("ok", what),

@@ -88,3 +88,26 @@ fn a_workload_needs_a_judge_and_a_client_of_its_own() {
         expect_in(directory.path(), "run own.toml --faults none", 254, expected);
     }
 }
+
+/// A client that answers transactions that only read, and fails all others.
+const READ_ONLY_CLIENT: &str = r#"
+import json, sys
+print('{"type": "ready"}', flush=True)
+for request in map(json.loads, sys.stdin):
+    if all(step[0] == "r" for step in request["txn"]):
+        print(json.dumps({"type": "txn_ok", "txn": request["txn"]}), flush=True)
+    else:
+        print(json.dumps({"type": "error", "code": 13, "text": "no such table"}), flush=True)
+"#;
+
+#[needs("python3")]
+#[test]
+fn the_check_finds_a_kind_of_operation_that_never_succeeds() {
+    let directory = results();
+    let file = "node.command = 'python3 -m http.server --bind {host} {port}'\n\
+                client = { protocol = 'exec', operations = ['txn'], command = 'python3 client.py' }";
+    fs::write(directory.path().join("txn.toml"), file).unwrap();
+    fs::write(directory.path().join("client.py"), READ_ONLY_CLIENT).unwrap();
+    let said = expect_in(directory.path(), "target check txn.toml -n 1 -c 1", 254, "no such table");
+    assert!(said.contains("has sent: read-only txn, writing txn"), "{said}");
+}
