@@ -14,7 +14,8 @@
 //! The depth-first search places the next operation of some process, and tries the one that completed first
 //! before others. It places observations as soon as they are legal, and never undoes this, because in any
 //! order they can be moved here. It never visits a configuration twice. For registers, the session guarantees
-//! are checked first: sequential consistency implies them, and with unique values they are fast to check.
+//! are checked first: sequential consistency implies them, and with unique values they are fast to check. Then
+//! linearizability is tried, which implies sequential consistency, and is decided for each key alone.
 //!
 //! Cost: linear if the order of completion is almost correct; otherwise exponential in the number of
 //! processes. If the budget runs out, the verdict is unknown.
@@ -64,6 +65,13 @@ impl<M: Model> Sequential<M> {
                 guarantee.name()
             ))
         })
+    }
+
+    /// Whether the history is of registers, and is shown to be linearizable within half of the time.
+    fn is_linearizable(&self, seen: &View<'_>, budget: &Budget) -> bool {
+        let Some(initial) = &self.sessions_of else { return false };
+        let half = Budget { time: budget.time / 2, ..*budget };
+        Register::with_cas(initial.clone()).checker().judge(seen, &half).valid == Verdict::Valid
     }
 
     fn explain(&self, program: &Program<'_, M>, search: &Search<'_, M>, values: &Values) -> Message {
@@ -123,6 +131,12 @@ impl<M: Model> Checker for Sequential<M> {
             return judgement;
         }
         let tracker = BudgetTracker::new(budget);
+
+        // The search takes all keys together, so it gives up on long histories that are easy to linearize.
+        if self.is_linearizable(seen, budget) {
+            judgement.detail("placed", program.required);
+            return judgement;
+        }
         let mut search = Search::new(&self.model, &program, &tracker);
         match search.run() {
             Ok(Answer::Order) => {}
