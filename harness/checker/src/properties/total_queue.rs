@@ -27,8 +27,18 @@ pub struct TotalQueue {
     /// Whether a value may be dequeued more than once, as in Jepsen's checker.
     pub at_least_once: bool,
     /// Whether the verdict stays valid if a dequeue with unknown outcome may have taken a missing value. Use
-    /// this together with a checker of the order, which decides whether it can have.
+    /// this together with a checker of the order, which decides whether it can have, or with `hides_values`.
     pub crashed_take: bool,
+    /// Whether a queue may seem empty while it holds values, as that of a message broker does while a consumer has not
+    /// acknowledged them. Then no checker of the order applies, and other evidence is required: a queue counts as drained
+    /// only if its last dequeue found it empty, and more values must have been dequeued than are missing.
+    pub hides_values: bool,
+}
+
+impl TotalQueue {
+    /// The detail with the number of acknowledged values that only dequeues with unknown outcome can have taken. A
+    /// judgement has it with [`hides_values`](Self::hides_values).
+    pub const PERHAPS_LOST: &str = "perhaps_lost_count";
 }
 
 /// The operations on one value.
@@ -50,6 +60,8 @@ struct Queue<'a> {
     in_order: Vec<&'a Value>,
     /// The invocation of the last operation after which the queue was empty.
     last_empty: Option<&'a Operation>,
+    /// The index of the invocation of the last dequeue or drain, whatever its outcome.
+    last_take: Option<u64>,
     /// The number of crashed dequeues, each of which may have taken one value.
     crashed: usize,
     /// Whether there is a crashed drain, which may have taken any number of values.
@@ -65,8 +77,16 @@ impl<'a> Queue<'a> {
         })
     }
 
+    /// Whether the last dequeue or drain left the queue empty.
+    fn ends_empty(&self) -> bool {
+        self.last_empty.is_some_and(|empty| self.last_take == Some(empty.invoke_index))
+    }
+
     /// Adds an operation. The error says what was expected.
     fn add(&mut self, operation: &'a Operation) -> Result<(), Message> {
+        if matches!(operation.f.as_str(), "dequeue" | "drain") {
+            self.last_take = Some(operation.invoke_index);
+        }
         match (operation.f.as_str(), operation.outcome) {
             ("enqueue", Outcome::Fail) | ("drain", Outcome::Fail) => {}
             ("enqueue", _) if returned_false(operation) => {}
@@ -111,16 +131,29 @@ impl Checker for TotalQueue {
         let mut recovered = 0;
         let mut duplicated = 0;
         let mut taken = 0;
+        let mut perhaps_lost = 0;
         for of in by_key(&seen.operations) {
             let queue = read(&of, &mut findings);
             recovered += queue.values.values().map(recovered_of).sum::<usize>();
             duplicated += queue.values.values().map(duplicated_of).sum::<usize>();
             taken += queue.values.values().map(|history| history.taken.len()).sum::<usize>();
             self.judge_values(of.key, &queue, &mut findings);
-            self.judge_losses(of.key, &queue, &mut findings);
+            perhaps_lost += self.judge_losses(of.key, &queue, &mut findings);
         }
         if taken == 0 {
             findings.unknown("nothing", || "nothing was dequeued".to_owned());
+        }
+        if self.hides_values {
+            let distinct = taken.saturating_sub(duplicated);
+            if perhaps_lost > distinct {
+                findings.unknown("mostly-missing", || {
+                    format!(
+                        "most acknowledged values were never dequeued ({perhaps_lost}, against {distinct} that were), unless \
+                         by dequeues with unknown outcome; a longer --client-timeout gives fewer of those"
+                    )
+                });
+            }
+            findings.detail(Self::PERHAPS_LOST, perhaps_lost);
         }
         findings.detail("dequeued", taken);
         findings.detail("recovered_count", recovered);
@@ -191,8 +224,10 @@ fn twice(key: Option<&Value>, value: &Value, history: &ValueHistory<'_>) -> Mess
 }
 
 impl TotalQueue {
-    /// Looks for acknowledged values that were never dequeued.
-    fn judge_losses(&self, key: Option<&Value>, queue: &Queue<'_>, findings: &mut Findings) {
+    /// Looks for acknowledged values that were never dequeued. Returns the number of those that dequeues with unknown
+    /// outcome may have taken.
+    fn judge_losses(&self, key: Option<&Value>, queue: &Queue<'_>, findings: &mut Findings) -> usize {
+        let last_empty = if self.hides_values && !queue.ends_empty() { None } else { queue.last_empty };
         let mut lost = Vec::new();
         let mut waiting = Vec::new();
         for value in &queue.in_order {
@@ -204,11 +239,13 @@ impl TotalQueue {
             // A missing one of several equal values is lost only if all were enqueued before the queue was
             // empty.
             for enqueue in enqueues.iter().rev().take(missing) {
-                let gone = enqueue.complete_index < queue.last_empty.map(|empty| empty.invoke_index);
+                let gone = enqueue.complete_index < last_empty.map(|empty| empty.invoke_index);
                 if gone { lost.push((*value, *enqueue)) } else { waiting.push(*value) }
             }
         }
-        if lost.len() > queue.crashed && !queue.crashed_drain {
+        let may_be_taken = lost.len() <= queue.crashed || queue.crashed_drain;
+        let perhaps_lost = if may_be_taken { lost.len() } else { 0 };
+        if !may_be_taken {
             for (value, enqueue) in lost {
                 findings.broken("lost", || {
                     let of = key_prefix(key);
@@ -241,5 +278,6 @@ impl TotalQueue {
             message!("{}{}: acknowledged and not dequeued, and nothing shows that the queue was drained afterwards", of, names)
         });
         }
+        perhaps_lost
     }
 }
