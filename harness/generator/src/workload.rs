@@ -220,6 +220,12 @@ pub trait Workload: Send + Sync {
     /// of operations of the load.
     fn final_phase(&self, invoked: u64) -> Box<dyn Generator>;
 
+    /// More final operations, if the results so far show that something is still due, such as a message that a queue
+    /// has not delivered. It is asked again after these, until it returns `None` or the liveness limit has passed.
+    fn follow_up(&self) -> Option<Box<dyn Generator>> {
+        None
+    }
+
     /// Whether an operation must go to the same node as the one before it, such as the release of a lock.
     fn keeps_node(&self, op: &Op) -> bool {
         let _ = op;

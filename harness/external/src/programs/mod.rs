@@ -134,6 +134,10 @@ impl Workload for Judged {
         self.workload.final_phase(invoked)
     }
 
+    fn follow_up(&self) -> Option<Box<dyn Generator>> {
+        self.workload.follow_up()
+    }
+
     fn keeps_node(&self, op: &Op) -> bool {
         self.workload.keeps_node(op)
     }

@@ -24,6 +24,7 @@ const MAX_REDIRECTIONS: u32 = 25;
 ///
 /// The reason for repeating: clients time out early, but a cluster that recovers slowly is not one that never recovers.
 /// Single reads that fail are repeated a few times too, because what they would have shown is not known otherwise.
+/// After that, the workload's [follow-ups](Workload::follow_up) run until the time limit.
 pub fn final_phase(workload: &dyn Workload, invoked: u64, limit_ns: u64) -> impl Generator {
     let round = workload.final_phase(invoked);
     FinalPhase {
@@ -111,22 +112,27 @@ impl Generator for FinalPhase<'_> {
                 }
                 return next;
             }
-            if self.was_answered && self.reads.are_settled()
-                || !self.has_operations
-                || context.time >= self.limit_ns
-            {
+            if !self.has_operations || context.time >= self.limit_ns {
+                return Next::Done;
+            }
+            let is_settled = self.was_answered && self.reads.are_settled();
+            let follow_up = if is_settled { self.workload.follow_up() } else { None };
+            if is_settled && follow_up.is_none() {
                 return Next::Done;
             }
             if context.free.len() < context.threads {
                 return Next::Pending { until: None };
             }
             let again_ns = self.begun_ns.saturating_add(ROUND_INTERVAL_NS);
-            if context.time < again_ns && self.reads.repetitions < MAX_REPETITIONS {
+            if context.time < again_ns && (is_settled || self.reads.repetitions < MAX_REPETITIONS) {
                 return Next::Pending { until: Some(again_ns) };
             }
             self.begun_ns = context.time;
-            self.round =
-                if self.was_answered { self.reads.repeat() } else { self.workload.final_phase(self.invoked) };
+            self.round = match follow_up {
+                Some(round) => round,
+                None if self.was_answered => self.reads.repeat(),
+                None => self.workload.final_phase(self.invoked),
+            };
         }
     }
 

@@ -1,12 +1,19 @@
 //! Queues: elements are dequeued in the order in which they were enqueued, each once, and none is left at the end.
 
+#[cfg(test)]
+mod tests;
+mod undelivered;
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
 use ordalia_checker::{Checker, models, properties};
 use ordalia_generator::generators::{self, ClientGenerator};
-use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
+use ordalia_generator::{Completion, Generator, Op, Reply, Thread, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, OpError, Value};
 use ordalia_judge::Stats;
 use ordalia_node::{Body, ErrorCode, Refusal};
 use ordalia_vocabulary::recipes::{RecipeAnswer, RecipeRequest};
+use undelivered::Undelivered;
 
 use crate::shared::keys::{Draws, Keys, key, keyed};
 use crate::shared::settings::{request_key, with_general};
@@ -21,12 +28,27 @@ const EMPTY: &str = "empty";
 pub struct Queue {
     settings: WorkloadSettings,
     keys: Keys,
+    undelivered: Mutex<Undelivered>,
 }
 
 impl Queue {
     /// Creates the workload with these settings.
     pub fn new(settings: &WorkloadSettings) -> Self {
-        Self { settings: *settings, keys: Keys::shaped(4, 100, settings) }
+        Self { settings: *settings, keys: Keys::shaped(4, 100, settings), undelivered: Mutex::default() }
+    }
+
+    fn undelivered(&self) -> MutexGuard<'_, Undelivered> {
+        self.undelivered.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Drains the queues with these keys, each by one thread.
+    fn drain(&self, keys: Vec<Value>) -> Box<dyn Generator> {
+        let threads = self.settings.threads.max(1);
+        let drain = move |thread: Thread| {
+            let own_keys: Vec<Value> = keys.iter().skip(thread).step_by(threads).cloned().collect();
+            Drain { left: own_keys.into_iter(), current: None }
+        };
+        Box::new(generators::per_client(drain))
     }
 }
 
@@ -46,8 +68,8 @@ impl ClientGenerator for Client {
 
 /// Drains the queues of one thread: each is dequeued until it is empty.
 struct Drain {
-    left: std::iter::StepBy<std::ops::Range<u64>>,
-    current: Option<u64>,
+    left: std::vec::IntoIter<Value>,
+    current: Option<Value>,
 }
 
 impl ClientGenerator for Drain {
@@ -56,21 +78,26 @@ impl ClientGenerator for Drain {
         if self.current.is_none() || last.is_some_and(|last| last.kind == EventType::Fail && is_empty(last)) {
             self.current = self.left.next();
         }
-        self.current.map(|number| keyed("dequeue", number))
+        let key = self.current.clone()?;
+        Some(Op { f: "dequeue", key: Some(key), value: Value::Null })
     }
 }
 
 impl Workload for Queue {
     fn load(&self) -> Box<dyn Generator> {
+        *self.undelivered() = Undelivered::default();
         self.settings.paced(self.keys.begin().clients(self.settings.seed, Client))
     }
 
     /// Drains all queues.
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
-        let used = self.keys.used().end;
-        let threads = self.settings.threads.max(1);
-        let drain = move |thread| Drain { left: (thread as u64..used).step_by(threads), current: None };
-        Box::new(generators::per_client(drain))
+        self.drain(self.keys.used().map(key).collect())
+    }
+
+    /// Drains the queues again that still owe a value.
+    fn follow_up(&self) -> Option<Box<dyn Generator>> {
+        let keys: Vec<Value> = self.undelivered().overdue_queues().into_iter().map(Value::from).collect();
+        if keys.is_empty() { None } else { Some(self.drain(keys)) }
     }
 
     fn request(&self, op: &Op, _: u64) -> Body {
@@ -82,14 +109,16 @@ impl Workload for Queue {
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
-        match (op.f, reply.answer(), reply) {
+        let completion = match (op.f, reply.answer(), reply) {
             ("enqueue", Some(RecipeAnswer::Enqueued), _) => Completion::ok(op.value.clone()),
             ("dequeue", Some(RecipeAnswer::Dequeued { value }), _) => Completion::ok(value),
             ("dequeue", _, Reply::Refused(Refusal { code: ErrorCode::KeyDoesNotExist, text })) => {
                 Completion::fail(Value::Null, OpError::with_text(EMPTY, text))
             }
             (.., reply) => Completion::unanswered(op, reply),
-        }
+        };
+        self.undelivered().note(op, &completion);
+        completion
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
