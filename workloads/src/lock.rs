@@ -5,14 +5,14 @@
 
 use std::time::Duration;
 
-use ordalia_checker::Checker;
-use ordalia_checker::models::LeaseLock;
+use ordalia_checker::{Checker, ClaimInfo};
 use ordalia_generator::generators::{self, ClientGenerator};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType};
 use ordalia_node::Body;
 use ordalia_vocabulary::lock::{LockAnswer, LockRequest};
 
+use crate::shared::claims;
 use crate::shared::keys::{Draws, Keys, keyed, owner};
 use crate::shared::settings::{MIN_TIMEOUT, is_gone, lenient_stats, request_key, with_general};
 
@@ -103,6 +103,10 @@ impl Workload for Lock {
         let stats = lenient_stats()
             .expecting(["acquire", "release"])
             .observing(&["acquire"], |operation| operation.f == "release");
-        with_general(vec![Box::new(LeaseLock::new("acquire", "release"))], stats)
+        with_general(claims::default_checkers(self.claims()), stats)
+    }
+
+    fn claims(&self) -> Vec<ClaimInfo> {
+        claims::locks()
     }
 }

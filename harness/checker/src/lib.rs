@@ -15,9 +15,9 @@ pub mod transactions;
 pub use initial::{NoValue, initial_value};
 pub use linearizable::{Linearizable, linearizability_checker};
 pub use ordalia_history::verdict::{
-    Answers, Availability, Budget, Certificate, Checker, CheckerInfo, FaultRecovery, Findings, Gap, History,
-    Inputs, Judgement, Measured, Message, Metric, Progress, Recovery, Scope, TestVerdict, Unit, Verdict,
-    View, WRITING_TXN, certificate, clients, message, recoveries, wording,
+    Answers, Availability, Budget, Certificate, Checker, CheckerInfo, ClaimInfo, Criteria, FaultRecovery,
+    Findings, Gap, History, Inputs, Judgement, Measured, Message, Metric, Progress, Recovery, Scope,
+    TestVerdict, Unit, Verdict, View, WRITING_TXN, certificate, clients, message, recoveries, wording,
 };
 pub use recorder::{Pending, Recorder, Sequential};
 

@@ -8,7 +8,6 @@ use ordalia_runner::placement::installed_program;
 use ordalia_runner::target::{Samples, System, Target};
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::Programs;
-use ordalia_vocabulary::txn;
 
 use crate::file::{Description, OptionSpec, Source};
 use crate::target::{ENGINE, External};
@@ -20,10 +19,6 @@ pub(crate) const NETWORK: OptionInfo = OptionInfo::one_of(
     &["auto", "proxy", "userns"],
     "how links are cut: by TCP proxies, or between network namespaces",
 );
-
-/// The option of every file with transactions.
-pub(crate) const LEVEL: OptionInfo =
-    OptionInfo::new(txn::LEVEL, "claimed", "the isolation level that transactions are judged by");
 
 /// The usual workload of a system that has a request. The first that fits counts.
 const WORKLOADS: [(&str, &str); 11] = [
@@ -97,7 +92,6 @@ impl Described {
             about: option.about.clone(),
         };
         let supports = default_description.operations();
-        let level = supports.iter().any(|kind| kind == "txn").then(|| LEVEL.into());
         let site_option = match (&default_description.compose, &default_description.running) {
             (None, None) => Some(NETWORK.into()),
             (compose, _) => compose.as_ref().map(|_| ENGINE.into()),
@@ -106,7 +100,7 @@ impl Described {
             name: default_description.name.as_deref().unwrap_or(name).to_owned(),
             about: default_description.about.clone().unwrap_or_default(),
             supports,
-            options: default_description.options.iter().map(option).chain(site_option).chain(level).collect(),
+            options: default_description.options.iter().map(option).chain(site_option).collect(),
             bugs: &[],
         };
         let defaults = defaults(&default_description, &info, &directory);

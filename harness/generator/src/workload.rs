@@ -1,8 +1,9 @@
 //! The interface of workloads.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ordalia_history::verdict::{Checker, CheckerInfo};
+use ordalia_history::verdict::{Checker, CheckerInfo, ClaimInfo, Criteria};
 use ordalia_history::{EventType, OpError, Value};
 use ordalia_node::{Body, ErrorCode, NodeInfo, Refusal, Status};
 use serde::de::DeserializeOwned;
@@ -246,11 +247,24 @@ pub trait Workload: Send + Sync {
     /// The completion of an operation for this reply.
     fn complete(&self, op: &Op, request: &Body, reply: Reply) -> Completion;
 
-    /// The checkers that judge the history.
+    /// The checkers that judge the history, with those of the default claim if the workload has [claims](Self::claims).
     fn checkers(&self) -> Vec<Box<dyn Checker>>;
 
-    /// The checkers for a target with these options. The options may say what the target claims, such as its isolation level.
-    fn checkers_for(&self, _options: &std::collections::BTreeMap<String, String>) -> Vec<Box<dyn Checker>> {
-        self.checkers()
+    /// The claims from which a user can choose, each before those that it implies. Empty if there is no choice.
+    fn claims(&self) -> Vec<ClaimInfo> {
+        Vec::new()
+    }
+
+    /// The name of the claim that a target makes with these options, such as the isolation level that it runs at.
+    fn claim_of_options(&self, _options: &BTreeMap<String, String>) -> Option<String> {
+        None
+    }
+}
+
+impl dyn Workload + '_ {
+    /// What a test is judged by. `claim` is that of its plan, and `options` are those of its target.
+    pub fn criteria(&self, claim: Option<&str>, options: &BTreeMap<String, String>) -> Criteria {
+        let of_options = self.claim_of_options(options);
+        Criteria::new(self.checkers(), self.claims(), claim.or(of_options.as_deref()))
     }
 }

@@ -20,6 +20,9 @@
 //! [`judge`] applies all rules, for real and simulated runs alike. A workload adds [`Stats`] to its checkers, because only the
 //! workload knows what counts as an observation. A history from elsewhere has no record of its run, and gets only
 //! [`require_observation`].
+//!
+//! The rules are the same under every claim. For a stored run that violates its claim, [`judge_claim`] finds the strongest
+//! weaker claims that hold.
 
 mod evidence;
 mod run;
@@ -27,5 +30,5 @@ mod run;
 pub use evidence::{Stats, WriteCounts, judge_opaque_keys, require_observation};
 pub use run::{
     ASSERTIONS, CLIENTS, EXCEPTIONS, JUDGEMENTS, LEFT_OUT, LIVENESS, NEVER_FIRED, NOT_COMPARED,
-    REQUIRED_AVAILABILITY, Recorded, SPARED, STATUS, judge, judge_directory, judge_faults,
+    REQUIRED_AVAILABILITY, Recorded, SPARED, STATUS, judge, judge_claim, judge_directory, judge_faults,
 };

@@ -117,6 +117,9 @@ pub struct SimSettings {
     /// The time limit for the cluster to elect a leader and reply again after all faults were healed, in virtual
     /// time.
     pub liveness: Duration,
+    /// The claim by which the history is judged; `None` for the default of the workload and the target.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub claim: Option<String>,
     /// Whether the invariants of the nodes are checked. A violation ends the run.
     pub invariants: bool,
     /// If set, only the invariant of this name is checked, with those that share its check.
@@ -150,6 +153,7 @@ impl SimSettings {
             schedule,
             environment: Environment::default(),
             liveness: Duration::from_secs(10),
+            claim: None,
             invariants: true,
             invariant: None,
             leaders_in_turn: false,
@@ -192,6 +196,7 @@ impl SimSettings {
             liveness: Some(self.liveness),
             leaders_in_turn: self.leaders_in_turn,
             aimed_reads: self.aimed_reads,
+            claim: self.claim.clone(),
             invariant: self.invariant.clone(),
             no_invariants: !self.invariants,
             ..TestPlan::default()

@@ -1,4 +1,5 @@
-//! The verdict on a simulated test that was not stored. It is the same as from its directory.
+//! The verdict on a simulated test that was not stored. Its judgements are the same as from its directory. It lacks
+//! the member `claim`, because sweeps and shrinking have no use for the weaker claims.
 
 use ordalia_generator::Workload;
 use ordalia_history::PairError;
@@ -29,6 +30,7 @@ impl SimRun {
     ) -> TestVerdict {
         let Self { info, faults, .. } = self;
         let run = Recorded { info, schedule: &settings.schedule, faults, history, is_torn: false };
-        judge(&run, &workload.checkers_for(&info.target.options), budget)
+        let criteria = workload.criteria(settings.claim.as_deref(), &info.target.options);
+        judge(&run, &criteria.checkers, budget)
     }
 }

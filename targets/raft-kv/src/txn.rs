@@ -23,12 +23,7 @@ use crate::kv::Response;
 const ISOLATIONS: &[&str] =
     &["strict-serializable", "serializable", "snapshot-isolation", "read-committed", "read-uncommitted"];
 const ISOLATION: OptionInfo = OptionInfo::one_of(txn::ISOLATION, ISOLATIONS, "the isolation of transactions");
-const LEVEL: OptionInfo = OptionInfo::one_of(
-    txn::LEVEL,
-    ISOLATIONS,
-    "the level that transactions are judged by, if not that of --isolation",
-);
-pub(crate) const OPTIONS: &[OptionInfo] = &[ISOLATION, LEVEL];
+pub(crate) const OPTIONS: &[OptionInfo] = &[ISOLATION];
 
 ordalia_node::bugs! {
     LostUpdate = "lost-update", "a transaction commits although a key that it has read and written has changed";

@@ -1,6 +1,6 @@
 //! Counters: each increment returns the new value, and none is lost or applied twice.
 
-use ordalia_checker::{Checker, models, properties};
+use ordalia_checker::{Checker, ClaimInfo};
 use ordalia_generator::generators::{self, ClientGenerator};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::Event;
@@ -8,6 +8,7 @@ use ordalia_judge::Stats;
 use ordalia_node::Body;
 use ordalia_vocabulary::recipes::{RecipeAnswer, RecipeRequest};
 
+use crate::shared::claims;
 use crate::shared::keys::{Draws, Keys, keyed};
 use crate::shared::settings::{request_key, with_general};
 
@@ -68,9 +69,10 @@ impl Workload for Counter {
         let stats = Stats::default()
             .expecting(["increment", "read"])
             .observing(&["increment"], |operation| operation.f == "read" && operation.output != 0);
-        with_general(
-            vec![models::Counter::new(0).checker(), Box::new(properties::Counter { initial: 0 })],
-            stats,
-        )
+        with_general(claims::default_checkers(self.claims()), stats)
+    }
+
+    fn claims(&self) -> Vec<ClaimInfo> {
+        claims::counters()
     }
 }

@@ -15,7 +15,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use committed::CommittedOffsets;
 use logs::Logs;
-use ordalia_checker::{Checker, CheckerInfo, properties};
+use ordalia_checker::{Checker, CheckerInfo, ClaimInfo};
 use ordalia_generator::generators::{self, ClientGenerator};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, Value};
@@ -25,6 +25,7 @@ use rand_chacha::ChaCha8Rng;
 use serde::Deserialize;
 use serde_json::json;
 
+use crate::shared::claims;
 use crate::shared::keys::rng;
 use crate::shared::settings::{lenient_stats, with_general};
 
@@ -178,7 +179,13 @@ impl Workload for Kafka {
             .expecting(["send", "poll", COMMIT, LIST])
             .observing(&["send"], |operation| operation.f == "poll" && !highest(&operation.output).is_empty())
             .exempting([COMMIT, LIST]);
-        with_general(vec![Box::new(properties::Kafka::default()), Box::new(CommittedOffsets)], stats)
+        let mut checkers = claims::default_checkers(self.claims());
+        checkers.push(Box::new(CommittedOffsets));
+        with_general(checkers, stats)
+    }
+
+    fn claims(&self) -> Vec<ClaimInfo> {
+        claims::logs()
     }
 }
 

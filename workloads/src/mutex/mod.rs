@@ -7,8 +7,7 @@ mod fairness;
 
 use std::time::Duration;
 
-use ordalia_checker::Checker;
-use ordalia_checker::models::LeaseLock;
+use ordalia_checker::{Checker, ClaimInfo};
 use ordalia_generator::{
     Completion, Context, Generator, Next, Op, Reply, Workload, WorkloadSettings, generators,
 };
@@ -18,6 +17,7 @@ use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
 use crate::lock::{self, Lock};
+use crate::shared::claims;
 use crate::shared::keys::{keyed, rng};
 use crate::shared::settings::{MIN_TIMEOUT, is_gone, lenient_stats, with_general};
 
@@ -174,9 +174,12 @@ impl Workload for Mutex {
         let stats = lenient_stats()
             .expecting(["acquire", "release"])
             .observing(&["acquire"], |operation| operation.f == "release");
-        with_general(
-            vec![Box::new(LeaseLock::new("acquire", "release")), Box::new(fairness::Fairness)],
-            stats,
-        )
+        let mut checkers = claims::default_checkers(self.claims());
+        checkers.push(Box::new(fairness::Fairness));
+        with_general(checkers, stats)
+    }
+
+    fn claims(&self) -> Vec<ClaimInfo> {
+        claims::locks()
     }
 }

@@ -7,7 +7,7 @@
 mod plan;
 mod variants;
 
-use ordalia_checker::{Checker, models};
+use ordalia_checker::{Checker, ClaimInfo};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::Value;
 use ordalia_judge::Stats;
@@ -16,6 +16,7 @@ use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 use plan::Plan;
 pub(crate) use variants::Variant;
 
+use crate::shared::claims;
 use crate::shared::settings::{read_of_changed_key, reads_value, request_key, with_general};
 
 /// The types of request that a target must support.
@@ -84,7 +85,11 @@ impl Workload for Register {
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         let stats =
             Stats::default().expecting(REQUIRES.iter().copied()).observing(&["write", "cas"], reads_value);
-        with_general(vec![models::Register::with_cas(Value::Null).checker()], stats)
+        with_general(claims::default_checkers(self.claims()), stats)
+    }
+
+    fn claims(&self) -> Vec<ClaimInfo> {
+        claims::registers()
     }
 }
 

@@ -1,13 +1,14 @@
 //! `register` for targets that need something else: `plain-register` has no cas, and the keys of Maelstrom's `lin-kv` are
 //! numbers.
 
-use ordalia_checker::{Checker, models};
+use ordalia_checker::{Checker, ClaimInfo};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, generators};
 use ordalia_history::Value;
 use ordalia_node::Body;
 use serde_json::json;
 
 use super::{REQUIRES, Register};
+use crate::shared::claims;
 use crate::shared::settings::{key_text, lenient_stats, read_of_changed_key, reads_value, with_general};
 
 /// A variant of the workload `register`.
@@ -65,7 +66,10 @@ impl Workload for Variant {
         // The statistics are lenient because Maelstrom's usual load is only five requests a second.
         let stats =
             lenient_stats().expecting(kinds.iter().copied()).observing(&["write", "cas"], reads_value);
-        let linearizable = models::Register::with_cas(Value::Null).checker();
-        with_general(vec![linearizable], stats)
+        with_general(claims::default_checkers(self.claims()), stats)
+    }
+
+    fn claims(&self) -> Vec<ClaimInfo> {
+        claims::registers()
     }
 }

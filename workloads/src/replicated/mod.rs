@@ -7,17 +7,16 @@
 
 mod at_each_node;
 mod causal_order;
+mod claims;
 mod final_sum;
 mod spread;
 mod stable_latency;
 
 use std::collections::BTreeMap;
 
-use at_each_node::AtEachNode;
 use causal_order::CausalOrder;
 use final_sum::FinalSum;
-use ordalia_checker::properties::SetFull;
-use ordalia_checker::{Checker, CheckerInfo};
+use ordalia_checker::{Checker, CheckerInfo, ClaimInfo};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::{Operation, Value};
 use ordalia_judge::Stats;
@@ -26,6 +25,7 @@ use ordalia_vocabulary::replicated::{Addition, ReplicaAnswer, ReplicaRequest};
 use rand::RngExt;
 use serde_json::json;
 
+use crate::shared::claims::default_checkers;
 use crate::shared::keys::rng;
 use crate::shared::settings::{has_elements, retried, with_general};
 
@@ -209,16 +209,23 @@ impl Workload for Replicated {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        let checkers: Vec<Box<dyn Checker>> = match self.data {
-            Data::Broadcast | Data::GSet => vec![Box::new(AtEachNode(SetFull::default()))],
-            Data::Causal => vec![Box::new(AtEachNode(SetFull::default())), Box::new(CausalOrder)],
-            Data::GCounter | Data::PnCounter => vec![Box::new(FinalSum)],
-        };
+        let mut checkers = default_checkers(self.claims());
+        if self.data == Data::Causal {
+            checkers.push(Box::new(CausalOrder));
+        }
         // The final reads decide, so a few reads are enough.
         let stats = Stats::default()
             .expecting([self.data.update(), "read"])
             .observing(&["broadcast", "add"], shows_update)
             .exempting(["topology", "read"]);
         with_general(checkers, stats)
+    }
+
+    fn claims(&self) -> Vec<ClaimInfo> {
+        match self.data {
+            Data::Broadcast | Data::Causal => claims::messages(),
+            Data::GSet => claims::sets(),
+            Data::GCounter | Data::PnCounter => claims::counters(),
+        }
     }
 }

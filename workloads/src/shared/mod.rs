@@ -1,6 +1,7 @@
 //! The parts of generators and checkers that several workloads use.
 
 pub(crate) mod averages;
+pub(crate) mod claims;
 pub(crate) mod keys;
 pub(crate) mod operations;
 pub(crate) mod outages;

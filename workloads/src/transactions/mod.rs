@@ -7,15 +7,16 @@ use std::collections::BTreeMap;
 
 pub(crate) use bank::Bank;
 use ordalia_checker::transactions::{Isolation, Level};
-use ordalia_checker::{Checker, CheckerInfo, WRITING_TXN};
+use ordalia_checker::{Checker, CheckerInfo, ClaimInfo, WRITING_TXN};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::{Operation, Value};
 use ordalia_judge::Stats;
 use ordalia_node::Body;
-use ordalia_vocabulary::txn::{ISOLATION, LEVEL, MicroOp, Txn, TxnOk};
+use ordalia_vocabulary::txn::{ISOLATION, MicroOp, Txn, TxnOk};
 use plan::{Plan, read};
 use serde_json::json;
 
+use crate::shared::claims;
 use crate::shared::settings::with_general;
 
 /// The types of request that a target must support.
@@ -26,7 +27,7 @@ const FINAL_KEYS: u64 = 16;
 /// The checker of these workloads.
 pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
     name: Isolation::NAME,
-    about: "transactions have no anomaly that their isolation level forbids; see --level",
+    about: "transactions have no anomaly that their isolation level forbids; see --level, and --claim for runs",
     make: |_| Box::new(Isolation(Level::STRICT)),
 }];
 
@@ -96,15 +97,16 @@ impl Workload for Transactions {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        self.checkers_for(&BTreeMap::new())
+        let stats = Stats::default().expecting(["txn"]).observing(&[WRITING_TXN], reads_from_another);
+        with_general(claims::default_checkers(self.claims()), stats)
     }
 
-    fn checkers_for(&self, options: &BTreeMap<String, String>) -> Vec<Box<dyn Checker>> {
-        let level = [LEVEL, ISOLATION]
-            .iter()
-            .find_map(|name| options.get(*name)?.parse().ok())
-            .unwrap_or(Level::STRICT);
-        let stats = Stats::default().expecting(["txn"]).observing(&[WRITING_TXN], reads_from_another);
-        with_general(vec![Box::new(Isolation(level))], stats)
+    fn claims(&self) -> Vec<ClaimInfo> {
+        claims::levels()
+    }
+
+    fn claim_of_options(&self, options: &BTreeMap<String, String>) -> Option<String> {
+        let level: Level = options.get(ISOLATION)?.parse().ok()?;
+        Some(level.to_string())
     }
 }

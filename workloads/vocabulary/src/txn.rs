@@ -3,9 +3,7 @@
 use ordalia_node::{Key, Value};
 use serde::{Deserialize, Serialize};
 
-/// The option of a target with the isolation level that it is judged by.
-pub const LEVEL: &str = "level";
-/// The option with the level that it runs at. Without [`LEVEL`], it is judged by that.
+/// The option of a target with the isolation level that it runs at. A test without a claim is judged by that level.
 pub const ISOLATION: &str = "isolation";
 
 /// A request that runs a transaction.

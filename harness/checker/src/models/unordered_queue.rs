@@ -9,8 +9,9 @@
 use super::buffer::{Buffer, Discipline};
 use super::persistent::Multiset;
 use super::words::brief;
+use crate::Checker;
 use crate::linearizable::model_info::{ModelInfo, checker, list};
-use crate::linearizable::{BagRules, DecisionProcedure, ValueId, Values};
+use crate::linearizable::{BagRules, DecisionProcedure, Linearizable, ValueId, Values};
 
 /// The entry of the model `unordered-queue` in the list of models.
 pub(super) const INFO: ModelInfo = ModelInfo {
@@ -26,6 +27,14 @@ pub type UnorderedQueue = Buffer<Unordered>;
 /// Values leave in any order.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Unordered;
+
+impl UnorderedQueue {
+    /// The linearizability checker for this model. It is created here so that the searches are compiled only
+    /// once.
+    pub fn checker(self) -> Box<dyn Checker> {
+        Box::new(Linearizable::new(self))
+    }
+}
 
 /// The state of an unordered queue.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]

@@ -100,6 +100,12 @@ impl Level {
         self.0.implies(other.0) && self.1 >= other.1
     }
 
+    /// Elle's other names for this level.
+    pub fn aliases(self) -> Vec<&'static str> {
+        let name = self.to_string();
+        ALIASES.iter().filter(|(_, of)| *of == name).map(|(alias, _)| *alias).collect()
+    }
+
     /// What dbcop, Cobra, Plume and AWDIT mean by its name: for them, sessions always count.
     #[must_use]
     pub fn with_sessions(self) -> Self {

@@ -14,7 +14,7 @@ const PROGRAM: [&str; 2] = ["--maelstrom", "--bin"];
 const NEEDLESS: [&str; 3] = ["--log-stderr", "--log-net-send", "--log-net-recv"];
 /// Flags that have another name here.
 const RENAMED: [(&str, &str); 7] = [
-    ("--consistency-models", "--level"),
+    ("--consistency-models", "--claim"),
     ("--key-count", "--keys"),
     ("--nemesis", "--faults"),
     ("--nemesis-interval", "--fault-interval"),

@@ -5,7 +5,7 @@ use std::io::Write;
 use ordalia::Catalog;
 use ordalia::run::{info_of, judge_run};
 use ordalia_checker::TestVerdict;
-use ordalia_generator::WorkloadSettings;
+use ordalia_generator::{Workload, WorkloadSettings};
 use ordalia_store::record::RunDirectory;
 
 use crate::args::ReportArgs;
@@ -31,14 +31,15 @@ pub fn report(catalog: &Catalog, results: &std::path::Path, args: &ReportArgs) -
         rate: info.rate(),
         ..WorkloadSettings::default()
     };
-    let workload = if info.workload == Interactive::NAME {
+    let workload: Box<dyn Workload> = if info.workload == Interactive::NAME {
         Box::new(Interactive)
     } else {
         catalog.find_workload(&info.workload)?.with_programs(&info.programs, &settings)
     };
     // By default the recorded limits apply, so the verdict stays the same.
     let budget = args.check_limits.overriding(info.plan.clone()).budget();
-    let verdict = judge_run(&directory, &workload.checkers_for(&info.target.options), &budget)?;
+    let criteria = workload.criteria(info.plan.claim.as_deref(), &info.target.options);
+    let verdict = judge_run(&directory, &criteria, &budget)?;
     show(catalog, &directory, &verdict, args.json)?;
     #[cfg(feature = "png")]
     if args.png {

@@ -118,7 +118,7 @@ fn read(directory: &RunDirectory) -> Result<(), Box<dyn Error>> {
     };
     let workload = ordalia_workloads::ALL.iter().find(|workload| workload.name == info.workload);
     let checkers = workload.map_or(Vec::new(), |workload| (workload.make)(&settings).checkers());
-    judge_directory(directory, &checkers, &info.plan.budget())?;
+    judge_directory(directory, &checkers.into(), &info.plan.budget())?;
     Ok(())
 }
 

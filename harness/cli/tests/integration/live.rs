@@ -93,7 +93,7 @@ fn compare(checker: &dyn Checker, history: &History, command: &str) -> Option<(V
 impl Tally {
     /// Runs a test, unless it has no online checker of safety. Returns whether it was run.
     fn run(&mut self, test: &SimTest) -> bool {
-        let mut checkers = test.workload().checkers_for(&test.settings.target.options);
+        let mut checkers = test.workload().criteria(None, &test.settings.target.options).checkers;
         checkers.retain(|one| one.judges_prefixes() && one.online(&Budget::default()).is_some());
         if checkers.is_empty() {
             return false;

@@ -216,7 +216,7 @@ fn each_isolation_of_raft_kv_holds_and_the_next_stronger_one_does_not() {
             "sim raft-kv -w list-append --isolation {level} --faults none -n 3 -c 10 -r 1000 -t 1s --keys 3 --seeds 0..2 --shrink-time 1ms"
         );
         case.expect(&test, 0, "valid");
-        levels.get(at + 1).map(|stronger| case.expect(&format!("{test} --level {stronger}"), 1, "isolation"));
+        levels.get(at + 1).map(|stronger| case.expect(&format!("{test} --claim {stronger}"), 1, "isolation"));
     }
     case.expect("run raft-kv -w rw-register -n 3 -t 2s -r 200 --faults none", 0, "VALID");
 }

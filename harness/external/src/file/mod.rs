@@ -41,6 +41,7 @@ pub(crate) struct Description {
     #[serde(default)]
     pub not_as_root: bool,
     pub pid_namespace: Option<bool>,
+    /// The claim of its transactions, unless `[defaults]` has one for them.
     pub level: Option<String>,
     #[serde(default)]
     pub network: Network,
@@ -247,6 +248,11 @@ impl Description {
         groups.retain(|group| !group.nodes.is_empty());
         groups.sort_by_key(|group| !group.takes_clients);
         groups
+    }
+
+    /// The names of the claims that the file makes, the one in `[defaults]` first.
+    pub fn claims(&self) -> Vec<String> {
+        self.defaults.0.claim.iter().chain(&self.level).cloned().collect()
     }
 
     /// What the probes say of the nodes, beside their roles.

@@ -17,7 +17,7 @@ use std::time::Duration;
 
 pub use checker::OwnChecker;
 pub use model::OwnModel;
-use ordalia_checker::{Checker, Judgement, Verdict};
+use ordalia_checker::{Checker, ClaimInfo, Judgement, Verdict};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload};
 use ordalia_node::{Body, Status};
 use ordalia_store::record::{Program, Programs};
@@ -98,8 +98,20 @@ impl Workload for Judged {
         self.with_own(self.workload.checkers())
     }
 
-    fn checkers_for(&self, options: &BTreeMap<String, String>) -> Vec<Box<dyn Checker>> {
-        self.with_own(self.workload.checkers_for(options))
+    /// A model that takes the place of the built-in one says what the system claims, so there is nothing to choose.
+    fn claims(&self) -> Vec<ClaimInfo> {
+        let own_checkers = self.with_own(Vec::new());
+        let collides = |claim: &ClaimInfo| own_checkers.iter().any(|own| claim.has_checker(own.name()));
+        let mut claims = self.workload.claims();
+        if claims.iter().any(|claim| claim.is_default && collides(claim)) {
+            return Vec::new();
+        }
+        claims.retain(|claim| !collides(claim));
+        claims
+    }
+
+    fn claim_of_options(&self, options: &BTreeMap<String, String>) -> Option<String> {
+        self.workload.claim_of_options(options)
     }
 
     fn least_timeout(&self) -> Duration {

@@ -14,7 +14,6 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
-use ordalia_checker::transactions::Level;
 use ordalia_nemesis::Version;
 use ordalia_node::{FaultModel, Group, NodeId};
 use ordalia_runner::placement::{LaunchSpec, Local, Pipes, Placement, Site};
@@ -31,7 +30,7 @@ use crate::deployment::{Deployment, Member};
 use crate::file::{Description, Protocol, Role, Words};
 use crate::process::{ONLY, in_directory, run};
 use crate::stdio::{self, Hub};
-use crate::system::{Described, LEVEL, NETWORK};
+use crate::system::{Described, NETWORK};
 use crate::template::Values;
 
 /// The time limit of `build`, `reset` and `setup`.
@@ -87,12 +86,6 @@ impl External {
                 .ok_or_else(|| format!("{} needs --{name}: {}", system.info.name, option.about))?;
             common.insert(name.clone(), value.clone());
         }
-        // It is stored with the options, so that a run can be judged again without its file.
-        let level = given.get(LEVEL.name).filter(|level| *level != LEVEL.default).or(file.level.as_ref());
-        let level = level
-            .map(|level| level.parse::<Level>())
-            .transpose()?
-            .map(|level| (LEVEL.name.to_owned(), level.to_string()));
         let site = site::from_description(&file, &common, plan)?;
         let has_restart_policy = matches!(&site, Site::Containers(project) if project.restarts_nodes());
         let has_watchdog = file.watchdog.unwrap_or(has_restart_policy);
@@ -101,10 +94,11 @@ impl External {
             network::Links::Direct(why) => (None, Some(format!("no link faults, because {why}"))),
         };
         let name = system.info.name.clone();
-        let options = given.clone().into_iter().chain(level).collect();
+        let options = given.clone();
         let info = TargetInfo {
             settings: TargetSettings { name, options, bugs: Vec::new() },
             supports: system.info.supports.clone(),
+            claims: file.claims(),
             faults: faults::kinds(&file, transport),
             support: faults::support(&file, &common),
             fault_model: FaultModel {

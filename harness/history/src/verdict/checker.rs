@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::Value;
 use crate::verdict::{
-    History, Judgement, Measured, Metric, OnlineChecker, OperationSource, Scope, Verdict, View,
+    History, JudgedClaim, Judgement, Measured, Metric, OnlineChecker, OperationSource, Scope, Verdict, View,
 };
 
 /// A file in the directory of a run, for a person or for a section of the report.
@@ -145,6 +145,9 @@ pub struct TestVerdict {
     /// What the checkers have measured.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub metrics: Vec<Metric>,
+    /// The claim by which a stored run was judged. Absent if its workload has no claims to choose from.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub claim: Option<JudgedClaim>,
 }
 
 impl TestVerdict {
@@ -159,7 +162,7 @@ impl TestVerdict {
     pub fn compose(checkers: BTreeMap<String, Judgement>) -> Self {
         let valid = checkers.values().map(|judgement| judgement.valid).max().unwrap_or(Verdict::Unknown);
         let named = |(name, judgement): (String, Judgement)| (name.clone(), judgement.with_property(&name));
-        Self { valid, checkers: checkers.into_iter().map(named).collect(), metrics: Vec::new() }
+        Self { valid, checkers: checkers.into_iter().map(named).collect(), metrics: Vec::new(), claim: None }
     }
 
     /// Adds a judgement to the others.

@@ -10,6 +10,7 @@
 mod availability;
 pub mod certificate;
 mod checker;
+mod claim;
 mod core;
 mod evidence;
 mod examination;
@@ -34,6 +35,7 @@ pub mod wording;
 pub use availability::{Availability, Gap, Gaps};
 pub use certificate::Certificate;
 pub use checker::{Budget, Checker, CheckerInfo, EvidenceFile, Inputs, TestVerdict};
+pub use claim::{ClaimInfo, Criteria, JudgedClaim, WeakerClaims};
 pub use evidence::{LINEARIZATION, MINIMAL, evidence, examine_with_evidence};
 pub use examination::{Examination, Failure, KeyExamination, Unsupported};
 pub use finding::{Facts, Finding, Findings, Interval, Message, MessageWriter, Part};

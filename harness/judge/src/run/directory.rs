@@ -6,21 +6,23 @@
 use std::collections::BTreeMap;
 use std::io::Write;
 
-use ordalia_history::verdict::{Budget, Checker, EvidenceFile, Judgement, OperationSource, TestVerdict};
+use ordalia_history::verdict::{
+    Budget, Checker, Criteria, EvidenceFile, Judgement, OperationSource, TestVerdict,
+};
 use ordalia_nemesis::Schedule;
 use ordalia_store::record::JudgeError;
 
 use super::online::follow;
 use super::recorded::Replayed;
 use super::status::StatusJudge;
-use super::{STATUS, conclude};
+use super::{STATUS, conclude, judge_claim};
 use ordalia_store::record::write_whole;
 use ordalia_store::record::{
     RecordError, RunDirectory, RunInfo, StoredHistory, each_json_line, merge_node_events, read_fault_records,
     read_json, write_json,
 };
 
-/// Judges a stored run with the checkers of its workload. Writes `verdict.json`, and the evidence files of the checkers.
+/// Judges a stored run by the criteria of its workload and claim. Writes `verdict.json`, and the evidence files of the checkers.
 ///
 /// A long history is loaded only if a checker needs all of it at once.
 ///
@@ -28,9 +30,10 @@ use ordalia_store::record::{
 /// Fails if the run is still under way, or if one of its files is missing or damaged, or if a checker fails.
 pub fn judge_directory(
     directory: &RunDirectory,
-    checkers: &[Box<dyn Checker>],
+    criteria: &Criteria,
     budget: &Budget,
 ) -> Result<TestVerdict, JudgeError> {
+    let checkers = criteria.checkers.as_slice();
     let directory = &directory.locked()?;
     let info = RunInfo::read(&directory.run_json())?;
     let schedule: Schedule = read_json(&directory.schedule(), "a fault schedule")?;
@@ -58,7 +61,8 @@ pub fn judge_directory(
         judgements.insert(STATUS.to_owned(), judge.finish().with_property(STATUS));
     }
 
-    let verdict = conclude(&run, history.in_memory(), checkers, judgements);
+    let mut verdict = conclude(&run, history.in_memory(), checkers, judgements);
+    verdict.claim = judge_claim(criteria, &verdict, history.in_memory(), budget);
     history.confirm_passes()?;
     write_evidence(directory, evidence)?;
     write_json(&directory.verdict(), &verdict)?;

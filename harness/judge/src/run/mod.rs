@@ -19,6 +19,7 @@ mod online;
 mod probe;
 mod recorded;
 mod status;
+mod weaker;
 
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
@@ -34,6 +35,7 @@ use ordalia_node::Assertions;
 pub use recorded::Recorded;
 use recorded::Replayed;
 pub use status::{LEFT_OUT, NOT_COMPARED};
+pub use weaker::judge_claim;
 
 use ordalia_store::record::RunInfo;
 

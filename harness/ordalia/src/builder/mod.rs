@@ -56,6 +56,11 @@ impl<Driver> Test<Driver> {
         self.plan(|plan| plan.workload = Some(name.to_owned()))
     }
 
+    /// Sets what the system promises, such as `"sequential"`. It must be one of the claims of the workload.
+    pub fn claim(self, name: &str) -> Self {
+        self.plan(|plan| plan.claim = Some(name.to_owned()))
+    }
+
     /// Sets the seeds, one for each run. If the environment variable `ORDALIA_SEED` is set, only that seed is run.
     pub fn seeds(self, seeds: Range<u64>) -> Self {
         Self { seeds, ..self }

@@ -69,13 +69,16 @@ impl Catalog {
 
     /// The command that looks for the same finding in the simulator, under the same faults. There it repeats exactly.
     fn in_simulator(&self, real: TestPlan) -> Option<String> {
-        let TestPlan { target, options, bugs, workload, schedule, time_limit, beyond_assumptions, .. } = real;
+        let TestPlan {
+            target, options, bugs, workload, claim, schedule, time_limit, beyond_assumptions, ..
+        } = real;
         let plan = TestPlan {
             mode: Mode::Sim,
             target,
             options,
             bugs,
             workload,
+            claim,
             schedule,
             time_limit,
             beyond_assumptions,

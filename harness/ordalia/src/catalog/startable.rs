@@ -83,10 +83,11 @@ impl Startable {
     }
 
     /// Fills the settings that `plan` leaves open with the defaults of this target. The workload and the number of nodes stay
-    /// open, because a schedule, a list of hosts or a seed may still decide them.
+    /// open, because a schedule, a list of hosts or a seed may still decide them. So does the claim, which depends on the
+    /// workload and on the options.
     pub fn with_defaults(&self, plan: TestPlan) -> TestPlan {
         let Startable::System(system) = self else { return plan };
-        plan.or_defaults(&TestPlan { workload: None, nodes: None, ..system.defaults().clone() })
+        plan.or_defaults(&TestPlan { workload: None, nodes: None, claim: None, ..system.defaults().clone() })
     }
 
     /// The default number of nodes.

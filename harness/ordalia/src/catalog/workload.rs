@@ -27,6 +27,13 @@ pub struct WorkloadEntry {
     pub checkers: &'static [CheckerInfo],
 }
 
+impl WorkloadEntry {
+    /// Creates the workload for a small cluster, to ask it for what does not depend on the settings, such as its claims.
+    pub fn example(&self) -> Box<dyn Workload> {
+        (self.make)(&WorkloadSettings { threads: 3, nodes: 3, ..WorkloadSettings::default() })
+    }
+}
+
 #[cfg(feature = "real")]
 impl WorkloadEntry {
     /// The workload whose operations come from a program. Only [`with_programs`](Self::with_programs) knows which one.

@@ -34,8 +34,14 @@ impl Side {
         };
         let plan = common.with_target(text).map_err(|why| about(Failure::usage(why)))?;
         // The workload, the number of nodes and the faults are chosen later, for all sides together.
-        let alone =
-            TestPlan { workload: None, nodes: None, byzantine_nodes: None, schedule: None, ..plan.clone() };
+        let alone = TestPlan {
+            workload: None,
+            claim: None,
+            nodes: None,
+            byzantine_nodes: None,
+            schedule: None,
+            ..plan.clone()
+        };
         let entry = resolve(catalog, &alone).map_err(about)?.0;
         let name = plan.target_words();
         if let (Mode::Sim, Startable::Own(own)) = (plan.mode, &entry) {

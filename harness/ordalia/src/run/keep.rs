@@ -53,8 +53,8 @@ pub fn keep(
     test.write(directory.simulation().path())?;
 
     // Judge the stored files, as for a run with real processes.
-    let verdict =
-        judge_directory(&directory, &test.workload().checkers_for(&test.settings.target.options), budget)?;
+    let criteria = test.workload().criteria(test.settings.claim.as_deref(), &test.settings.target.options);
+    let verdict = judge_directory(&directory, &criteria, budget)?;
     Ok(Kept { directory, verdict, operations: run.effort.operations })
 }
 

@@ -3,6 +3,7 @@
 //! [`SimTests`] are the simulated tests of a plan, one for each seed, and `RealTest` is one test with real processes.
 //! Both check the plan when they are created. They print nothing, and can run several times.
 
+mod claim;
 #[cfg(feature = "real")]
 mod drawn;
 mod keep;

@@ -1,16 +1,13 @@
 //! The rate of a test whose plan does not give a number. A given number is always kept.
 
-use ordalia_generator::WorkloadSettings;
 use ordalia_store::plan::{Rate, TestPlan};
 
 use crate::catalog::WorkloadEntry;
 
 /// Returns the default rate of the workload, or `None` if the workload has none or the plan gives a number.
 pub(super) fn limit(plan: &TestPlan, workload: &WorkloadEntry) -> Option<f64> {
-    // The default rate does not depend on the settings.
-    let settings = WorkloadSettings { threads: 3, nodes: 3, ..WorkloadSettings::default() };
     let is_given = matches!(plan.rate, Some(Rate(Some(_))));
-    let default_rate = (workload.make)(&settings).default_rate();
+    let default_rate = workload.example().default_rate();
     if is_given { None } else { default_rate }
 }
 

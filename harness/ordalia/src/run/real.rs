@@ -3,7 +3,8 @@
 use std::path::Path;
 
 use anyhow::Context;
-use ordalia_checker::{Budget, Checker, TestVerdict};
+use ordalia_checker::{Budget, Criteria, TestVerdict};
+use ordalia_external::programs::judged_by;
 use ordalia_generator::Workload;
 use ordalia_judge::judge_directory;
 use ordalia_nemesis::{FaultKind, Profile, ProfileError, Schedule, Scope, Subject};
@@ -17,7 +18,7 @@ use tokio::sync::watch;
 
 use super::drawn::{Chosen, sample_plan};
 use super::{
-    Resolved, check_schedule, random_schedule, real_scope, resolve, with_default_rate, wrong_faults,
+    Resolved, check_schedule, claim, random_schedule, real_scope, resolve, with_default_rate, wrong_faults,
 };
 use crate::Catalog;
 use crate::Failure;
@@ -92,6 +93,11 @@ impl RealTest {
         // Without link faults there is no need for proxies.
         plan.direct |= !scope.possible.iter().any(|kind| kind.is_of_links());
 
+        // The claim of a target file is written into the plan too, so that the run can be judged again without that file.
+        let info = target.info();
+        let judged = judged_by(workload.example(), &info.programs);
+        plan.claim = claim::choose(catalog, &info, &workload.name, judged.as_ref(), plan.claim.as_deref())?;
+
         // Use the recorded schedule if there is one, and otherwise generate a schedule from the seed. The target's note is
         // added to errors, because it may explain why a fault is not possible.
         let with_note = |failure: Failure| match target.info().note {
@@ -138,6 +144,7 @@ impl RealTest {
     /// The same test with a workload that is not in the catalog.
     pub fn with_workload(mut self, name: &str, workload: Box<dyn Workload>) -> Self {
         self.settings.plan.workload = Some(name.to_owned());
+        self.settings.plan.claim.take_if(|name| !claim::fits(workload.as_ref(), name));
         Self { workload, ..self }
     }
 
@@ -228,8 +235,9 @@ impl RealTest {
         let directory = block_on(target, test)?.map_err(as_usage)?;
 
         observer.phase("checking the history");
-        let checkers = workload.checkers_for(&target.info().settings.options);
-        let verdict = judge_run(&directory, &checkers, &self.settings.plan.budget())?;
+        let criteria =
+            workload.criteria(self.settings.plan.claim.as_deref(), &target.info().settings.options);
+        let verdict = judge_run(&directory, &criteria, &self.settings.plan.budget())?;
         Ok((directory, verdict))
     }
 }
@@ -240,10 +248,10 @@ impl RealTest {
 /// Fails if its files are damaged, and as wrong usage if a model or a checker of the user fails.
 pub fn judge_run(
     directory: &RunDirectory,
-    checkers: &[Box<dyn Checker>],
+    criteria: &Criteria,
     budget: &Budget,
 ) -> Result<TestVerdict, Failure> {
-    judge_directory(directory, checkers, budget).map_err(|error| match error {
+    judge_directory(directory, criteria, budget).map_err(|error| match error {
         JudgeError::Checker(why) => {
             let again =
                 Command::new(["ordalia", "results", "report", &directory.root().display().to_string()]);

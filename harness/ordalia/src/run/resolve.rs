@@ -77,7 +77,7 @@ pub(crate) fn resolve(catalog: &Catalog, plan: &TestPlan) -> Result<(Startable, 
     Ok((target, resolved))
 }
 
-/// Checks the workload, the load, the schedule and the number of nodes, for a target of any kind.
+/// Checks the workload, the claim, the load, the schedule and the number of nodes, for a target of any kind.
 fn settings(
     catalog: &Catalog,
     plan: &TestPlan,
@@ -94,6 +94,9 @@ fn settings(
             "{target} does not support {request} requests, which {workload} requires; it can run: {possible}"
         );
         return Err(Failure::wrong("workload", why));
+    }
+    if let Some(claim) = &plan.claim {
+        super::claim::check(catalog, &workload.name, workload.example().as_ref(), claim)?;
     }
 
     // A recorded schedule gives the number of nodes, unless the plan has its own. Then the schedule must fit that number.

@@ -87,7 +87,7 @@ impl SimTest {
         // Look up the target and the workload by their stored names.
         let workload = Some(workload);
         let nodes = Some(settings.nodes);
-        let plan = TestPlan { workload, nodes, ..target_of(&settings.target) };
+        let plan = TestPlan { workload, nodes, claim: settings.claim.clone(), ..target_of(&settings.target) };
         let (target, Resolved { workload, .. }) = resolve_simulated(catalog, &plan)?;
         // The test may be beyond the assumptions of the target, but not beyond the abilities of its simulator.
         if !target.has_real_nodes {
@@ -325,6 +325,12 @@ impl SimTests {
             let rare = rare_names.into_iter().map(find).collect::<Result<_, _>>()?;
             tests.workloads = target.workloads.iter().map(find).collect::<Result<_, _>>()?;
             tests.rare = rare;
+            if let Some(claim) = &plan.claim {
+                // The default workload has the claim, so at least one stays.
+                let fits = |entry: &Arc<WorkloadEntry>| super::claim::fits(entry.example().as_ref(), claim);
+                tests.workloads.retain(fits);
+                tests.rare.retain(fits);
+            }
         }
         Ok(tests)
     }

@@ -18,8 +18,10 @@ pub(super) fn check_fail_fast(
         return Ok(());
     }
     let workload = settings.plan.workload.as_deref().unwrap_or_default();
+    let claim =
+        settings.plan.claim.as_ref().map_or(String::new(), |claim| format!(" with the claim {claim}"));
     Err(RunError::Settings(format!(
-        "--fail-fast cannot end a test of the workload {workload} early, because its checkers need the whole history; \
+        "--fail-fast cannot end a test of the workload {workload}{claim} early, because its checkers need the whole history; \
          leave it out, or stop at the first of several short tests with --seeds"
     )))
 }
@@ -31,7 +33,7 @@ impl Test<'_> {
         if !plan.fail_fast && !self.observer.shows_live_check() {
             return Ok(());
         }
-        let checkers = self.workload.checkers_for(&self.info.target.options);
+        let checkers = self.workload.criteria(plan.claim.as_deref(), &self.info.target.options).checkers;
         if plan.fail_fast {
             let live_checkers = checkers.iter().filter(|checker| is_live(checker.as_ref()));
             let names = listed(live_checkers.map(|checker| checker.name())).text();

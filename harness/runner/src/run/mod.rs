@@ -80,7 +80,10 @@ pub async fn run_test(
     // Reject an impossible test before its directory is created.
     check::check_test(target, settings)?;
     let info = describe(target, settings);
-    checking::check_fail_fast(&workload.checkers_for(&info.target.options), settings)?;
+    checking::check_fail_fast(
+        &workload.criteria(info.plan.claim.as_deref(), &info.target.options).checkers,
+        settings,
+    )?;
     workload.prepare().map_err(RunError::Target)?;
 
     // Create the directory, and tell the user where the test runs and what it leaves out.

@@ -18,6 +18,8 @@ pub struct TargetInfo {
     pub settings: TargetSettings,
     /// The types of request that the target supports.
     pub supports: Vec<String>,
+    /// The names of the claims that it makes. A test without a claim takes the first one that its workload has.
+    pub claims: Vec<String>,
     /// The kinds of fault that can be injected into the target.
     pub faults: Vec<FaultKind>,
     /// What the names of those kinds mean for it.

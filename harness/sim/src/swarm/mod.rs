@@ -92,6 +92,7 @@ impl Swarm {
             leaders_in_turn: plan.leaders_in_turn || draws.leaders_in_turn,
             aimed_reads: plan.aimed_reads || draws.aimed_reads,
             liveness: plan.liveness(),
+            claim: plan.claim.clone(),
             invariants: !plan.no_invariants,
             invariant: plan.invariant.clone(),
             drawn,

@@ -100,7 +100,7 @@ fn verdict(settings: &SimSettings) -> TestVerdict {
     let budget = Budget::default();
     let unstored = run.judge(settings, &Writes, &budget).unwrap();
     let judge = || {
-        let verdict = judge_directory(&directory, &Writes.checkers(), &budget).unwrap();
+        let verdict = judge_directory(&directory, &Writes.checkers().into(), &budget).unwrap();
         (verdict, fs::read(directory.verdict()).unwrap())
     };
     let first = judge();

@@ -124,6 +124,10 @@ settings! {
     beyond_assumptions: bool = values::switch,
         Spec::switch("beyond-assumptions", Section::Faults);
 
+    /// What the system promises, such as at-least-once, sequential or snapshot-isolation; see `list workloads`.
+    claim: Option<String> = values::name,
+        Spec::value("claim", "NAME", Section::Checkers).default("depends on the target and the workload");
+
     /// After the last fault, the cluster must work again within this time.
     liveness: Option<Duration> = span::parse,
         Spec::value("liveness", "TIME", Section::Checkers).defaults("30s", "10s");

@@ -1,4 +1,5 @@
-//! Queues: elements are dequeued in the order in which they were enqueued, each once, and none is left at the end.
+//! Queues. By default, elements must be dequeued in the order in which they were enqueued, each once, and none may be left
+//! at the end. Weaker claims allow any order, and repeated deliveries.
 
 #[cfg(test)]
 mod tests;
@@ -6,7 +7,7 @@ mod undelivered;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use ordalia_checker::{Checker, models, properties};
+use ordalia_checker::{Checker, ClaimInfo};
 use ordalia_generator::generators::{self, ClientGenerator};
 use ordalia_generator::{Completion, Generator, Op, Reply, Thread, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, OpError, Value};
@@ -15,6 +16,7 @@ use ordalia_node::{Body, ErrorCode, Refusal};
 use ordalia_vocabulary::recipes::{RecipeAnswer, RecipeRequest};
 use undelivered::Undelivered;
 
+use crate::shared::claims;
 use crate::shared::keys::{Draws, Keys, key, keyed};
 use crate::shared::settings::{request_key, with_general};
 
@@ -125,12 +127,10 @@ impl Workload for Queue {
         let stats = Stats::default()
             .expecting(["enqueue", "dequeue"])
             .observing(&["enqueue"], |operation| operation.f == "dequeue");
-        with_general(
-            vec![
-                models::FifoQueue::default().checker(),
-                Box::new(properties::TotalQueue { crashed_take: true, ..properties::TotalQueue::default() }),
-            ],
-            stats,
-        )
+        with_general(claims::default_checkers(self.claims()), stats)
+    }
+
+    fn claims(&self) -> Vec<ClaimInfo> {
+        claims::queues()
     }
 }

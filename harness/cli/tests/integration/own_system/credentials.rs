@@ -79,7 +79,7 @@ password.file = "secret.txt"
 const POSTGRES: &str = r#"
 not_as_root = true
 start_timeout = "60s"
-level = "read-committed"
+defaults.claim = "read-committed"
 [node]
 count = 1
 command = ["sh", "-ec", """
@@ -105,7 +105,7 @@ password.env = "SECRET"
 const MARIADB: &str = r#"
 not_as_root = true
 start_timeout = "60s"
-level = "read-committed"
+defaults.claim = "read-committed"
 [node]
 count = 1
 command = ["sh", "-ec", """

@@ -46,7 +46,7 @@ fn the_program_is_valid_without_a_defect() {
 fn transactions_that_are_aborted_or_never_seen_prove_nothing() {
     for (defect, flags, text) in [
         ("aborts", "-w txn-list-append", "commits     0 of "),
-        ("forgets", "-w txn-rw-register --level read-committed", "no read saw any of them"),
+        ("forgets", "-w txn-rw-register --claim read-committed", "no read saw any of them"),
     ] {
         let directory = directory(ALL);
         assert!(run(&directory, defect, flags, 2, text).contains("holds: no level"));
@@ -62,10 +62,10 @@ fn early_or_simple_transactions_prove_nothing_about_the_others() {
     let late = directory(ALL);
     let schedule = late.path().join("kill.json");
     fs::write(&schedule, fs::read_to_string(&schedule).unwrap().replace("1200", "5000")).unwrap();
-    let command = "run --maelstrom 'python3 impostor.py forgets-after-restart' -w txn-rw-register --level read-committed \
+    let command = "run --maelstrom 'python3 impostor.py forgets-after-restart' -w txn-rw-register --claim read-committed \
     -n 3 -t 9s --rate 100 --liveness 3s --schedule kill.json --seed 1";
     expect_in(late.path(), command, 2, "no read showed any write that committed");
-    let flags = "-w txn-rw-register --level read-committed --faults none";
+    let flags = "-w txn-rw-register --claim read-committed --faults none";
     run(
         &directory(ALL),
         "keeps-first",

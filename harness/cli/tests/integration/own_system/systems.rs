@@ -171,7 +171,7 @@ fn repeatable_read_of_mariadb_loses_updates() {
 #[test]
 fn repeatable_read_of_postgres_has_write_skew() {
     // With more clients, the serializable twin aborts so many transactions that its verdict can be unknown.
-    let test = "-w write-skew --level serializable --faults none -t 3s -r max -c 4 --keys 2";
+    let test = "-w write-skew --claim serializable --faults none -t 3s -r max -c 4 --keys 2";
     finding("postgres", ["--isolation repeatable-read", "--isolation serializable"], test, "G2-item");
 }
 

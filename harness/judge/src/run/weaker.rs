@@ -1,0 +1,94 @@
+//! What holds instead of a violated claim.
+
+use ordalia_history::verdict::{
+    Budget, ClaimInfo, Criteria, History, JudgedClaim, Judgement, TestVerdict, Verdict, WeakerClaims,
+};
+
+/// Each weaker claim gets the memory of the checkers divided by this number, because it only adds to a finding. A search
+/// that cannot decide reaches that limit before the limit of time, so it ends at the same point on every machine.
+const MEMORY_DIVISOR: u64 = 256;
+/// Each weaker claim gets the time of the checkers divided by this number.
+const TIME_DIVISOR: u32 = 6;
+
+/// The checker that says whether a history is evidence for anything.
+const STATS: &str = "stats";
+
+/// The claim of a run with this verdict. If it is violated, the weaker claims are judged too. `history` is `None` if it is
+/// too long to be in memory; the claims that need it are then undecided.
+pub fn judge_claim(
+    criteria: &Criteria,
+    verdict: &TestVerdict,
+    history: Option<&History>,
+    budget: &Budget,
+) -> Option<JudgedClaim> {
+    let mut claim = criteria.claim.clone()?;
+    let judgements = claim.checkers.iter().filter_map(|name| verdict.checkers.get(name));
+    let failed: Vec<&Judgement> =
+        judgements.filter(|judgement| judgement.valid == Verdict::Invalid).collect();
+    if failed.is_empty() || criteria.weaker.is_empty() {
+        return Some(claim);
+    }
+
+    // A system that does nothing violates few claims, so a claim holds only with the evidence that a pass needs.
+    let needs_stats = criteria.checkers.iter().any(|checker| checker.name() == STATS);
+    let has_stats = verdict.checkers.get(STATS).is_some_and(|stats| stats.valid == Verdict::Valid);
+    let evidence = if has_stats || !needs_stats { Verdict::Valid } else { Verdict::Unknown };
+    let budget =
+        Budget { time: budget.time / TIME_DIVISOR, memory_bytes: budget.memory_bytes / MEMORY_DIVISOR };
+
+    // The weakest claims come first: they are the quickest to check, and their violation decides the stronger ones.
+    let mut judged: Vec<(&ClaimInfo, Verdict)> = Vec::new();
+    for weaker in criteria.weaker.iter().rev() {
+        let implies_violated = judged
+            .iter()
+            .any(|(other, found)| *found == Verdict::Invalid && weaker.implies.contains(&other.name));
+        let found = if implies_violated {
+            Verdict::Invalid
+        } else {
+            listed_verdict(weaker, &failed).unwrap_or_else(|| check(weaker, history, &budget))
+        };
+        judged.insert(0, (weaker, found.max(evidence)));
+    }
+    claim.weaker = Some(summarize(&judged));
+    Some(claim)
+}
+
+/// The verdict on a claim, if a judgement lists it in its details. The checker of isolation decides most levels at once.
+fn listed_verdict(claim: &ClaimInfo, judgements: &[&Judgement]) -> Option<Verdict> {
+    for judgement in judgements {
+        for (detail, verdict) in [("holds", Verdict::Valid), ("violated", Verdict::Invalid)] {
+            let names = judgement.details.get(detail).and_then(|names| names.as_array());
+            if names.is_some_and(|names| names.iter().any(|name| name.as_str() == Some(claim.name))) {
+                return Some(verdict);
+            }
+        }
+    }
+    None
+}
+
+fn check(claim: &ClaimInfo, history: Option<&History>, budget: &Budget) -> Verdict {
+    match history {
+        Some(history) => TestVerdict::reach(&claim.checkers, history, budget).valid,
+        None => Verdict::Unknown,
+    }
+}
+
+/// Sorts the claims by their verdicts. Those that follow from a claim that holds are left out.
+fn summarize(judged: &[(&ClaimInfo, Verdict)]) -> WeakerClaims {
+    let mut claims = WeakerClaims::default();
+    for (claim, verdict) in judged {
+        let is_implied = judged
+            .iter()
+            .any(|(other, found)| *found == Verdict::Valid && other.implies.contains(&claim.name));
+        if is_implied {
+            continue;
+        }
+        let names = match verdict {
+            Verdict::Valid => &mut claims.strongest,
+            Verdict::Unknown => &mut claims.undecided,
+            Verdict::Invalid => &mut claims.violated,
+        };
+        names.push(claim.name.to_owned());
+    }
+    claims
+}

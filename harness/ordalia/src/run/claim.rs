@@ -1,0 +1,84 @@
+//! Checks the claim of a plan against its workload.
+
+use ordalia_generator::Workload;
+#[cfg(feature = "real")]
+use ordalia_generator::unsupported;
+#[cfg(feature = "real")]
+use ordalia_runner::target::TargetInfo;
+use ordalia_store::plan::unknown;
+
+use crate::catalog::WorkloadEntry;
+use crate::{Catalog, Failure};
+
+/// Whether a workload has a claim of this name.
+pub(super) fn fits(workload: &dyn Workload, claim: &str) -> bool {
+    workload.claims().iter().any(|known| known.has_name(claim))
+}
+
+/// Checks that a workload has a claim. `name` is that of the workload.
+///
+/// # Errors
+/// Fails if it does not. The message lists its claims, and the workloads that have this one.
+pub(super) fn check(
+    catalog: &Catalog,
+    name: &str,
+    workload: &dyn Workload,
+    claim: &str,
+) -> Result<(), Failure> {
+    if fits(workload, claim) {
+        return Ok(());
+    }
+    let claims = workload.claims();
+    let mut why = if claims.is_empty() {
+        format!("--claim {claim}: the workload {name} has no claims to choose from")
+    } else {
+        unknown(&format!("claim of the workload {name}:"), claim, claims.iter().map(|known| known.name))
+    };
+    let others = workloads_with(catalog, claim).into_iter().map(|other| other.name.as_str());
+    let others: Vec<&str> = others.filter(|other| *other != name).collect();
+    if !others.is_empty() {
+        why.push_str(&format!("; {claim} is a claim of: {}", others.join(", ")));
+    }
+    Err(Failure::wrong("claim", why))
+}
+
+/// The workloads that have a claim of this name.
+fn workloads_with<'a>(catalog: &'a Catalog, claim: &str) -> Vec<&'a WorkloadEntry> {
+    let mut found = Vec::new();
+    for entry in catalog.workloads() {
+        if fits(entry.example().as_ref(), claim) {
+            found.push(&**entry);
+        }
+    }
+    found
+}
+
+/// The claim of a real test: the `given` one, or else the first one of the target that its workload has. A target can run
+/// several workloads, so its claims need not fit this one.
+///
+/// # Errors
+/// Fails if the workload does not have the given claim, or if a claim of the target fits no workload that it can run.
+#[cfg(feature = "real")]
+pub(super) fn choose(
+    catalog: &Catalog,
+    target: &TargetInfo,
+    name: &str,
+    workload: &dyn Workload,
+    given: Option<&str>,
+) -> Result<Option<String>, Failure> {
+    if let Some(claim) = given {
+        check(catalog, name, workload, claim)?;
+        return Ok(Some(claim.to_owned()));
+    }
+    for claim in &target.claims {
+        let workloads = workloads_with(catalog, claim);
+        let is_for_some =
+            workloads.iter().any(|other| unsupported(&other.requires, &target.supports).is_none());
+        if !is_for_some {
+            let in_file =
+                |why| Failure::wrong("claim", format!("in the file of {}: {why}", target.settings.name));
+            check(catalog, name, workload, claim).map_err(in_file)?;
+        }
+    }
+    Ok(target.claims.iter().find(|claim| fits(workload, claim)).cloned())
+}

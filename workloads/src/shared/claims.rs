@@ -1,0 +1,127 @@
+//! The claims of the built-in workloads. Each list has a claim before those that it implies.
+//!
+//! A claim is judged by the models, levels and checkers of `ordalia check`. Those that are not named here do not fit a
+//! workload, or would pass a system that loses what it has acknowledged, as `convergence` does.
+
+use ordalia_checker::properties::{Guarantee, PROPERTIES, TotalQueue};
+use ordalia_checker::transactions::{Isolation, Level};
+use ordalia_checker::{Checker, ClaimInfo, linearizability_checker, models};
+use ordalia_history::Value;
+
+/// The checkers of the default claim among these.
+pub(crate) fn default_checkers(claims: Vec<ClaimInfo>) -> Vec<Box<dyn Checker>> {
+    claims.into_iter().filter(|claim| claim.is_default).flat_map(|claim| claim.checkers).collect()
+}
+
+/// The checker of this name as a claim; `None` if there is no such checker.
+pub(crate) fn property(name: &str) -> Option<ClaimInfo> {
+    let info = PROPERTIES.iter().find(|info| info.name == name)?;
+    Some(ClaimInfo::new(info.name, info.about, vec![(info.make)(&Value::Null)]))
+}
+
+/// The model of this name as a claim; `None` if there is no such model.
+fn model(name: &'static str, about: &str) -> Option<ClaimInfo> {
+    let checker: Box<dyn Checker> = linearizability_checker(name, None, "auto").ok()?;
+    Some(ClaimInfo::new(name, about, vec![checker]))
+}
+
+/// The claim that these checkers make together, one of which is a model.
+pub(crate) fn linearizable(checkers: Vec<Box<dyn Checker>>) -> ClaimInfo {
+    let [(name, about), ..] = ordalia_checker::CHECKERS;
+    ClaimInfo::new(name, about, checkers)
+}
+
+/// The claims of registers with read, write and cas, whose values are unique.
+pub(crate) fn registers() -> Vec<ClaimInfo> {
+    let sessions = Guarantee::ALL.map(Guarantee::name);
+    let mut weaker = vec!["sequential"];
+    weaker.extend(sessions);
+
+    let strongest = linearizable(vec![models::Register::with_cas(Value::Null).checker()]);
+    let mut claims = vec![strongest.also_named(&["register", "cas-register"]).implying(&weaker).by_default()];
+    claims.extend(property("sequential").map(|claim| claim.implying(&sessions)));
+    claims.extend(sessions.into_iter().filter_map(property));
+    claims
+}
+
+/// The claims of queues that are drained at the end.
+pub(crate) fn queues() -> Vec<ClaimInfo> {
+    // Every claim lets a dequeue with unknown outcome take a value: it may have timed out after the queue had let go of it.
+    let with_model = TotalQueue { crashed_take: true, ..TotalQueue::default() };
+    let exactly_once = TotalQueue { hides_values: true, ..with_model };
+    let at_least_once = TotalQueue { at_least_once: true, ..exactly_once };
+    vec![
+        ClaimInfo::new(
+            "fifo",
+            "each value is dequeued once and in order, and a queue is never empty while it has one",
+            vec![models::FifoQueue::default().checker(), Box::new(with_model)],
+        )
+        .also_named(&["fifo-queue", "linearizable"])
+        .implying(&["unordered", "exactly-once", "at-least-once"])
+        .by_default(),
+        ClaimInfo::new(
+            "unordered",
+            "each value is dequeued once in any order, and a queue is never empty while it has one",
+            vec![models::UnorderedQueue::default().checker(), Box::new(with_model)],
+        )
+        .also_named(&["unordered-queue"])
+        .implying(&["exactly-once", "at-least-once"]),
+        ClaimInfo::new(
+            "exactly-once",
+            "each acknowledged value is dequeued once in the end, and none is made up",
+            vec![Box::new(exactly_once)],
+        )
+        .also_named(&["total-queue"])
+        .implying(&["at-least-once"]),
+        ClaimInfo::new(
+            "at-least-once",
+            "each acknowledged value is dequeued at least once in the end, and none is made up",
+            vec![Box::new(at_least_once)],
+        )
+        .also_named(&["total-queue-at-least-once"]),
+    ]
+}
+
+/// The claims of transactions: all isolation levels.
+pub(crate) fn levels() -> Vec<ClaimInfo> {
+    let mut claims = Vec::new();
+    for (name, level) in Level::ALL {
+        let implied = Level::ALL.into_iter().filter(|(_, other)| *other != level && level.implies(*other));
+        let weaker: Vec<&'static str> = implied.map(|(name, _)| name).collect();
+        let about = format!("transactions are isolated at the level {name}");
+        let claim = ClaimInfo::new(name, &about, vec![Box::new(Isolation(level))]);
+        let claim = claim.also_named(&level.aliases()).implying(&weaker);
+        claims.push(if level == Level::STRICT { claim.by_default() } else { claim });
+    }
+    claims
+}
+
+/// The claims of counters that begin at 0, and whose increments return the new value.
+pub(crate) fn counters() -> Vec<ClaimInfo> {
+    let bounds = ordalia_checker::properties::Counter { initial: 0 };
+    let strongest = linearizable(vec![models::Counter::new(0).checker(), Box::new(bounds)]);
+    let mut claims = vec![strongest.implying(&["counter"]).by_default()];
+    claims.extend(property("counter"));
+    claims
+}
+
+/// The claims of locks with fencing tokens.
+pub(crate) fn locks() -> Vec<ClaimInfo> {
+    let fenced = model("fenced-lock", "a lock is held until its holder releases it, and its tokens rise");
+    let lease = ClaimInfo::new(
+        "lease",
+        "a lock may be lost, but it never has two holders, and its tokens rise",
+        vec![Box::new(models::LeaseLock::new("acquire", "release"))],
+    );
+    let mut claims = Vec::from_iter(fenced.map(|claim| claim.implying(&["lease", "mutex"])));
+    claims.push(lease.by_default());
+    claims.extend(model("mutex", "a lock is held until it is released; its tokens do not matter"));
+    claims
+}
+
+/// The claims of logs with offsets.
+pub(crate) fn logs() -> Vec<ClaimInfo> {
+    let mut claims = Vec::from_iter(property("kafka-strict").map(|claim| claim.implying(&["kafka"])));
+    claims.extend(property("kafka").map(ClaimInfo::by_default));
+    claims
+}
