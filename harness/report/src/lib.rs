@@ -15,6 +15,7 @@
 
 mod bands;
 mod campaign;
+mod claim;
 mod comparison;
 mod debug_text;
 pub mod drawing;

@@ -21,7 +21,8 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Con
     verdict(loaded, explanation.as_ref(), &mut lines);
     let unresponsive = loaded.info.iter().map(|info| &info.unresponsive).filter(|logs| !logs.is_empty());
     lines.extend(unresponsive.map(|logs| ordalia_store::record::NodeLog::describe_all(logs)));
-    lines.extend(isolation(loaded));
+    let claim = crate::claim::chosen(loaded).map(|claim| format!("claim       {}", one_line(&claim)));
+    lines.extend(isolation(loaded).or(claim));
     lines.extend(loaded.info.as_ref().and_then(groups));
     // What a workload measures says more than its operations, of which it may have only a few.
     for (at, metric) in loaded.verdict.iter().flat_map(|verdict| &verdict.metrics).enumerate() {

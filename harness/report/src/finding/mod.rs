@@ -19,7 +19,7 @@ use ordalia_node::NodeId;
 pub use story::Story;
 
 use crate::load::Loaded;
-use crate::{Reporter, format, violation};
+use crate::{Reporter, claim, format, violation};
 
 /// The most operations that are shown.
 const MAX_OPERATIONS: usize = 7;
@@ -99,6 +99,16 @@ impl<'a> Explanation<'a> {
 
     /// What the checker demands, as a sentence.
     pub fn promise(&self, reporter: &Reporter<'_>) -> String {
+        // The name of a checker does not tell the claim: that of linearizability judges ordered and unordered queues.
+        if let Some(claim) = claim::of_checker(self.loaded, self.checker)
+            && claim.name != self.checker
+            && self.checker != Isolation::NAME
+        {
+            return format::sentence(&format!(
+                "the claim {}: {} ({})",
+                claim.name, claim.about, self.checker
+            ));
+        }
         let shown = self.loaded.visualization.as_ref().map(|shown| shown.object.as_str());
         let object = self.judgement.details.get("object").and_then(Value::as_str).or(shown);
         let text = match (self.checker, object, self.judgement.details.get("level")) {
@@ -111,6 +121,11 @@ impl<'a> Explanation<'a> {
             _ => reporter.promises.get(self.checker).copied().unwrap_or("this property holds").to_owned(),
         };
         format::sentence(&format!("{text} ({})", self.checker))
+    }
+
+    /// What holds instead, as sentences. `None` unless the finding violates a claim that has weaker ones.
+    pub fn weaker(&self) -> Option<String> {
+        claim::of_checker(self.loaded, self.checker)?.weaker.as_ref().map(claim::weaker)
     }
 
     /// What happened, as a sentence.

@@ -1,4 +1,4 @@
-//! A finding in three sentences.
+//! A finding in a few sentences.
 
 use std::fmt;
 
@@ -19,6 +19,9 @@ pub struct Story {
     pub happened: String,
     /// The faults at the time of the violation, in words.
     pub fault: String,
+    /// The strongest weaker claims that hold, in words. Absent unless the finding violates a claim that has weaker ones.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub weaker: Option<String>,
 }
 
 impl Story {
@@ -31,6 +34,7 @@ impl Story {
             promised: finding.promise(reporter),
             happened: finding.happened(),
             fault: finding.cause(),
+            weaker: finding.weaker(),
         }
     }
 }
@@ -42,6 +46,7 @@ impl Render for Story {
                 dt { "Promised" } dd { (self.promised) }
                 dt { "Happened" } dd { strong { (self.happened) } }
                 dt { "Fault" } dd { (self.fault) }
+                @if let Some(weaker) = &self.weaker { dt { "Weaker" } dd { (weaker) } }
             }
         }
     }
@@ -51,6 +56,10 @@ impl fmt::Display for Story {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         let [promised, happened, fault] =
             [&self.promised, &self.happened, &self.fault].map(|text| format::one_line(text));
-        writeln!(out, "promised    {promised}\nhappened    {happened}\nfault       {fault}")
+        writeln!(out, "promised    {promised}\nhappened    {happened}\nfault       {fault}")?;
+        match &self.weaker {
+            Some(weaker) => writeln!(out, "weaker      {}", format::one_line(weaker)),
+            None => Ok(()),
+        }
     }
 }

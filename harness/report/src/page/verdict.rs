@@ -42,6 +42,7 @@ pub(super) fn banner(loaded: &Loaded, finding: Option<crate::Story>) -> Markup {
                 (finding)
             } @else {
                 p.because { (first_reason(loaded)) }
+                @if let Some(claim) = crate::claim::chosen(loaded) { p.because { "The claim is " (claim) "." } }
                 dl.metrics { (metrics(loaded)) }
             }
         }

@@ -1,0 +1,67 @@
+//! The claim of a run in words: what was chosen, and what holds instead.
+
+use ordalia_checker::properties::TotalQueue;
+use ordalia_history::verdict::{JudgedClaim, WeakerClaims};
+
+use crate::format;
+use crate::load::Loaded;
+
+/// The name and the promise of the claim, if the plan of the run has chosen one.
+pub(crate) fn chosen(loaded: &Loaded) -> Option<String> {
+    let is_chosen = loaded.info.as_ref()?.plan.claim.is_some();
+    let verdict = loaded.verdict.as_ref()?;
+    let claim = verdict.claim.as_ref().filter(|_| is_chosen)?;
+    let mut text = format!("{}: {}", claim.name, claim.about);
+
+    // A reader must know how much of the claim rests on operations whose outcome is unknown.
+    for judgement in claim.checkers.iter().filter_map(|name| verdict.checkers.get(name)) {
+        let perhaps_lost = judgement.details.get(TotalQueue::PERHAPS_LOST).and_then(|count| count.as_u64());
+        if let Some(count @ 1..) = perhaps_lost {
+            let values = format::many(count, "missing value");
+            text.push_str(&format!("; dequeues with unknown outcome may have taken {values}"));
+        }
+    }
+    Some(text)
+}
+
+/// The claim of the run, if this checker is one of those that judge it.
+pub(crate) fn of_checker<'a>(loaded: &'a Loaded, checker: &str) -> Option<&'a JudgedClaim> {
+    let claim = loaded.verdict.as_ref()?.claim.as_ref()?;
+    claim.checkers.iter().any(|name| name == checker).then_some(claim)
+}
+
+/// What holds instead of a violated claim, as sentences.
+pub(crate) fn weaker(claims: &WeakerClaims) -> String {
+    let mut text = match claims.strongest.as_slice() {
+        [] if claims.undecided.is_empty() => "No weaker claim holds.".to_owned(),
+        [] => "No weaker claim is shown to hold.".to_owned(),
+        [name] => format!("The strongest weaker claim that holds is {name}; --claim {name} tests it."),
+        names => {
+            format!(
+                "The strongest weaker claims that hold are {}; --claim tests one of them.",
+                names.join(", ")
+            )
+        }
+    };
+    if !claims.undecided.is_empty() {
+        text.push_str(&format!(" Undecided: {}.", claims.undecided.join(", ")));
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn names(list: &[&str]) -> Vec<String> {
+        list.iter().map(|name| (*name).to_owned()).collect()
+    }
+
+    #[test]
+    fn an_undecided_claim_is_not_told_as_violated() {
+        let violated = WeakerClaims { violated: names(&["at-least-once"]), ..WeakerClaims::default() };
+        assert_eq!(weaker(&violated), "No weaker claim holds.");
+        let undecided = WeakerClaims { undecided: names(&["sequential"]), ..WeakerClaims::default() };
+        assert_eq!(weaker(&undecided), "No weaker claim is shown to hold. Undecided: sequential.");
+    }
+}
