@@ -47,7 +47,7 @@ impl ClaimsArgs {
 pub enum Listing {
     /// The systems that can be tested.
     Targets,
-    /// What clients do.
+    /// What clients do, and the values of --claim for each workload.
     Workloads,
     /// The requests of each target, with the workloads that make them.
     Requests,

@@ -31,7 +31,7 @@ pub fn list(catalog: &Catalog, args: &ListArgs) -> Outcome {
             return Err(Failure::usage("only bugs and claims are listed by target"));
         }
         Listing::Targets => targets(catalog),
-        Listing::Workloads => grouped_workloads(catalog),
+        Listing::Workloads => [grouped_workloads(catalog), workload_claims(catalog)].concat(),
         Listing::Requests => requests(catalog)?,
         Listing::Faults => faults(),
         Listing::Models => models(),
@@ -79,6 +79,29 @@ fn grouped_workloads(catalog: &Catalog) -> Vec<(String, String)> {
             listing.push((format!("{heading}:"), String::new()));
             listing.extend(members);
         }
+    }
+    listing
+}
+
+/// The rows of `list workloads` with the values of `--claim`. Workloads with the same claims share their rows.
+fn workload_claims(catalog: &Catalog) -> Vec<(String, String)> {
+    let mut groups: Vec<(Vec<&str>, Vec<_>)> = Vec::new();
+    for workload in catalog.workloads() {
+        let mut claims = Vec::new();
+        for claim in workload.example().claims() {
+            let default = if claim.is_default { " [default]" } else { "" };
+            claims.push((format!("  {}", claim.name), format!("{}{default}", claim.about)));
+        }
+        match groups.iter_mut().find(|(_, others)| *others == claims) {
+            Some((names, _)) => names.push(workload.name.as_str()),
+            None => groups.push((vec![workload.name.as_str()], claims)),
+        }
+    }
+
+    let mut listing = Vec::new();
+    for (names, claims) in groups.into_iter().filter(|(_, claims)| !claims.is_empty()) {
+        listing.push(("Values of --claim for:".to_owned(), names.join(", ")));
+        listing.extend(claims);
     }
     listing
 }
