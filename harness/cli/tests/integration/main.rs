@@ -6,6 +6,7 @@ mod aimed_reads;
 mod algorithms;
 mod campaign;
 mod check;
+mod claims;
 mod compare;
 mod convert;
 mod corpus;

@@ -2,6 +2,7 @@
 
 mod bad_input;
 mod blame;
+mod claims;
 mod credentials;
 mod disks_and_clocks;
 mod examples;

@@ -1,0 +1,27 @@
+//! The setting `claim` in simulated tests.
+
+use crate::support::{expect_in, results};
+
+#[test]
+fn a_claim_that_does_not_fit_is_refused_with_those_that_do() {
+    let command = "sim raft-kv -w register --claim at-least-once";
+    let said = expect_in(results().path(), command, 254, "known: linearizable, sequential, ");
+    assert!(said.contains("at-least-once is a claim of: queue"), "{said}");
+}
+
+#[test]
+fn the_list_of_workloads_has_their_claims() {
+    expect_in(results().path(), "list workloads", 0, "  at-least-once ");
+}
+
+#[test]
+fn a_stored_run_keeps_its_claim() {
+    let directory = results();
+    for command in [
+        "sim raft-kv -w register --claim sequential --faults none -n 3 -r 200 -t 1s --seed 1",
+        "results report results/latest",
+        "sim --repeat results/latest",
+    ] {
+        expect_in(directory.path(), command, 0, "claim       sequential: ");
+    }
+}
