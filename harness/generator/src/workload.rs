@@ -1,8 +1,9 @@
 //! The interface of workloads.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ordalia_history::verdict::{Checker, CheckerInfo};
+use ordalia_history::verdict::{Checker, CheckerInfo, ClaimInfo, Criteria};
 use ordalia_history::{EventType, OpError, Value};
 use ordalia_node::{Body, ErrorCode, NodeInfo, Refusal, Status};
 use serde::de::DeserializeOwned;
@@ -226,6 +227,12 @@ pub trait Workload: Send + Sync {
     /// of operations of the load.
     fn final_phase(&self, invoked: u64) -> Box<dyn Generator>;
 
+    /// More final operations, if the results so far show that something is still due, such as a message that a queue
+    /// has not delivered. It is asked again after these, until it returns `None` or the liveness limit has passed.
+    fn follow_up(&self) -> Option<Box<dyn Generator>> {
+        None
+    }
+
     /// Whether an operation must go to the same node as the one before it, such as the release of a lock.
     fn keeps_node(&self, op: &Op) -> bool {
         let _ = op;
@@ -246,11 +253,24 @@ pub trait Workload: Send + Sync {
     /// The completion of an operation for this reply.
     fn complete(&self, op: &Op, request: &Body, reply: Reply) -> Completion;
 
-    /// The checkers that judge the history.
+    /// The checkers that judge the history, with those of the default claim if the workload has [claims](Self::claims).
     fn checkers(&self) -> Vec<Box<dyn Checker>>;
 
-    /// The checkers for a target with these options. The options may say what the target claims, such as its isolation level.
-    fn checkers_for(&self, _options: &std::collections::BTreeMap<String, String>) -> Vec<Box<dyn Checker>> {
-        self.checkers()
+    /// The claims from which a user can choose, each before those that it implies. Empty if there is no choice.
+    fn claims(&self) -> Vec<ClaimInfo> {
+        Vec::new()
+    }
+
+    /// The name of the claim that a target makes with these options, such as the isolation level that it runs at.
+    fn claim_of_options(&self, _options: &BTreeMap<String, String>) -> Option<String> {
+        None
+    }
+}
+
+impl dyn Workload + '_ {
+    /// What a test is judged by. `claim` is that of its plan, and `options` are those of its target.
+    pub fn criteria(&self, claim: Option<&str>, options: &BTreeMap<String, String>) -> Criteria {
+        let of_options = self.claim_of_options(options);
+        Criteria::new(self.checkers(), self.claims(), claim.or(of_options.as_deref()))
     }
 }

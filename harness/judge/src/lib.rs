@@ -21,6 +21,9 @@
 //! [`judge`] applies all rules, for real and simulated runs alike. A workload adds [`Stats`] to its checkers, because only the
 //! workload knows what counts as an observation. A history from elsewhere has no record of its run, and gets only
 //! [`require_observation`].
+//!
+//! The rules are the same under every claim. For a stored run that violates its claim, [`judge_claim`] finds the strongest
+//! weaker claims that hold.
 
 mod evidence;
 mod run;
@@ -28,5 +31,6 @@ mod run;
 pub use evidence::{Stats, WriteCounts, judge_opaque_keys, require_observation};
 pub use run::{
     ASSERTIONS, CLIENTS, DOUBTFUL_LEADER, EXCEPTIONS, JUDGEMENTS, LEFT_OUT, LIVENESS, NEVER_FIRED,
-    NOT_COMPARED, REQUIRED_AVAILABILITY, Recorded, SPARED, STATUS, Stakes, judge, judge_directory, judge_faults,
+    NOT_COMPARED, REQUIRED_AVAILABILITY, Recorded, SPARED, STATUS, Stakes, judge, judge_claim,
+    judge_directory, judge_faults,
 };

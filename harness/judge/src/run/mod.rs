@@ -20,6 +20,7 @@ mod probe;
 mod recorded;
 mod stakes;
 mod status;
+mod weaker;
 
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
@@ -36,6 +37,7 @@ pub use recorded::Recorded;
 use recorded::Replayed;
 pub use stakes::Stakes;
 pub use status::{DOUBTFUL_LEADER, LEFT_OUT, NOT_COMPARED};
+pub use weaker::judge_claim;
 
 use ordalia_store::record::RunInfo;
 

@@ -138,7 +138,10 @@ fn other_workload(
     draws: Draws,
 ) -> Option<&'static str> {
     let Startable::System(system) = entry else { return None };
-    let is_open = plan.workload.is_none() && !system.names_workload() && target.info().programs.is_empty();
+    let is_open = plan.workload.is_none()
+        && plan.claim.is_none()
+        && !system.names_workload()
+        && target.info().programs.is_empty();
     let has_registers = ["register", "plain-register"].contains(&entry.workload());
     (is_open && has_registers && draws.index("workload", 2) == 0).then_some("set")
 }

@@ -94,7 +94,7 @@ pub(crate) fn resolve(catalog: &Catalog, plan: &TestPlan) -> Result<(Startable, 
 /// Returns the groups and the custom faults of a cluster with this size, or with the default size of its target.
 type Cluster<'a> = &'a dyn Fn(Option<u16>) -> Result<(Vec<Group>, Vec<CustomKind>), Failure>;
 
-/// Checks the workload, the load, the schedule and the number of nodes, for a target of any kind.
+/// Checks the workload, the claim, the load, the schedule and the number of nodes, for a target of any kind.
 fn settings(
     catalog: &Catalog,
     plan: &TestPlan,
@@ -116,6 +116,9 @@ fn settings(
             "{target} does not support {request} requests, which {workload} requires; it can run: {possible}"
         );
         return Err(Failure::wrong("workload", why));
+    }
+    if let Some(claim) = &plan.claim {
+        super::claim::check(catalog, &workload.name, workload.example().as_ref(), claim)?;
     }
 
     // A recorded schedule gives the number of nodes, unless the plan has its own. Then the schedule must fit that number.

@@ -162,6 +162,9 @@ settings! {
     /// Further timeouts of the system, such as of sessions and leases, comma-separated; faults end before, near and after each.
     timeouts: Option<Vec<Duration>> = timing::durations,
         Spec::value("timeouts", "TIMES", Section::Timing).only(Mode::Real);
+    /// What the system promises, such as at-least-once, sequential or snapshot-isolation; see `list workloads`.
+    claim: Option<String> = values::name,
+        Spec::value("claim", "NAME", Section::Checkers).default("depends on the target and the workload");
 
     /// After the last fault, the cluster must work again within this time.
     liveness: Option<Duration> = span::parse,

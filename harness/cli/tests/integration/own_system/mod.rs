@@ -2,6 +2,7 @@
 
 mod bad_input;
 mod blame;
+mod claims;
 mod credentials;
 mod default_workload;
 mod disks_and_clocks;
