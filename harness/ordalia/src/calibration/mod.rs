@@ -17,7 +17,7 @@ use std::time::Duration;
 use ordalia_history::verdict::text::one_line;
 use ordalia_runner::placement::Site;
 use ordalia_runner::{Observer, lock};
-use ordalia_store::plan::{Mode, Preload, Rate, TestPlan, span};
+use ordalia_store::plan::{Failover, Mode, Preload, Rate, TestPlan, span};
 use ordalia_store::record::{RunDirectory, last_lines};
 use tokio::sync::watch;
 
@@ -44,6 +44,11 @@ const LOG_LINES: usize = 4;
 /// Two calibrations at a time would measure each other, and parallel tests of one system need only one.
 static CALIBRATING: Mutex<()> = Mutex::new(());
 
+/// True if [`VARIABLE`] turns calibration off.
+pub fn is_turned_off() -> bool {
+    std::env::var_os(VARIABLE).is_some_and(|value| value == "never")
+}
+
 impl RealTest {
     /// True if the faults of the test depend on a timing that neither the user nor the target has given.
     pub fn needs_calibration(&self, catalog: &Catalog) -> bool {
@@ -52,8 +57,7 @@ impl RealTest {
             matches!(catalog.startable_with(&plan.target, &plan.options), Ok(Startable::System(_)));
         let is_recorded = plan.schedule.as_deref().is_some_and(|path| !Script::is_script(path));
         let has_faults = !self.settings().schedule.faults.is_empty();
-        let is_off = std::env::var_os(VARIABLE).is_some_and(|value| value == "never");
-        is_external && has_faults && !is_recorded && plan.failover_time.is_none() && !is_off
+        is_external && has_faults && !is_recorded && plan.failover_time.is_none() && !is_turned_off()
     }
 
     /// The same test with the timing of its system, which is measured first unless it is given or cached.
@@ -117,8 +121,8 @@ impl RealTest {
         interrupted: &watch::Receiver<bool>,
     ) -> Result<(TestPlan, Option<String>), Failure> {
         let mut plan = self.calibration_plan(catalog)?;
-        let election_timeout = self.target().info().fault_model.election_timeout;
-        let limit = election_timeout.map_or(LIMIT, |timeout| timeout.saturating_mul(5).max(LIMIT / 4));
+        let declared = self.settings().plan.election_timeout(self.target().info().fault_model.election_timeout);
+        let limit = declared.map_or(LIMIT, |timeout| timeout.saturating_mul(5).max(LIMIT / 4));
         observer.note(&format!(
             "calibrating, with at most {} for each failover; failover-time in [defaults] or --failover-time skips this",
             span::text(limit)
@@ -139,6 +143,9 @@ impl RealTest {
         }
 
         let Measured { mut timing, problem } = measured?;
+        if let Some(start_ms) = info.and_then(|info| info.start_ms) {
+            observer.phase(&format!("calibrating: the cluster took {} to start", span::text(Duration::from_millis(start_ms))));
+        }
         if timing.failover_time.is_some() {
             timing.preload = plan.preload.filter(|preload| preload.0 > 0);
         }
@@ -198,7 +205,7 @@ impl RealTest {
                 ..plan.clone()
             };
             let test = self.with_plan(catalog, &plan)?.stored_in(&self.settings().results.join(DIRECTORY));
-            let schedule = script::schedule(&test, limit)?;
+            let schedule = script::schedule(&test, self.settings().plan.failover_time != Some(Failover::Never), limit)?;
             let run = test.with_schedule(schedule).record(&watcher, watcher.stop())?;
             timing::read(&run)
         };

@@ -19,8 +19,8 @@ const BLINK_MS: u64 = 200;
 const MAX_SUSPECTS: usize = 3;
 
 /// Makes the schedule for the cluster of a test, with faults that its target claims to tolerate. No wait takes much longer than
-/// `limit`.
-pub(super) fn schedule(test: &RealTest, limit: Duration) -> Result<Schedule, Failure> {
+/// `limit`. Unless the system `may_fail_over`, only its recovery is measured.
+pub(super) fn schedule(test: &RealTest, may_fail_over: bool, limit: Duration) -> Result<Schedule, Failure> {
     let plan = &test.settings().plan;
     let nodes = test.settings().schedule.nodes;
     let groups = test.target().layout().groups(nodes);
@@ -41,7 +41,9 @@ pub(super) fn schedule(test: &RealTest, limit: Duration) -> Result<Schedule, Fai
     let mut steps = Vec::new();
     let electing = Group::electing(&groups);
     let serving = Group::for_clients(&groups);
-    if electing.len() > 1 {
+    if !may_fail_over && serving.len() > 1 {
+        steps.extend(kill.map(|kind| step(kind.to_string(), serving.clone())));
+    } else if electing.len() > 1 {
         for kind in kill.into_iter().chain(silence) {
             steps.push(until(TimedFault::NEW_LEADER, format!("{kind}:leader"), Vec::new()));
         }

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use ordalia_history::verdict::OperationSource;
-use ordalia_history::{FaultPhase, Outcome, only_reads};
+use ordalia_history::{FaultPhase, Outcome};
+use ordalia_history::verdict::only_reads;
 use ordalia_nemesis::{FaultRecord, Schedule, TimedFault, Until, Waited};
 use ordalia_store::plan::{Failover, Preload, SETTINGS, Section, Setting, TestPlan, span};
 use ordalia_store::record::{RunDirectory, RunInfo, StoredHistory, read_fault_records, read_json};

@@ -93,6 +93,10 @@ mod tests {
     struct Kv(Declaration);
 
     impl System for Kv {
+        fn names_workload(&self) -> bool {
+            true
+        }
+
         fn info(&self) -> &Declaration {
             &self.0
         }

@@ -11,7 +11,7 @@ use ordalia_nemesis::{FaultKind, Profile, ProfileError, Schedule, Scope, Subject
 use ordalia_node::{Group, NodeId};
 use ordalia_runner::target::{Target, Transport};
 use ordalia_runner::{BuiltIn, Observer, TestSettings, check_test, run_test};
-use ordalia_store::plan::{Command, Concurrency, TestPlan, span};
+use ordalia_store::plan::{Command, Concurrency, TestPlan, };
 use ordalia_store::record::{JudgeError, RunDirectory};
 use tokio::runtime::Runtime;
 use tokio::sync::watch;
@@ -119,7 +119,7 @@ impl RealTest {
             }
             None => {
                 plan.faults.get_or_insert_with(|| default_faults(&scope, plan.direct));
-                let profile = profile(&plan, &scope).map_err(with_note)?;
+                let profile = parse_faults(&plan, &scope).map_err(with_note)?;
                 let subject = subject(&plan, target.as_ref(), &scope, nodes);
                 fitting::check_time_limit(&plan, &subject, &profile)?;
                 plan.time_limit = Some(fitting::time_limit(&plan, &subject, &profile));
@@ -384,7 +384,7 @@ fn default_faults(scope: &Scope, direct: bool) -> String {
 }
 
 /// Parses the faults of the plan, and checks that the target supports them.
-fn profile(plan: &TestPlan, scope: &Scope) -> Result<Profile, Failure> {
+fn parse_faults(plan: &TestPlan, scope: &Scope) -> Result<Profile, Failure> {
     let usage = |error: ProfileError| match error {
         ProfileError::Scope(_) => {
             let names: Vec<_> = scope.claimed.iter().map(|kind| kind.name()).collect();
@@ -405,7 +405,7 @@ pub(super) fn generate(
     nodes: u16,
     seed: u64,
 ) -> Result<Schedule, Failure> {
-    let profile = profile(plan, scope)?;
+    let profile = parse_faults(plan, scope)?;
     random_schedule(plan, seed, &subject(plan, target, scope, nodes), &profile)
         .map(|schedule| scope.fit(schedule))
 }

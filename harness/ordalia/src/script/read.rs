@@ -73,7 +73,8 @@ impl Keys<'_> {
     fn into_step(mut self) -> Result<ScriptStep, String> {
         // A step is known by the line of its fault.
         let offset = self.table.get("fault").map_or(self.offset, |fault| fault.span().start);
-        let origin = self.source.place(offset);
+        // A program that writes a script names the line of its own source.
+        let origin = self.take("origin")?.unwrap_or_else(|| self.source.place(offset));
         let refuse = |why: &str| format!("{origin}: {why}");
         let fault =
             self.take("fault")?.ok_or_else(|| refuse("expected a key such as fault = \"kill:leader\""))?;

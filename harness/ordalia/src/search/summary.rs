@@ -163,6 +163,7 @@ mod tests {
 
     fn searched(tests: &[Tested], is_interrupted: bool) -> Searched {
         let expected = Expected {
+            left_out: Vec::new(),
             profiles: ["mixed".to_owned()].into(),
             triggers: vec!["elected".into(), "other".into()],
         };

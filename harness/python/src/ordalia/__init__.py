@@ -6,6 +6,7 @@ operations with a `Recorder`, and pass that to `check`. The guide is harness/doc
 
 from ._calls import check, run
 from ._errors import DefiniteError, IndefiniteError, OrdaliaError
+from ._faults import Fault
 from ._operations import UNKNOWN, Finding, Op, Operation, Outcome, Wait
 from ._recorder import Call, Recorder
 from ._result import Result
@@ -18,6 +19,7 @@ __all__ = [
     "Checker",
     "Client",
     "DefiniteError",
+    "Fault",
     "Finding",
     "IndefiniteError",
     "Model",

@@ -50,7 +50,7 @@ def run(
         name: The name of the test in `results`. The default is that of the calling file.
         results: The directory that keeps the runs.
         flags: Flags of `ordalia run`, such as nodes=5, faults="kill,partition", time_limit="10s", rate=200, concurrency=10 and
-            client_timeout="500ms", and the options of the target file.
+            client_timeout="500ms", and the options of the target file. `schedule` can also be a list of `Fault`.
 
     Returns:
         The result, whatever its verdict is. `Result.assert_valid` raises unless that is valid.
@@ -63,7 +63,9 @@ def run(
     caller = _program.calling_file()
     name = _program.file_name(name or (caller.stem if caller else "test"))
     parts = _target.Parts(name, results, client=client, workload=workload, model=model, checkers=checkers)
-    file = parts.write_target(_target.describe(node, caller))
+    if isinstance(flags.get("schedule"), (list, tuple)):
+        flags["schedule"] = parts.write_script(flags["schedule"])
+    file = parts.write_target(_target.with_settings(_target.describe(node, caller), flags))
     flags = {"seed": seed, "results": os.path.abspath(results), **flags}
     built_in = ["--workload", workload] if isinstance(workload, str) else []
     said = _program.call(["run", str(file), "--plain", *built_in, *_program.flags(flags)])

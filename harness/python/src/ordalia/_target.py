@@ -14,10 +14,14 @@ from typing import Any
 
 from . import _handover, _load, _program
 from ._errors import OrdaliaError
+from ._faults import Fault
 from ._roles import Checker, Client, Model, Workload
 from ._serve import names
 
 ROLES: dict[str, type] = {"client": Client, "workload": Workload, "model": Model}
+
+# The flags of `ordalia run` that say where and how a test is run, and that are not its settings. A search draws its own schedules.
+NOT_SETTINGS = {"seeds", "yes", "dry-run", "json", "plain", "hosts", "hosts-file", "network", "engine", "bug", "executable", "schedule"}
 
 
 def describe(node: Any, caller: Path | None) -> dict[str, Any]:
@@ -32,6 +36,23 @@ def describe(node: Any, caller: Path | None) -> dict[str, Any]:
     else:
         keys = dict(node) if isinstance(node, Mapping) else {"node": {"command": node}}
     return {**keys, "directory": str(directory / keys.get("directory", ""))}
+
+
+def with_settings(keys: dict[str, Any], flags: Mapping[str, Any]) -> dict[str, Any]:
+    """The keys of a target file with these flags as its defaults, so that `ordalia search` on the file has the test's own settings."""
+    defaults = {name.replace("_", "-"): value for name, value in keys.get("defaults", {}).items()}
+    options = dict(keys.get("options", {}))
+    for name, value in flags.items():
+        name = name.replace("_", "-")
+        if value is None or value is False or name in NOT_SETTINGS:
+            continue
+        if isinstance(value, (list, tuple)):
+            value = ",".join(map(str, value))
+        if name in options:
+            options[name] = {**options[name], "default": str(value)}
+        else:
+            defaults[name] = value
+    return {**keys, "defaults": defaults, "options": options}
 
 
 class Parts:
@@ -70,10 +91,20 @@ class Parts:
         if "workload" in self.own:
             keys["workload"] = {"command": self.command("workload"), "rare": names(self.own["workload"], "rare")}
             keys["defaults"] = {**keys.get("defaults", {}), "workload": "own"}
+        else:
+            keys["defaults"] = {**keys.get("defaults", {}), "workload": self.roles["workload"]}
         if "model" in self.own:
             keys["model"] = {"command": self.command("model")}
         keys["checkers"] = keys.get("checkers", {}) | {name: {"command": self.command(f"checker-{name}")} for name in self.checkers}
         return self.store("".join(f"{_toml(key)} = {_toml(value)}\n" for key, value in keys.items()).encode(), ".toml")
+
+    def write_script(self, steps: Sequence[Fault]) -> Path:
+        """Writes a fault script."""
+        for step in steps:
+            if not isinstance(step, Fault):
+                raise OrdaliaError(f"schedule: expected a path or a list of ordalia.Fault, found {step!r}")
+        lines = [f"  {_toml(step.keys)},\n" for step in steps]
+        return self.store(f"step = [\n{''.join(lines)}]\n".encode(), ".faults.toml")
 
     def check_flags(self) -> list[str]:
         """The flags of `ordalia check` for the model and the checkers."""

@@ -13,7 +13,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ordalia_generator::{Interpreter, Invocation, Op, Poll, Reply, Routing, Thread, Workload};
-use ordalia_history::{Event, EventType, only_reads};
+use ordalia_history::{Event, EventType};
+use ordalia_history::verdict::only_reads;
 use ordalia_node::NodeId;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};

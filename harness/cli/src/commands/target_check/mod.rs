@@ -2,6 +2,7 @@
 
 mod diagnosis;
 mod operations;
+mod timing;
 mod triggers;
 
 use std::collections::BTreeMap;
@@ -94,6 +95,10 @@ pub fn check(catalog: &Catalog, args: &TargetArgs, load: &LoadArgs, hosts: &Host
         };
         line("", summary);
         return Ok(verdicts.into_iter().max());
+    }
+    let has_timing = timing::print(catalog, &test)?;
+    if !has_timing {
+        return Ok(Some(Verdict::Unknown));
     }
     std::fs::remove_dir_all(&files)?;
     let faults: Vec<_> = target.info().faults.iter().map(|kind| kind.name()).collect();

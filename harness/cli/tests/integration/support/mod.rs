@@ -15,6 +15,8 @@ use tempfile::TempDir;
 pub fn ordalia() -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_ordalia"));
     command.stdin(Stdio::null());
+    // A calibration would take longer than most of the tests. Its own tests turn it on again.
+    command.env(ordalia::calibration::VARIABLE, "never");
     command
 }
 

@@ -1,0 +1,30 @@
+"""The steps of a fault script."""
+
+import sys
+from typing import Any
+
+
+class Fault:
+    """One step of a fault script. Pass a list of them to `run` as `schedule`.
+
+        schedule=[
+            Fault("partition:leader", after="5s", until="new-leader"),
+            Fault("kill:cache", duration="2s"),
+        ]
+
+    Args:
+        name: The kind of the fault, with a variant, a role or both, as in `--faults`.
+        duration: How long the fault lasts at most; the key `for` of a script. By default it outlasts a failover.
+        keys: The other keys of a step, such as after="5s", until="new-leader", wait="recovery", overlap=True and nodes=["n2"].
+    """
+
+    def __init__(self, name: str, *, duration: str | None = None, **keys: Any) -> None:
+        # Messages about the step name the line that has made it.
+        caller = sys._getframe(1)
+        self.keys = {"fault": name, "for": duration, "origin": f"{caller.f_code.co_filename}:{caller.f_lineno}"}
+        for key, value in keys.items():
+            # The keys of a step have hyphens, and the settings of a kind of fault have underscores.
+            self.keys[key.replace("_", "-") if key.startswith(("on_", "until_")) else key] = value
+
+    def __repr__(self) -> str:
+        return f"Fault({self.keys['fault']!r})"
