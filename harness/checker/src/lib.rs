@@ -6,6 +6,7 @@
 //! as well. A checker knows nothing of processes, networks or targets.
 
 mod initial;
+mod key_range;
 pub mod linearizable;
 pub mod models;
 pub mod properties;

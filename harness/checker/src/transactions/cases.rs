@@ -244,7 +244,7 @@ impl Cases {
                 let read = Read { txn, at, key: op.key, query };
                 let versions = &committed[op.key as usize];
                 let explains =
-                    |version: &Id| history.predicate(query).matches(&history.value(*version)) == Some(false);
+                    |version: &Id| history.matches(history.predicate(query), *version) == Some(false);
                 let last = versions.iter().copied().rfind(explains);
                 let version = last.or_else(|| history.explanations(txn, op.key, query).next());
                 guesses.extend(version.map(|version| Guess {

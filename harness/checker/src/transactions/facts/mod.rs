@@ -212,7 +212,7 @@ impl<'h> Facts<'h> {
         let subject = Subject::read(self.history, reader, op.version);
         let predicate = history.predicate(query);
         let is_returned = op.kind == Access::Row(query);
-        if is_returned && predicate.matches(&history.value(op.version)) == Some(false) {
+        if is_returned && history.matches(predicate, op.version) == Some(false) {
             let txns = [history.writer(op.version), reader];
             self.report("predicate-read-mismatch", Base::ReadUncommitted, subject, &txns, |h| {
                 format!("{}, although it asked for {predicate}", h.describe_read(reader, op))

@@ -13,6 +13,7 @@ use ordalia_history::Outcome;
 use super::predicate::{Predicate, Step};
 use super::tables::Tables;
 use super::{Access, Atom, Op, Transactions, Version};
+use crate::key_range::{KeyIndex, key_text};
 use crate::transactions::groups::Groups;
 use crate::transactions::{Id, NONE};
 
@@ -36,6 +37,8 @@ struct Inference<'a> {
     missing: Vec<Id>,
     /// The registers of each object that can be judged.
     registers: HashMap<Atom, Vec<Id>>,
+    /// The same registers in the order of their keys, for the objects of which a range was read.
+    indexes: HashMap<Atom, KeyIndex<Id>>,
     work: usize,
 }
 
@@ -55,7 +58,9 @@ pub(super) fn infer(tables: &mut Tables, writes: &BTreeMap<Id, Vec<Op>>, results
     let history = &mut tables.history;
     let dirty;
     (history.installable, dirty) = sort_versions(history);
-    let mut inference = Inference { history, dirty, missing, registers: registers(history), work: 0 };
+    let registers = registers(history);
+    let mut inference =
+        Inference { history, dirty, missing, registers, indexes: HashMap::default(), work: 0 };
 
     // Rebuild the operations of each transaction. A query becomes reads of the rows that it returned and of the absent rows.
     let mut ops = Groups::new();
@@ -197,20 +202,34 @@ impl<'a> Inference<'a> {
         let of_own = own
             .iter()
             .filter(|(key, _)| !returned.contains(key) && is_register(history, **key))
-            .filter(|(_, version)| predicate.matches(&history.value(**version)) == Some(true))
+            .filter(|(_, version)| history.matches(predicate, **version) == Some(true))
             .map(|(&key, _)| Op { version: history.key(key).initial, key, kind: Access::Absent(query) });
         let ops: Vec<Op> = of_others.chain(of_own).collect();
         self.work += TESTS_PER_READ * ops.len() + summaries.len() + own.len();
         ops
     }
 
+    /// The registers of an object that may match a predicate. A history can have about as many ranges as keys, so a range must
+    /// not look at all keys.
+    fn candidates(&mut self, object: Atom, predicate: &Predicate) -> Vec<Id> {
+        let history = self.history;
+        let registers = self.registers.get(&object).map_or(&[][..], Vec::as_slice);
+        let Predicate::Range(range, _) = predicate else { return registers.to_vec() };
+        let with_text = |key: &Id| Some((key_text(&history.scoped(*key).1)?, *key));
+        let index = self
+            .indexes
+            .entry(object)
+            .or_insert_with(|| KeyIndex::new(registers.iter().filter_map(with_text)));
+        index.within(range)
+    }
+
     fn summarize(&mut self, object: Atom, predicate: &Predicate) -> Vec<Summary> {
         let history = self.history;
         let mut summaries = Vec::new();
-        for &key in self.registers.get(&object).into_iter().flatten() {
+        for key in self.candidates(object, predicate) {
             let versions = history.installable.get(key);
             let with = |wanted| {
-                let matches = move |version: &Id| predicate.matches(&history.value(*version)) == Some(wanted);
+                let matches = move |version: &Id| history.matches(predicate, *version) == Some(wanted);
                 versions.iter().copied().filter(matches)
             };
             let matching: Vec<Id> = with(true).take(2).collect();
@@ -236,9 +255,8 @@ impl<'a> Inference<'a> {
             (None, _) => {
                 let own =
                     history.installable.get(key).iter().filter(|version| history.writer(**version) == txn);
-                let explains = |version: &&Id| {
-                    history.predicate(query).matches(&history.value(**version)) == Some(false)
-                };
+                let explains =
+                    |version: &&Id| history.matches(history.predicate(query), **version) == Some(false);
                 *self.dirty.get(key).iter().chain(own).find(explains).unwrap_or(&self.missing[key as usize])
             }
         };

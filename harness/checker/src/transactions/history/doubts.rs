@@ -5,6 +5,8 @@ use ordalia_history::verdict::text::{self, count, many};
 use super::absence::MAX_INFERRED;
 use super::flaw::{Flaw, NAMED};
 use super::{Predicate, Transactions};
+use crate::key_range::key_text;
+use crate::transactions::Id;
 
 impl Transactions {
     /// Why a history is not judged at all; `None` if all its steps are known.
@@ -29,10 +31,16 @@ impl Transactions {
             let Predicate::Unknown(value) = &query.predicate else { return None };
             Some(format!(
                 "the predicate {} of {} is not supported, so the rows that it leaves out are not judged; the supported \
-                 predicates are true, [= value] and [mod modulus remainder]",
+                 predicates are true, [= value], [mod modulus remainder] and [range start end]",
                 text::value(value),
                 self.name(query.txn)
             ))
+        }));
+        doubts.extend(self.unordered_key().map(|key| {
+            format!(
+                "key {} is neither a string nor an integer, so it is not judged whether a range leaves it out",
+                self.key_name(key)
+            )
         }));
         doubts.extend((self.has_predicates() && self.has_lists()).then(|| {
             "predicate reads of lists are not supported, so the lists that they leave out are not judged"
@@ -45,6 +53,14 @@ impl Transactions {
             )
         }));
         doubts
+    }
+
+    /// A key that has no place in the order of keys, if the history reads a range.
+    fn unordered_key(&self) -> Option<Id> {
+        if !self.queries.iter().any(|query| matches!(query.predicate, Predicate::Range(..))) {
+            return None;
+        }
+        (0..self.keys.len() as Id).find(|key| key_text(&self.scoped(*key).1).is_none())
     }
 
     /// Why some keys cannot be judged.

@@ -1,4 +1,4 @@
-//! Predicate reads, with the predicates of Elle's `closed-predicate` test.
+//! Predicate reads, with the predicates of Elle's `closed-predicate` test and with ranges of keys.
 
 use std::fmt;
 use std::ops::Range;
@@ -8,9 +8,10 @@ use serde_json::json;
 
 use super::atoms::short;
 use super::{Atom, Op, Transactions};
+use crate::key_range::{KeyRange, key_text};
 use crate::transactions::{Id, NONE};
 
-/// A condition on the value of a register. A key that does not exist satisfies none.
+/// A condition on the value or on the key of a register. A key that does not exist satisfies none.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(crate) enum Predicate {
     True,
@@ -19,6 +20,8 @@ pub(crate) enum Predicate {
         modulus: i64,
         remainder: i64,
     },
+    /// The keys in a range. The value is the predicate as the file has it.
+    Range(KeyRange, Value),
     /// The rows that such a read returns are judged, but not those that it leaves out.
     Unknown(Value),
 }
@@ -54,16 +57,22 @@ impl Predicate {
                     _ => Self::Unknown(value.clone()),
                 }
             }
+            Some([name, start, end]) if is(name, "range") => match KeyRange::new(start, end) {
+                Some(range) => Self::Range(range, value.clone()),
+                None => Self::Unknown(value.clone()),
+            },
             _ => Self::Unknown(value.clone()),
         }
     }
 
-    /// Whether a value matches; `None` if the predicate is unknown.
-    pub fn matches(&self, value: &Value) -> Option<bool> {
+    /// Whether a row matches; `None` if the predicate is unknown, or if it is a range and the key has no order. Most predicates
+    /// do not need the key, so it is computed on demand.
+    fn matches(&self, key: impl FnOnce() -> Value, value: &Value) -> Option<bool> {
         Some(match self {
             Self::Unknown(_) => return None,
             _ if value.is_null() => false,
             Self::True => true,
+            Self::Range(range, _) => range.contains(&key_text(&key())?),
             Self::Equals(other) => value == other,
             Self::Remainder { modulus, remainder } => {
                 let integer = value.as_number().and_then(serde_json::Number::as_i128);
@@ -77,7 +86,7 @@ impl Predicate {
             Self::True => json!("true"),
             Self::Equals(other) => json!(["=", other]),
             Self::Remainder { modulus, remainder } => json!(["mod", modulus, remainder]),
-            Self::Unknown(value) => value.clone(),
+            Self::Range(_, value) | Self::Unknown(value) => value.clone(),
         }
     }
 }
@@ -91,6 +100,7 @@ impl fmt::Display for Predicate {
             Self::Remainder { modulus, remainder } => {
                 write!(f, "the rows with value mod {modulus} = {remainder}")
             }
+            Self::Range(range, _) => write!(f, "{range}"),
             Self::Unknown(value) => write!(f, "the rows with {}", short(value)),
         }
     }
@@ -107,11 +117,16 @@ impl Transactions {
         if query == NONE { &Predicate::True } else { &self.queries[query as usize].predicate }
     }
 
+    /// Whether a read with this predicate returns a version; `None` if that is not known.
+    pub(crate) fn matches(&self, predicate: &Predicate, version: Id) -> Option<bool> {
+        predicate.matches(|| self.scoped(self.key_of(version)).1, &self.value(version))
+    }
+
     /// The versions that explain why a query of a transaction, which had not written the key, did not return it.
     pub(crate) fn explanations(&self, txn: Id, key: Id, query: Id) -> impl Iterator<Item = Id> {
         let predicate = self.predicate(query);
         self.installable.get(key).iter().copied().filter(move |version| {
-            self.writer(*version) != txn && predicate.matches(&self.value(*version)) == Some(false)
+            self.writer(*version) != txn && self.matches(predicate, *version) == Some(false)
         })
     }
 

@@ -2,3 +2,4 @@
 
 mod differential;
 mod micro_ops;
+mod ranges;

@@ -18,6 +18,38 @@ const FIRST: u64 = 100;
 /// Histories with more explanations take too long.
 const MAX_EXPLANATIONS: usize = 64;
 
+/// What a predicate read asks for.
+#[derive(Clone, Copy)]
+enum Predicate {
+    All,
+    /// The values with this remainder modulo 2.
+    Remainder(u64),
+    /// The keys from the first number up to the second one, which is left out.
+    Range(u64, u64),
+}
+
+const OF_VALUES: [Predicate; 3] = [Predicate::All, Predicate::Remainder(0), Predicate::Remainder(1)];
+const OF_KEYS: [Predicate; 4] =
+    [Predicate::Range(0, 1), Predicate::Range(1, 2), Predicate::Range(0, 2), Predicate::Remainder(0)];
+
+impl Predicate {
+    fn matches(self, key: u64, value: u64) -> bool {
+        match self {
+            Self::All => true,
+            Self::Remainder(remainder) => value % 2 == remainder,
+            Self::Range(start, end) => (start..end).contains(&key),
+        }
+    }
+
+    fn to_value(self) -> Value {
+        match self {
+            Self::All => json!("true"),
+            Self::Remainder(remainder) => json!(["mod", 2, remainder]),
+            Self::Range(start, end) => json!(["range", start, end]),
+        }
+    }
+}
+
 /// Transactions on registers in which every read has its version. The events show only a part of that.
 #[derive(Clone)]
 struct World {
@@ -25,19 +57,22 @@ struct World {
     has_init: [bool; 2],
     /// The values whose writes are deletions.
     deletions: BTreeSet<u64>,
-    /// For each predicate read: the remainder modulo 2 that it asks for, or `None` for all rows.
-    predicates: Vec<Option<u64>>,
+    /// The predicates among which each predicate read chooses.
+    choices: &'static [Predicate],
+    /// The predicate of each predicate read.
+    predicates: Vec<Predicate>,
 }
 
 impl World {
     /// Turns some writes of a random history into deletions, and some reads into predicate reads.
-    fn random(rng: &mut impl Rng) -> Self {
+    fn random(rng: &mut impl Rng, choices: &'static [Predicate]) -> Self {
         let count = rng.random_range(2..=4);
         let chance = *[0.0, 0.3, 0.6].choose(rng).unwrap();
         let mut world = Self {
             txns: random(rng, count, &KEYS, chance),
             has_init: [rng.random(), rng.random()],
             deletions: (0..10 * count).filter(|_| rng.random_bool(0.3)).collect(),
+            choices,
             predicates: Vec::new(),
         };
         for at in 0..world.txns.len() {
@@ -59,7 +94,7 @@ impl World {
 
     /// Adds a predicate read that sees this version of one key. Of the other key it sees the last write, or misses one.
     fn query(&mut self, rng: &mut impl Rng, at: usize, (known, seen): (u64, &[u64]), is_fresh: bool) {
-        self.predicates.push(*[None, Some(0), Some(1)].choose(rng).unwrap());
+        self.predicates.push(*self.choices.choose(rng).unwrap());
         for key in KEYS {
             let writers = self.txns[..=at].iter().filter(|txn| txn.outcome != EventType::Fail);
             let last = writers.filter_map(|txn| txn.written(key).last()).rev().nth(usize::from(!is_fresh));
@@ -81,8 +116,8 @@ impl World {
 
     /// Whether a predicate read, or else a read of the key, returns a version.
     fn matches(&self, query: Option<usize>, key: u64, seen: &[u64]) -> bool {
-        let remainder = query.and_then(|query| self.predicates[query]);
-        self.value(key, seen).is_some_and(|value| remainder.is_none_or(|remainder| value % 2 == remainder))
+        let predicate = query.map_or(Predicate::All, |query| self.predicates[query]);
+        self.value(key, seen).is_some_and(|value| predicate.matches(key, value))
     }
 
     fn steps(&self, txn: &Txn) -> Vec<Value> {
@@ -95,8 +130,7 @@ impl World {
                 (Op::Write(key, value), _) => steps.push(json!(["w", key, value])),
                 (Op::Read(key, seen), None) => steps.push(json!(["r", key, self.value(*key, seen)])),
                 (Op::Read(key, seen), Some(&(query, is_returned))) => {
-                    let predicate =
-                        self.predicates[query].map_or(json!("true"), |rest| json!(["mod", 2, rest]));
+                    let predicate = self.predicates[query].to_value();
                     steps.extend((*key == KEYS[0]).then(|| json!(["rp", predicate, {}])));
                     if is_returned {
                         steps.last_mut().unwrap()[2][key.to_string()] = json!(self.value(*key, seen));
@@ -148,10 +182,10 @@ impl World {
     }
 }
 
-fn sample(histories: u64) {
+fn sample(histories: u64, choices: &'static [Predicate]) {
     let mut answers = BTreeSet::new();
     for mut rng in (0..histories).map(ChaCha8Rng::seed_from_u64) {
-        let mut world = World::random(&mut rng);
+        let mut world = World::random(&mut rng, choices);
         let level = Level::ALL.choose(&mut rng).unwrap().1;
         let Some(holding) = world.holding() else { continue };
         expect(&world.events(), &holding);
@@ -177,7 +211,12 @@ fn sample(histories: u64) {
 
 #[test]
 fn random_histories_with_predicate_reads() {
-    sample(200);
+    sample(200, &OF_VALUES);
+}
+
+#[test]
+fn random_histories_with_reads_of_ranges() {
+    sample(200, &OF_KEYS);
 }
 
 #[test]
@@ -198,5 +237,6 @@ fn a_certificate_cannot_explain_an_absent_row_by_a_version_that_matches() {
 #[test]
 #[ignore = "takes minutes"]
 fn many_random_histories_with_predicate_reads() {
-    sample(50_000);
+    sample(50_000, &OF_VALUES);
+    sample(50_000, &OF_KEYS);
 }
