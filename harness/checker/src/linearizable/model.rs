@@ -172,7 +172,7 @@ pub enum Dependency {
     /// The operation depends on the operations with one of these values; on none, if the list is empty.
     Values(Vec<ValueId>),
     /// The operation is never left out, because it may have made room for others. Others can be left out, since it may not
-    /// have taken effect. Only for crashed operations.
+    /// have taken effect. Only for crashed operations, and for those that are legal in every state.
     Kept,
 }
 

@@ -10,6 +10,7 @@ mod leader;
 mod lease;
 mod multi_register;
 mod mutex;
+mod ordered_map;
 pub mod persistent;
 mod register;
 mod revision_register;
@@ -31,6 +32,8 @@ pub use leader::{Leader, Leaders, Leads};
 pub use lease::{Lease, LeaseName, LeaseOp, LeaseState};
 pub use multi_register::{MultiRegister, Registers, Step, Transaction};
 pub use mutex::{Mutex, MutexOp};
+pub(crate) use ordered_map::held;
+pub use ordered_map::{MapEntries, MapEntry, MapOp, OrderedMap, Scan};
 pub use register::{Register, RegisterOp};
 pub use revision_register::{Revised, Revision, RevisionOp, RevisionRegister};
 pub use set::{Elements, Set, SetOp};
@@ -56,6 +59,7 @@ pub static MODELS: &[ModelInfo] = &[
     kv::INFO,
     kv::APPEND_INFO,
     multi_register::INFO,
+    ordered_map::INFO,
     mutex::INFO,
     fenced_lock::INFO,
     lease::INFO,

@@ -9,7 +9,9 @@ use ordalia_checker::linearizable::{
     Algorithm, Allowance, Auto, BudgetTracker, Effort, Finding, Frontier, Guided, LinearizabilityChecker,
     Model, Task,
 };
-use ordalia_checker::models::{Counter, FifoQueue, Kv, MultiRegister, Register, Set, Stack, UnorderedQueue};
+use ordalia_checker::models::{
+    Counter, FifoQueue, Kv, MultiRegister, OrderedMap, Register, Set, Stack, UnorderedQueue,
+};
 use ordalia_checker::{Budget, History, Linearizable, Progress, Verdict};
 use ordalia_history::{Operation, Outcome};
 use rand::{RngExt, SeedableRng};
@@ -17,7 +19,7 @@ use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
 
 use crate::support::objects::{
-    Answer, Cell, Elements, End, Entry, Line, Maker, Object, Pair, flip, simulate, task,
+    Answer, Cell, Elements, End, Entry, Line, Maker, Object, Pair, Table, flip, simulate, task,
 };
 use crate::support::{oracle, replay, search};
 
@@ -159,6 +161,12 @@ fn the_bounds_of_counters_agree_with_brute_force() {
 fn several_registers_agree_with_brute_force() {
     let tally = compare_random(&MultiRegister::default(), || Box::<Pair>::default());
     assert!(tally.ordered > 1_000 && tally.refuted > 400, "{tally:?}");
+}
+
+#[test]
+fn ordered_maps_agree_with_brute_force() {
+    let tally = compare_random(&OrderedMap::default(), || Box::<Table>::default());
+    assert!(tally.ordered > 500 && tally.refuted > 100, "{tally:?}");
 }
 
 /// The algorithm that finds an order for a history with many crashes. Memory is too short for a search that goes astray.

@@ -13,6 +13,7 @@ mod locks;
 mod logs;
 mod online;
 mod oracle;
+mod ordered_map;
 mod proof;
 mod properties;
 mod reachable;

@@ -8,8 +8,8 @@ use std::cell::Cell as Counted;
 
 use ordalia_checker::linearizable::Model;
 use ordalia_checker::models::{
-    Counter, FencedLock, FifoQueue, Kv, Leader, Lease, MultiRegister, Mutex, Register, RevisionRegister, Set,
-    Stack, UnorderedQueue, VersionedRegister,
+    Counter, FencedLock, FifoQueue, Kv, Leader, Lease, MultiRegister, Mutex, OrderedMap, Register,
+    RevisionRegister, Set, Stack, UnorderedQueue, VersionedRegister,
 };
 use ordalia_checker::{Budget, Checker, History, Judgement, Linearizable, Verdict};
 use ordalia_history::verdict::{EvidenceFile, MINIMAL, OnlineStatus};
@@ -19,7 +19,8 @@ use rand_chacha::ChaCha8Rng;
 use serde_json::{Map, Value, json};
 
 use crate::support::objects::{
-    Answer, Cell, Elements, End, Entry, Line, Maker, Numbered, Object, Pair, Tally, Terms, flip, simulate,
+    Answer, Cell, Elements, End, Entry, Line, Maker, Numbered, Object, Pair, Table, Tally, Terms, flip,
+    simulate,
 };
 
 /// What the online checker made of a history.
@@ -174,6 +175,7 @@ fn random_of_all(rounds: u64) -> Vec<(&'static str, Tried)> {
         random(Kv::default(), || Box::new(Entry { value: None, missing: Value::Null }), rounds),
         random(Kv::new(json!("")), || Box::new(Entry { value: None, missing: json!("") }), rounds),
         random(MultiRegister::new(Map::new()), || Box::<Pair>::default(), rounds),
+        random(OrderedMap::default(), || Box::<Table>::default(), rounds),
         random(Leader, || Box::<Terms>::default(), rounds),
         random(Set::default(), || Box::<Elements>::default(), rounds),
         random(FifoQueue::default(), || Box::new(Line::new(End::Front)), rounds),

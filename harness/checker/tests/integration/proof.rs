@@ -10,8 +10,8 @@ use ordalia_checker::linearizable::{
     ValueId, Values,
 };
 use ordalia_checker::models::{
-    Counter, FencedLock, FifoQueue, Kv, Leader, Lease, MultiRegister, Mutex, Register, RevisionRegister, Set,
-    Stack, UnorderedQueue,
+    Counter, FencedLock, FifoQueue, Kv, Leader, Lease, MultiRegister, Mutex, OrderedMap, Register,
+    RevisionRegister, Set, Stack, UnorderedQueue,
 };
 use ordalia_checker::{Budget, Certificate, History, Verdict};
 use ordalia_history::{Event, Operation, Outcome, Process, Value};
@@ -107,6 +107,22 @@ fn registers() -> Vec<Exchange> {
     all.push(ok("read", json!({"x": null}), json!({"x": 1})));
     all.push(ok("write", json!({"y": 2}), json!({"y": 2})));
     all
+}
+
+fn ordered_map() -> Vec<Exchange> {
+    let mut exchanges = Vec::new();
+    for (key, value) in [("a", 1), ("a", 2), ("b", 3)] {
+        exchanges.push(ok("put", json!([key, value]), Value::Null));
+        exchanges.push(ok("scan", json!(["a", "c"]), json!([[key, value]])));
+    }
+    for key in ["a", "b"] {
+        exchanges.push(ok("delete", json!(key), Value::Null));
+    }
+    exchanges.push(ok("get", json!("b"), Value::Null));
+    exchanges.push(ok("scan", json!(["a", "c"]), json!([])));
+    exchanges.push(ok("scan", json!(["a", "c"]), json!([["a", 1], ["b", 3]])));
+    exchanges.push(ok("scan", json!(["a", "c", 1]), json!([["a", 2]])));
+    exchanges
 }
 
 fn leader() -> Vec<Exchange> {
@@ -511,6 +527,13 @@ fn proofs_of_stores() {
 fn proofs_of_several_registers() {
     let initial = json!({"x": 0, "y": 0}).as_object().cloned().unwrap();
     confirm_all(&MultiRegister::new(initial), &registers(), 600);
+}
+
+#[test]
+fn proofs_of_ordered_maps() {
+    let initial = json!({"a": 1}).as_object().cloned().unwrap();
+    confirm_all(&OrderedMap::default(), &ordered_map(), 400);
+    confirm_all(&OrderedMap::new(initial), &ordered_map(), 400);
 }
 
 #[test]

@@ -8,12 +8,14 @@ mod cells;
 mod counter;
 mod kv;
 mod multi_register;
+mod ordered_map;
 mod queue;
 
 pub(crate) use cells::{register_guide, set_guide};
 pub(crate) use counter::counter_guide;
 pub(crate) use kv::{kv_guide, observed_strings};
 pub(crate) use multi_register::multi_register_guide;
+pub(crate) use ordered_map::ordered_map_guide;
 pub(crate) use queue::queue_guide;
 
 use super::{BudgetTracker, Effort, Limit};

@@ -33,6 +33,41 @@ fn pick<'a>(rng: &mut ChaCha8Rng, words: &[&'a str]) -> &'a str {
 /// No result.
 const DONE: Answer = Ok(Value::Null);
 
+/// An ordered map. Its keys are integers whose texts are in another order.
+#[derive(Clone, Default)]
+pub struct Table(pub BTreeMap<i64, Value>);
+
+impl Object for Table {
+    fn request(&self, rng: &mut ChaCha8Rng, domain: i64) -> (&'static str, Value) {
+        let key = rng.random_range(9..12);
+        match pick(rng, &["put", "put", "put", "delete", "get", "scan", "scan", "scan"]) {
+            "put" => ("put", json!([key, number(rng, domain)])),
+            "scan" => {
+                let start = rng.random_bool(0.8).then(|| rng.random_range(9..=key));
+                let end = rng.random_bool(0.8).then(|| rng.random_range(key..=12));
+                let limit = rng.random_bool(0.2).then(|| rng.random_range(1..3));
+                ("scan", json!([start, end, limit]))
+            }
+            f => (f, json!(key)),
+        }
+    }
+
+    fn answer(&mut self, f: &str, input: &Value) -> Answer {
+        match f {
+            "get" => return Ok(self.0.get(&input.as_i64().unwrap()).cloned().unwrap_or_default()),
+            "put" => drop(self.0.insert(input[0].as_i64().unwrap(), input[1].clone())),
+            "delete" => drop(self.0.remove(&input.as_i64().unwrap()).ok_or("key-does-not-exist")?),
+            _ => {
+                let start = input[0].as_i64().unwrap_or(i64::MIN);
+                let end = input[1].as_i64().unwrap_or(i64::MAX);
+                let limit = input[2].as_u64().map_or(usize::MAX, |limit| limit as usize);
+                return Ok(json!(Vec::from_iter(self.0.range(start..end).take(limit))));
+            }
+        }
+        DONE
+    }
+}
+
 /// A register.
 #[derive(Default)]
 pub struct Cell {

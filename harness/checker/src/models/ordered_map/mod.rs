@@ -1,0 +1,238 @@
+//! An ordered map: get, put and delete of single keys, and scans of ranges of keys.
+//!
+//! The whole map is one object, because a scan reads many keys at one instant. So the keys of the map are in the values of the
+//! operations, and the key of an operation names the map, if there are several. [`OrderedMap::regroup`] converts a history
+//! that has the keys of the map as the keys of its operations.
+//!
+//! | operation | is invoked with | completes with |
+//! |---|---|---|
+//! | `put` (`write`, `set`) | `[key, value]` | |
+//! | `delete` | `key` or `[key, nil]` | |
+//! | `get` (`read`) | `key`, or `[key, nil]` | the value, or `[key, value]`; the value of a missing key is nil |
+//! | `scan` | `[start, end]` or `[start, end, limit]` | an object of keys and values, or a list of `[key, value]` in ascending order |
+//!
+//! A range has its start and not its end, and nil leaves a side open. If a `get` or `delete` failed with `key-does-not-exist`,
+//! the key was missing. A successful delete says nothing about the value before it.
+//!
+//! Not supported: scans in descending order, and deletes of ranges.
+
+mod groups;
+mod op;
+mod scan;
+mod why;
+
+use std::sync::Arc;
+
+use foldhash::HashSet;
+pub(crate) use op::held;
+pub use op::{MapEntry, MapOp};
+use ordalia_history::verdict::Message;
+use ordalia_history::{Operation, Value};
+pub use scan::Scan;
+use serde_json::Map;
+
+use crate::Checker;
+use crate::linearizable::model_info::{ModelError, ModelInfo, checker};
+use crate::linearizable::{
+    Call, Dependency, Guide, Limit, Linearizable, MemoryReservation, Model, Parsed, Reachable, Task,
+    Unsupported, ValueId, Values, guides,
+};
+
+/// The entry of the model `ordered-map` in the list of models.
+pub(super) const INFO: ModelInfo = ModelInfo {
+    name: OrderedMap::NAME,
+    about: "keys in order: get, put, delete, and scans of ranges",
+    make: |initial, algorithm| checker(OrderedMap::new(entries(initial)?), algorithm),
+    fits: |words| words.has(&[op::SCAN], &[&op::GETS[..], &op::PUTS[..], &[op::DELETE]].concat()),
+};
+
+/// The most entries that are shown of a state or a result.
+const SHOWN: usize = 16;
+
+/// Reads an initial value: an object of keys and their values.
+fn entries(initial: Option<&Value>) -> Result<Map<String, Value>, ModelError> {
+    match initial {
+        None | Some(Value::Null) => Ok(Map::new()),
+        Some(Value::Object(entries)) => Ok(entries.clone()),
+        Some(other) => Err(ModelError::initial(OrderedMap::NAME, "an object of keys and values", other)),
+    }
+}
+
+/// The model `ordered-map`.
+#[derive(Clone, Debug, Default)]
+pub struct OrderedMap {
+    initial: Map<String, Value>,
+}
+
+/// The keys that exist, with their values, sorted by their texts.
+pub type MapEntries = Arc<[MapEntry]>;
+
+impl OrderedMap {
+    /// The name of the model on the command line.
+    pub const NAME: &str = "ordered-map";
+
+    /// A map that has these entries at first.
+    pub fn new(initial: Map<String, Value>) -> Self {
+        Self { initial }
+    }
+
+    /// The checker of this model, with the default algorithm.
+    pub fn checker(self) -> Box<dyn Checker> {
+        Box::new(Linearizable::new(self))
+    }
+}
+
+/// Entries as text: `{a=1 b=2}`.
+fn show_entries<'a>(mut entries: impl Iterator<Item = &'a MapEntry>, values: &Values) -> String {
+    let mut shown = Vec::new();
+    for (key, value) in entries.by_ref().take(SHOWN) {
+        shown.push(format!("{key}={}", values.text(*value)));
+    }
+    if entries.next().is_some() {
+        shown.push("…".to_owned());
+    }
+    format!("{{{}}}", shown.join(" "))
+}
+
+/// An operation as text: `put a=1`.
+fn show(op: &MapOp, values: &Values) -> String {
+    match op {
+        MapOp::Put((key, ValueId::NIL)) => format!("delete {key}"),
+        MapOp::Put((key, value)) => format!("put {key}={}", values.text(*value)),
+        MapOp::Get((key, value)) => format!("get {key}={}", values.text(*value)),
+        MapOp::Scan(scan) => format!("scan {}", show_entries(scan.rows.iter(), values)),
+    }
+}
+
+/// The initial entries, and all that may have been written.
+struct EverWritten(HashSet<MapEntry>);
+
+impl Reachable<MapOp> for EverWritten {
+    fn allows(&self, op: &MapOp) -> bool {
+        match op {
+            MapOp::Put(_) | MapOp::Get((_, ValueId::NIL)) => true,
+            MapOp::Get(entry) => self.0.contains(entry),
+            MapOp::Scan(scan) => scan.defect.is_none() && scan.rows.iter().all(|row| self.0.contains(row)),
+        }
+    }
+
+    fn note(&mut self, op: &MapOp) {
+        if let MapOp::Put(entry) = op {
+            self.0.insert(entry.clone());
+        }
+    }
+}
+
+impl Model for OrderedMap {
+    type State = MapEntries;
+    type Op = MapOp;
+
+    fn name(&self) -> &'static str {
+        Self::NAME
+    }
+
+    fn object(&self) -> &'static str {
+        "map"
+    }
+
+    fn init(&self, values: &mut Values) -> MapEntries {
+        let mut entries: Vec<MapEntry> = Vec::new();
+        for (key, value) in self.initial.iter().filter(|(_, value)| !value.is_null()) {
+            entries.push((key.as_str().into(), values.intern(value)));
+        }
+        entries.sort();
+        entries.into()
+    }
+
+    fn parse(&self, operation: &Operation, values: &mut Values) -> Result<Parsed<MapOp>, Unsupported> {
+        op::parse(Self::NAME, operation, values)
+    }
+
+    fn step(&self, state: &MapEntries, op: &MapOp) -> Option<MapEntries> {
+        match op {
+            MapOp::Get((key, value)) => (held(state, key) == *value).then(|| Arc::clone(state)),
+            MapOp::Scan(scan) => scan.is_legal_in(state).then(|| Arc::clone(state)),
+            MapOp::Put(entry) => {
+                let (key, value) = entry;
+                let before = &state[..state.partition_point(|(other, _)| other < key)];
+                let after = &state[state.partition_point(|(other, _)| other <= key)..];
+                let written = (*value != ValueId::NIL).then_some(entry);
+                Some(before.iter().chain(written).chain(after).cloned().collect())
+            }
+        }
+    }
+
+    fn heap_bytes(&self, state: &MapEntries) -> usize {
+        size_of_val(&**state) + 2 * size_of::<usize>()
+    }
+
+    fn is_observation(&self, op: &MapOp) -> bool {
+        !matches!(op, MapOp::Put(_))
+    }
+
+    fn depends_on_state(&self, op: &MapOp) -> bool {
+        self.is_observation(op)
+    }
+
+    fn reachable(&self, init: &MapEntries) -> Option<Box<dyn Reachable<MapOp>>> {
+        Some(Box::new(EverWritten(init.iter().cloned().collect())))
+    }
+
+    /// A result depends on the puts of its values, and on the deletes of the keys that it lacks. It does not name these keys,
+    /// so all deletes stay. Without some puts, no further key exists.
+    fn dependency(&self, op: &MapOp) -> Dependency {
+        match op {
+            MapOp::Put((_, ValueId::NIL)) => Dependency::Kept,
+            MapOp::Get((_, ValueId::NIL)) => Dependency::Values(Vec::new()),
+            MapOp::Put((_, value)) | MapOp::Get((_, value)) => Dependency::Values(vec![*value]),
+            MapOp::Scan(scan) => Dependency::Values(scan.rows.iter().map(|(_, value)| *value).collect()),
+        }
+    }
+
+    fn guide(
+        &self,
+        task: &Task<Self>,
+        reservation: &mut MemoryReservation<'_>,
+    ) -> Result<Box<dyn Guide>, Limit> {
+        guides::ordered_map_guide(task, reservation)
+    }
+
+    fn renumber(&self, state: &MapEntries, new: &mut dyn FnMut(ValueId) -> ValueId) -> Option<MapEntries> {
+        Some(state.iter().map(|(key, value)| (Arc::clone(key), new(*value))).collect())
+    }
+
+    fn why(&self, calls: &[Call<MapOp>], stuck: usize, values: &Values) -> Option<Message> {
+        why::Context { initial: &self.initial, calls, stuck, values }.explain()
+    }
+
+    fn show_state(&self, state: &MapEntries, values: &Values) -> String {
+        show_entries(state.iter(), values)
+    }
+
+    fn show(&self, op: &MapOp, values: &Values) -> String {
+        show(op, values)
+    }
+
+    fn claim(&self, op: &MapOp, values: &Values) -> String {
+        match op {
+            MapOp::Put((key, ValueId::NIL)) => format!("deleted key {key}"),
+            MapOp::Put((key, value)) => format!("wrote {} to key {key}", values.text(*value)),
+            MapOp::Get((key, ValueId::NIL)) => format!("found no key {key}"),
+            MapOp::Get((key, value)) => format!("returned {} for key {key}", values.text(*value)),
+            MapOp::Scan(scan) => {
+                format!("returned {} for {}", show_entries(scan.rows.iter(), values), scan.asked)
+            }
+        }
+    }
+
+    fn legal(&self, state: &MapEntries, op: &MapOp, values: &Values) -> String {
+        match op {
+            MapOp::Put(_) => show(op, values),
+            MapOp::Get((key, _)) => show(&MapOp::Get((Arc::clone(key), held(state, key))), values),
+            MapOp::Scan(scan) => {
+                let rows = state.iter().filter(|(key, _)| scan.covered.contains(key));
+                format!("scan {}", show_entries(rows, values))
+            }
+        }
+    }
+}
