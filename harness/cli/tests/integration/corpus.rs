@@ -248,6 +248,15 @@ fn histories_of_bug_reports_have_the_expected_verdicts() {
 
 #[needs_variable("ORDALIA_CORPUS")]
 #[test]
+fn histories_with_ranges_of_keys_have_the_expected_verdicts() {
+    let expect = |command, status, text| support::expect_in(&corpus().join("wild-3"), command, status, text);
+    expect("check 14_range_skew.edn --level serializable", 1, "G2: ");
+    expect("check 14_range_skew.edn --level repeatable-read", 0, "valid");
+    expect("check 15_scan_stale.edn", 1, "key a no longer had the value 1");
+}
+
+#[needs_variable("ORDALIA_CORPUS")]
+#[test]
 fn the_histories_of_elle_get_a_full_answer() {
     let expect = |command, status, text| support::expect_in(&corpus().join("elle"), command, status, text);
     expect("check paper-example.edn --level read-committed", 0, "valid");

@@ -43,6 +43,7 @@ mod renumber;
 mod report;
 mod results;
 mod run;
+mod scans;
 mod settings;
 mod ties;
 mod timeline;

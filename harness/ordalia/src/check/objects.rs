@@ -20,7 +20,7 @@ use super::renumber::renumber;
 use super::ties::Order;
 use super::{
     Checked, Outcomes, Phase, Subject, alternatives, any_initial, choice, errors, flags, hints, input,
-    model::make, properties, report, results, timeline, writes,
+    model::make, properties, report, results, scans, timeline, writes,
 };
 use crate::check::Check;
 
@@ -111,6 +111,11 @@ pub fn judge(
                 uses_sessions || checks.model().is_some_and(|model| writes::MODELS.contains(&model));
             if has_writes && writes::have_results(history.operations()) {
                 writes::interpret(&check.file, history.listed_mut(check, &source)?, initial, &mut source)?;
+            }
+
+            // A scan reads many keys, so they cannot be checked one by one.
+            if checks.model().is_some_and(scans::are_in) {
+                scans::regroup(history.listed_mut(check, &source)?, &mut source);
             }
 
             // `--initial any` adds writes of the initial values. They are counted, because they are no evidence that the

@@ -9,8 +9,9 @@ use super::model::LINEARIZABLE;
 use super::writes;
 
 /// Models, and the operations whose results they do not look at.
-const UNCHECKED: [(&[&str], &[&str]); 4] = [
+const UNCHECKED: [(&[&str], &[&str]); 5] = [
     (&writes::MODELS, &["write", "put", "set", "append", "delete", "cas"]),
+    (&["ordered-map"], &["write", "put", "set", "delete"]),
     (&["set"], &["add", "remove"]),
     (&["fifo-queue", "unordered-queue", "stack"], &["enqueue", "push"]),
     (&["mutex"], &["acquire", "release"]),
@@ -129,8 +130,8 @@ pub fn require_no_arguments(
     ignored: &[String],
     verdict: &mut TestVerdict,
 ) {
-    // Its reads may name their registers.
-    if model == "multi-register" {
+    // The reads of these models name their registers or keys.
+    if ["multi-register", "ordered-map"].contains(&model) {
         return;
     }
     let Some(mut judgement) = verdict.checkers.get(LINEARIZABLE).cloned() else { return };

@@ -19,7 +19,7 @@ use std::path::Path;
 use super::input::{self, Input};
 use super::model::{is_of_transactions, make};
 use super::proof::SMALLER_PROOFS;
-use super::{Check, Source, choice, jepsen, levels, ties, transactions, writes};
+use super::{Check, Source, choice, jepsen, levels, scans, ties, transactions, writes};
 
 /// A certificate does not record how the file was read, and other flags make another history of it.
 const SAME_FLAGS: &str =
@@ -87,6 +87,9 @@ fn verify_objects(
     let model = choice::model(check, (&history.operations).into()).map_err(|_| unguessed(&certificate))?;
     if writes::MODELS.contains(&model.as_str()) {
         writes::interpret(&check.file, &mut history, initial.as_ref(), &mut source)?;
+    }
+    if scans::are_in(&model) {
+        scans::regroup(&mut history, &mut source);
     }
     let history = as_checked(history, &certificate, input::has_ties(&check.file));
 
