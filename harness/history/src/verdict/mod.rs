@@ -39,7 +39,10 @@ pub use examination::{Examination, Failure, KeyExamination, Unsupported};
 pub use finding::{Facts, Finding, Findings, Interval, Message, MessageWriter, Part};
 pub use history::{History, Scope, View, clients};
 pub use judgement::Judgement;
-pub use kind::{READ_ONLY_TXN, WRITING_TXN, objects_read, objects_shown, only_reads, operation_kind};
+pub use kind::{
+    READ_ONLY_TXN, WRITING_TXN, is_read_step, objects_read, objects_shown, only_reads, operation_kind,
+    rows_read,
+};
 pub use lattice::Verdict;
 pub use linearizability::LinearizabilityChecker;
 pub use metric::{Better, Measured, MessageCounts, Metric};

@@ -3,7 +3,7 @@
 use foldhash::HashMap;
 
 use ordalia_history::verdict::wording::values;
-use ordalia_history::verdict::{Judgement, message};
+use ordalia_history::verdict::{Judgement, is_read_step, message, rows_read};
 use ordalia_history::{FaultWindow, Operation, Outcome, Value};
 
 /// The fewest writes from which a key is judged. With fewer writes, a key can miss a commit by chance.
@@ -92,15 +92,16 @@ impl KeyEvidence {
         let mut own: Vec<&Value> = Vec::new();
         for step in operation.steps() {
             let name = &step[1];
-            let is_own = own.contains(&&step[1]);
-            if step[0] != "r" && !is_own {
+            if !is_read_step(step) && !own.contains(&name) {
                 own.push(name);
                 update(&mut self.keys, name, |key| {
                     key.write(operation, self.commits, || is_calm(operation, &self.faults))
                 });
-            } else if operation.outcome == Outcome::Ok && !is_own {
-                let is_blank = step[2].is_null() || step[2].as_array().is_some_and(Vec::is_empty);
-                update(&mut self.keys, name, |key| key.read(operation, !is_blank));
+            } else if operation.outcome == Outcome::Ok {
+                for (name, value) in rows_read(step).filter(|(name, _)| !own.contains(name)) {
+                    let is_blank = value.is_null() || value.as_array().is_some_and(Vec::is_empty);
+                    update(&mut self.keys, name, |key| key.read(operation, !is_blank));
+                }
             }
         }
         !own.is_empty()

@@ -1,7 +1,7 @@
 //! Simple transactions that commit are no evidence for the others: most anomalies need several steps.
 
-use ordalia_history::verdict::Judgement;
 use ordalia_history::verdict::text::count;
+use ordalia_history::verdict::{Judgement, is_read_step as is_read};
 use ordalia_history::{OpError, Operation, Outcome, Value};
 
 /// The number of expected commits from which it is no accident that there was none. The other transactions give the expectation.
@@ -22,10 +22,6 @@ const SHAPES: [Shape; 6] = [
     ("write and have three steps or more", |steps| steps.len() > 2 && !steps.iter().all(is_read)),
     ("write and have four steps or more", |steps| steps.len() > 3 && !steps.iter().all(is_read)),
 ];
-
-fn is_read(step: &Value) -> bool {
-    step[0] == "r"
-}
 
 fn has_several_keys<'a>(mut steps: impl Iterator<Item = &'a Value>) -> bool {
     steps.next().is_some_and(|first| steps.any(|step| step[1] != first[1]))

@@ -10,7 +10,7 @@ use foldhash::{HashMap, HashSet};
 pub(crate) use tails::LateEvidence;
 
 use ordalia_history::verdict::wording::{at, describe, node};
-use ordalia_history::verdict::{Judgement, WRITING_TXN, message, operation_kind};
+use ordalia_history::verdict::{Judgement, WRITING_TXN, is_read_step, message, operation_kind, rows_read};
 use ordalia_history::{Operation, Outcome, Value};
 
 /// Fewer writes in a row can be missed because replication lags.
@@ -65,12 +65,16 @@ fn each_access_of_transaction<'a>(operation: &'a Operation, mut visit: impl FnMu
     let is_ok = operation.outcome == Outcome::Ok;
     let mut own = Vec::<Access<'a>>::new();
     for step in operation.steps() {
-        let access = Access { operation, key: &step[1], value: &step[2] };
-        if step[0] != "r" {
+        if !is_read_step(step) {
+            let access = Access { operation, key: &step[1], value: &step[2] };
             own.retain(|write| write.key != access.key);
             own.push(access);
-        } else if is_ok && own.iter().all(|write| write.key != access.key) {
-            visit(Mode::Read, access);
+        } else if is_ok {
+            for (key, value) in rows_read(step) {
+                if own.iter().all(|write| write.key != key) {
+                    visit(Mode::Read, Access { operation, key, value });
+                }
+            }
         }
     }
     for write in own {
