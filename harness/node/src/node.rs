@@ -42,6 +42,10 @@ pub trait Node: Sized + Debug + 'static {
     /// The names of bugs that only certain workloads can find, each with the names of these workloads.
     const SHOWN_BY: &'static [(&'static str, &'static [&'static str])] = &[];
 
+    /// The workloads in [`SHOWN_BY`](Self::SHOWN_BY) that get no seeds of a sweep, unless one of their bugs is planted. Any other
+    /// new workload there takes its turn, and so changes the tests of existing seeds.
+    const ON_REQUEST: &'static [&'static str] = &[];
+
     /// The names of bugs that the faults of a plain sweep cannot find, each with the faults that do, as for `--faults`. A
     /// simulated test with such a bug has these faults, unless others are given.
     const SHOWN_UNDER: &'static [(&'static str, &'static str)] = &[];

@@ -79,6 +79,8 @@ pub struct TargetEntry {
     pub workloads: &'static [&'static str],
     /// Bugs that only certain workloads find, with these workloads.
     pub shown_by: &'static [(&'static str, &'static [&'static str])],
+    /// The workloads of `shown_by` that get seeds of a sweep only if one of their bugs is planted.
+    pub on_request: &'static [&'static str],
     /// Bugs that the faults of a plain sweep cannot find, with the faults that do.
     pub shown_under: &'static [(&'static str, &'static str)],
     /// The guarantees of the target, which `list claims` lists and tests.
@@ -104,6 +106,7 @@ impl TargetEntry {
             check_options: ordalia_sim::check_options::<N>,
             workloads: N::WORKLOADS,
             shown_by: N::SHOWN_BY,
+            on_request: N::ON_REQUEST,
             shown_under: N::SHOWN_UNDER,
             claims: N::CLAIMS,
             nodes: N::NODES,

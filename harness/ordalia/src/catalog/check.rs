@@ -51,7 +51,12 @@ impl Catalog {
         if let Some((bug, _)) = target.shown_under.iter().find(|(bug, _)| !has(bug)) {
             return Err(format!("target {name:?} lists faults for {bug:?}, which is not one of its bugs"));
         }
-        let named = target.shown_by.iter().flat_map(|(_, names)| *names).chain(target.workloads);
+        let named = target
+            .shown_by
+            .iter()
+            .flat_map(|(_, names)| *names)
+            .chain(target.workloads)
+            .chain(target.on_request);
         for workload in named {
             let info = self.workloads().iter().find(|info| info.name == *workload);
             let Some(info) = info else {

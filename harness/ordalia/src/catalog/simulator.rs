@@ -91,6 +91,7 @@ impl TargetEntry {
             check_options: |_, _| Ok(()),
             workloads: &[],
             shown_by: &[],
+            on_request: &[],
             shown_under: &[],
             claims: &[],
             nodes: 3,

@@ -315,12 +315,15 @@ impl SimTests {
             >= (swarm.groups)(target.nodes, &BTreeMap::new()).len();
         if plan.workload.is_none() && has_all_groups {
             // The rare workloads are those that show a planted bug, but are not among the target's regular workloads.
-            let rare_names: BTreeSet<_> = target
-                .shown_by
-                .iter()
-                .flat_map(|(_, names)| names.iter())
-                .filter(|name| !target.workloads.contains(name))
-                .collect();
+            let mut rare_names: BTreeSet<&&str> = BTreeSet::new();
+            for (bug, names) in target.shown_by {
+                let is_planted = plan.bugs.iter().any(|planted| planted == bug);
+                for name in names.iter().filter(|name| !target.workloads.contains(name)) {
+                    if is_planted || !target.on_request.contains(name) {
+                        rare_names.insert(name);
+                    }
+                }
+            }
             let find = |name: &&str| catalog.find_workload(name);
             let rare = rare_names.into_iter().map(find).collect::<Result<_, _>>()?;
             tests.workloads = target.workloads.iter().map(find).collect::<Result<_, _>>()?;
