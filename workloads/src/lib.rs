@@ -22,6 +22,7 @@ mod read_write;
 mod register;
 mod replicated;
 mod revisions;
+mod scan;
 pub mod sensors;
 mod set;
 mod shared;
@@ -411,6 +412,20 @@ pub static ALL: &[WorkloadInfo] = &[
         about: "transfers between accounts; every read must show the same total",
         make: |settings| Box::new(Bank(*settings)),
         requires: transactions::REQUIRES,
+        checkers: &[],
+    },
+    WorkloadInfo {
+        name: "scan",
+        about: "scans of ranges while keys are written and deleted; the store must be a linearizable ordered map",
+        make: |settings| Box::new(scan::Scans::new(settings)),
+        requires: scan::REQUIRES,
+        checkers: &[],
+    },
+    WorkloadInfo {
+        name: "txn-scan",
+        about: "transactions that read a range of keys and insert a key; finds phantoms",
+        make: |settings| Box::new(Transactions(Pattern::Scan, *settings)),
+        requires: transactions::SCAN_REQUIRES,
         checkers: &[],
     },
 ];

@@ -11,6 +11,7 @@ const MISMATCH: &str =
     "if this answer means that the key has another value, list it under `mismatch` in [errors]";
 const REQUEST: &str = "compare the description of this request with what the server expects";
 const VALUE: &str = "check that the write sends {value}, that the read asks for the same key, and that `value` in [requests.read] points to it. If all that is right, the server has lost the write";
+const ROWS: &str = "a scan must return the rows from {start_key} up to {end_key}, without {end_key} itself, in the order of their keys";
 const KEPT: &str = "the data did not survive the kill, and a test with kills will report that. Keep it in {data}, or leave kill out of `faults`";
 
 fn sample(request: &Value, expected: Result<Value, ErrorCode>, remedy: &'static str) -> Sample {
@@ -97,6 +98,16 @@ fn store_samples(supports: &[&str]) -> Samples {
             succeeds(&json!({"type": "delete", "key": "k2"})),
             after(&[holds("k2", 1, VALUE)], is_absent("k2")),
         ]);
+    }
+    if supports.contains(&"scan") {
+        // The keys are written out of order, and there is one on either side of the range.
+        for (key, value) in [("k4c", 3), ("k4a", 1), ("k4d", 4), ("k4b", 2)] {
+            samples.in_order.push(succeeds(&write(key, value)));
+        }
+        let scan = json!({"type": "scan", "start_key": "k4b", "end_key": "k4d"});
+        let finds = |rows: Value| sample(&scan, Ok(json!({"type": "scan_ok", "rows": rows})), ROWS);
+        let earlier = [finds(json!([])), finds(json!([["k4c", 3]]))];
+        samples.in_order.push(after(&earlier, finds(json!([["k4b", 2], ["k4c", 3]]))));
     }
     samples
 }

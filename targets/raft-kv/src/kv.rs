@@ -1,4 +1,4 @@
-//! The state machine: a key-value store, Maelstrom's `lin-kv` with a delete.
+//! The state machine: a key-value store, Maelstrom's `lin-kv` with a delete and scans.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -6,10 +6,12 @@ use std::collections::BTreeMap;
 use ordalia_node::{ErrorCode, Key, Refusal, Value};
 use ordalia_raft::StateMachine;
 use ordalia_vocabulary::kv::KvAnswer;
+use ordalia_vocabulary::scan::{Row, ScanOk};
 use ordalia_vocabulary::txn::{MicroOp, TxnOk};
 use serde::{Deserialize, Serialize};
 
 use crate::Answer;
+use crate::scan::RangeQuery;
 use crate::txn::Proposal;
 
 /// A command, which changes the state. On the wire and on disk it is one letter with its arguments.
@@ -29,12 +31,25 @@ pub enum Command {
     Txn(Box<Proposal>),
 }
 
+/// A query, which only reads. On the wire it is a key, or the object of a scan.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(untagged)]
+pub enum Query {
+    /// Reads one key.
+    Read(Key),
+    /// Reads a range of keys.
+    Scan(Box<RangeQuery>),
+}
+
 /// The response to a command or a read.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Response {
     /// The value read.
     #[serde(rename = "v")]
     Value(Value),
+    /// The rows that a scan has read.
+    #[serde(rename = "r")]
+    Rows(Vec<Row>),
     /// The key was written.
     #[serde(rename = "w")]
     Written,
@@ -67,6 +82,7 @@ impl Response {
     pub fn into_answer(self) -> Result<Answer, Refusal> {
         match self {
             Response::Value(value) => Ok(Answer::Kv(KvAnswer::ReadOk { value })),
+            Response::Rows(rows) => Ok(Answer::Scan(ScanOk { rows })),
             Response::Written => Ok(Answer::Kv(KvAnswer::WriteOk)),
             Response::Swapped => Ok(Answer::Kv(KvAnswer::CasOk)),
             Response::Deleted => Ok(Answer::Kv(KvAnswer::DeleteOk)),
@@ -107,7 +123,7 @@ impl Kv {
 
 impl StateMachine for Kv {
     type Command = Command;
-    type Query = Key;
+    type Query = Query;
     type Response = Response;
     type Snapshot = BTreeMap<Key, Value>;
 
@@ -130,8 +146,13 @@ impl StateMachine for Kv {
         }
     }
 
-    fn query(&self, key: &Key) -> Response {
-        self.values.get(key).map_or(Response::Absent, |value| Response::Value(value.clone()))
+    fn query(&self, query: &Query) -> Response {
+        match query {
+            Query::Read(key) => {
+                self.values.get(key).map_or(Response::Absent, |value| Response::Value(value.clone()))
+            }
+            Query::Scan(scan) => Response::Rows(scan.rows(&self.values)),
+        }
     }
 
     fn snapshot(&self) -> Cow<'_, Self::Snapshot> {
@@ -181,13 +202,13 @@ mod tests {
     #[test]
     fn missing_keys_are_reported_and_writes_create_them() {
         let mut kv = Kv::default();
-        assert_eq!(kv.query(&x()), Response::Absent);
+        assert_eq!(kv.query(&Query::Read(x())), Response::Absent);
         assert_eq!(kv.apply(&Command::Delete(x())), Response::Absent);
         assert_eq!(kv.apply(&Command::Cas(x(), json!(1), json!(2), false)), Response::Absent);
         assert_eq!(kv.apply(&Command::Write(x(), json!(1))), Response::Written);
-        assert_eq!(kv.query(&x()), Response::Value(json!(1)));
+        assert_eq!(kv.query(&Query::Read(x())), Response::Value(json!(1)));
         assert_eq!(kv.apply(&Command::Delete(x())), Response::Deleted);
-        assert_eq!(kv.query(&x()), Response::Absent);
+        assert_eq!(kv.query(&Query::Read(x())), Response::Absent);
     }
 
     #[test]
@@ -196,7 +217,24 @@ mod tests {
         assert_eq!(kv.apply(&Command::Cas(x(), json!(1), json!(2), true)), Response::Swapped);
         assert_eq!(kv.apply(&Command::Cas(x(), json!(1), json!(3), true)), Response::Mismatch(json!(2)));
         assert_eq!(kv.apply(&Command::Cas(x(), json!(2), json!(3), false)), Response::Swapped);
-        assert_eq!(kv.query(&x()), Response::Value(json!(3)));
+        assert_eq!(kv.query(&Query::Read(x())), Response::Value(json!(3)));
+    }
+
+    #[test]
+    fn the_query_of_a_key_is_that_key_on_the_wire() {
+        assert_eq!(json!(Query::Read(x())), json!("x"));
+    }
+
+    #[test]
+    fn a_scan_survives_the_wire_and_reads_its_range() {
+        let mut kv = Kv::default();
+        for key in ["w", "x", "y"] {
+            kv.apply(&Command::Write(Key::new(key), json!(1)));
+        }
+        let scan = ordalia_vocabulary::scan::Scan { start_key: x(), end_key: Key::new("y") };
+        let query = Query::Scan(Box::new(RangeQuery::new(scan, &kv.values, Default::default())));
+        let received: Query = serde_json::from_value(json!(query)).unwrap();
+        assert_eq!(kv.query(&received), Response::Rows(vec![(x(), json!(1))]));
     }
 
     #[test]

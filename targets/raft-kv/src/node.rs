@@ -11,8 +11,10 @@ use ordalia_raft::message::{Message, Op, Outcome};
 use ordalia_raft::{Cx, Event, MAX_COMMAND_BYTES, Raft, Record, StateMachine, Timer, bugs, options};
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 use ordalia_vocabulary::leader::{LeaderAnswer, LeaderRequest};
+use ordalia_vocabulary::txn::{EXPECTED_RANGE, MicroOp};
 
-use crate::kv::{Command, Kv, Response};
+use crate::kv::{Command, Kv, Query, Response};
+use crate::scan::{self, RangeQuery};
 use crate::txn::{self, Proposer};
 use crate::{Answer, ReconfigureOk, Request};
 
@@ -21,6 +23,7 @@ use crate::{Answer, ReconfigureOk, Request};
 pub struct RaftKv {
     raft: Raft<Kv>,
     proposer: Proposer,
+    scan_bugs: scan::Bugs,
     /// The effects of the core; empty between steps.
     effects: Effects<Raft<Kv>>,
 }
@@ -44,7 +47,7 @@ impl Node for RaftKv {
         about: "a key-value store replicated by Raft",
         supports: Request::TYPES,
         options: joined!(options::INFO, txn::OPTIONS),
-        bugs: joined!(bugs::INFO, bugs::membership::INFO, txn::INFO),
+        bugs: joined!(bugs::INFO, bugs::membership::INFO, txn::INFO, scan::INFO),
     };
     const WORKLOADS: &[&str] = &["register", "transfer"];
     const SHOWN_BY: &[(&str, &[&str])] = &[
@@ -53,7 +56,10 @@ impl Node for RaftKv {
         ("write-skew", &["write-skew"]),
         ("stale-snapshot", &["list-append"]),
         ("half-commit", &["list-append"]),
+        ("phantom", &["txn-scan"]),
+        ("torn-scan", &["scan"]),
     ];
+    const ON_REQUEST: &[&str] = &["scan", "txn-scan"];
     const SHOWN_UNDER: &[(&str, &str)] = &[
         ("change-before-commit", "split-change"),
         ("overlapping-changes", "split-change"),
@@ -84,7 +90,8 @@ impl Node for RaftKv {
         let mut cx = Cx::new(env, &mut effects);
         let raft = Raft::start(config.id, peers, options::parse(config)?, disk, &mut cx)?;
         out.embed(&mut effects, identity, identity, identity, reply);
-        Ok(Self { raft, proposer: Proposer::new(config), effects })
+        let scan_bugs = scan::Bugs::among(&config.bugs);
+        Ok(Self { raft, proposer: Proposer::new(config), scan_bugs, effects })
     }
 
     fn step(&mut self, input: Input<Self>, env: &mut Env, out: &mut Effects<Self>) {
@@ -97,7 +104,14 @@ impl Node for RaftKv {
                 let answer = LeaderAnswer::new(self.raft.leader(), self.raft.term());
                 return out.reply(ticket, answer.map(Answer::Leader));
             }
+            Input::Request { ticket, request: Request::Scan(request) } => {
+                let query = RangeQuery::new(request, &self.raft.machine().values, self.scan_bugs);
+                Event::Request(ticket, Op::Query(Query::Scan(Box::new(query))))
+            }
             Input::Request { ticket, request: Request::Txn(request) } => {
+                if request.txn.iter().any(MicroOp::is_malformed) {
+                    return out.reply(ticket, Err(Refusal::new(ErrorCode::MalformedRequest, EXPECTED_RANGE)));
+                }
                 let begun = self.proposer.begin(request.txn, &self.raft.machine().values);
                 match begun.map(|proposal| bounded(Command::Txn(Box::new(proposal)))) {
                     Ok(Ok(op)) => Event::Request(ticket, op),
@@ -161,7 +175,7 @@ impl Node for RaftKv {
 /// A client's request as an operation of the protocol.
 fn op(request: KvRequest) -> Result<Op<Kv>, Refusal> {
     let command = match request {
-        KvRequest::Read { key } => return Ok(Op::Query(key)),
+        KvRequest::Read { key } => return Ok(Op::Query(Query::Read(key))),
         KvRequest::Transfer { to } => return Ok(Op::Transfer(to)),
         KvRequest::Write { key, value } => Command::Write(key, value),
         KvRequest::Cas { key, from, to, create_if_not_exists } => {

@@ -3,6 +3,7 @@
 use ordalia_node::{Body, BodyError, Reconfigure, joined};
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 use ordalia_vocabulary::leader::{LeaderAnswer, LeaderRequest};
+use ordalia_vocabulary::scan::{Scan, ScanOk};
 use ordalia_vocabulary::txn::{Txn, TxnOk};
 use serde::{Deserialize, Serialize};
 
@@ -12,6 +13,8 @@ use serde::{Deserialize, Serialize};
 pub enum Request {
     /// A request to the key-value store.
     Kv(KvRequest),
+    /// A scan of a range of keys.
+    Scan(Scan),
     /// A transaction.
     Txn(Txn),
     /// A request about the leader of the cluster.
@@ -26,6 +29,8 @@ pub enum Request {
 pub enum Answer {
     /// The answer to a [`Request::Kv`].
     Kv(KvAnswer),
+    /// The answer to a [`Request::Scan`].
+    Scan(ScanOk),
     /// The answer to a [`Request::Txn`].
     Txn(TxnOk),
     /// The answer to a [`Request::Leader`].
@@ -42,7 +47,7 @@ pub struct ReconfigureOk {}
 impl Request {
     /// The types on the wire.
     pub const TYPES: &'static [&'static str] =
-        joined!(KvRequest::TYPES, LeaderRequest::TYPES, Txn::TYPES, &[Reconfigure::TYPE]);
+        joined!(KvRequest::TYPES, LeaderRequest::TYPES, Txn::TYPES, &[Reconfigure::TYPE, Scan::TYPE]);
 }
 
 impl TryFrom<Body> for Request {
@@ -61,6 +66,7 @@ impl TryFrom<&Body> for Request {
             true => body.read().map(Self::Leader),
             false if Txn::TYPES.contains(&body.kind()) => body.read().map(Self::Txn),
             false if body.kind() == Reconfigure::TYPE => body.read().map(Self::Reconfigure),
+            false if body.kind() == Scan::TYPE => body.read().map(Self::Scan),
             false => body.read().map(Self::Kv),
         }
     }

@@ -7,6 +7,7 @@
 //! |---|---|---|---|
 //! | `strict-serializable` | it aborts | the current state | goes through the log |
 //! | `serializable` | it aborts | the current state | is answered from the snapshot |
+//! | `repeatable-read` | it aborts | the current state, but a range lacks the keys that are new since the snapshot | the same |
 //! | `snapshot-isolation` | it aborts | the snapshot | the same |
 //! | `read-committed` | it writes anyway | the snapshot, until it has written that key | the same |
 //! | `read-uncommitted` | it aborts | the snapshot | also sees the last writes that its node has proposed |
@@ -15,13 +16,20 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
 use ordalia_node::{Key, NodeConfig, OptionInfo, Value};
+use ordalia_vocabulary::scan::listed;
 use ordalia_vocabulary::txn::{self, MicroOp, Verb};
 use serde::{Deserialize, Serialize};
 
 use crate::kv::Response;
 
-const ISOLATIONS: &[&str] =
-    &["strict-serializable", "serializable", "snapshot-isolation", "read-committed", "read-uncommitted"];
+const ISOLATIONS: &[&str] = &[
+    "strict-serializable",
+    "serializable",
+    "repeatable-read",
+    "snapshot-isolation",
+    "read-committed",
+    "read-uncommitted",
+];
 const ISOLATION: OptionInfo = OptionInfo::one_of(txn::ISOLATION, ISOLATIONS, "the isolation of transactions");
 const LEVEL: OptionInfo = OptionInfo::one_of(
     txn::LEVEL,
@@ -36,6 +44,7 @@ ordalia_node::bugs! {
     WriteSkew = "write-skew", "only the keys that a transaction writes are validated";
     StaleSnapshot = "stale-snapshot", "a transaction that only reads is answered by a node that may lag";
     HalfCommit = "half-commit", "only the first key that a transaction writes is stored";
+    Phantom = "phantom", "a transaction commits although a key was inserted into a range that it has read";
 }
 
 type Values = BTreeMap<Key, Value>;
@@ -44,6 +53,8 @@ type Values = BTreeMap<Key, Value>;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 enum Validation {
     Full,
+    /// As `Full` for the keys that exist in the snapshot. Other keys in a range stay hidden, so there are phantoms.
+    OfRows,
     OfWrites,
     None,
     /// Validates as `Full` does, but stores only the first key that a transaction writes. This is a planted bug.
@@ -76,6 +87,7 @@ impl Proposer {
         let validation = match isolation {
             _ if bugs.has(Bug::HalfCommit) => Validation::HalfCommit,
             _ if bugs.has(Bug::LostUpdate) || isolation == "read-committed" => Validation::None,
+            _ if bugs.has(Bug::Phantom) || isolation == "repeatable-read" => Validation::OfRows,
             "strict-serializable" | "serializable" if !bugs.has(Bug::WriteSkew) => Validation::Full,
             _ => Validation::OfWrites,
         };
@@ -106,12 +118,17 @@ impl Proposer {
     }
 }
 
+/// The part of a state that these steps read or write.
 fn current(steps: &[MicroOp], state: &Values) -> Values {
-    steps
-        .iter()
-        .filter_map(|step| state.get_key_value(&step.key()))
-        .map(|(key, value)| (key.clone(), value.clone()))
-        .collect()
+    let mut part = Values::new();
+    for step in steps {
+        if let Some(range) = step.range() {
+            part.extend(range.rows(state));
+        } else if let Some((key, value)) = state.get_key_value(&step.key()) {
+            part.insert(key.clone(), value.clone());
+        }
+    }
+    part
 }
 
 impl Proposal {
@@ -132,6 +149,10 @@ impl Proposal {
         }
         let is_stale = matches!(self.validation, Validation::OfWrites | Validation::None);
         let mut seen = if is_stale { self.snapshot.clone() } else { current(&self.steps, state) };
+        if self.validation == Validation::OfRows {
+            let is_named = |key: &Key| self.steps.iter().any(|step| step.key() == *key);
+            seen.retain(|key, _| self.snapshot.contains_key(key) || is_named(key));
+        }
         let mut steps = self.steps.clone();
         for mut write in self.dirty.iter().cloned() {
             let value = seen.entry(write.key()).or_default();
@@ -140,6 +161,10 @@ impl Proposal {
             }
         }
         for step in &mut steps {
+            if let Some(range) = step.range() {
+                step.2 = listed(range.rows(&seen));
+                continue;
+            }
             let key = step.key();
             let is_lost = self.validation == Validation::HalfCommit && written.first() != Some(&step.key());
             let value = seen.entry(key.clone()).or_default();
@@ -156,11 +181,42 @@ impl Proposal {
     fn apply_in_place(&self, state: &mut Values) -> Response {
         let mut steps = self.steps.clone();
         for step in &mut steps {
+            if let Some(range) = step.range() {
+                step.2 = listed(range.rows(state));
+                continue;
+            }
             match state.entry(step.key()) {
                 Entry::Vacant(_) if !step.writes() => step.apply(&mut Value::Null),
                 entry => step.apply(entry.or_default()),
             }
         }
         Response::Committed(steps)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    /// What a transaction reads in a range after its own insert of `b`, if another one has inserted `c` since its snapshot.
+    fn rows(validation: Validation) -> Value {
+        let steps =
+            serde_json::from_value(json!([["w", "b", 2], ["rp", ["range", "a", "z"], null]])).unwrap();
+        let mut state = Values::from([(Key::new("a"), json!(1))]);
+        let mut proposer = Proposer { validation, reads_locally: false, dirty: None };
+        let proposal = proposer.begin(steps, &state).unwrap();
+        state.insert(Key::new("c"), json!(3));
+        let Response::Committed(steps) = proposal.commit(&mut state) else { panic!("it was aborted") };
+        steps[1].2.clone()
+    }
+
+    #[test]
+    fn only_full_validation_shows_a_key_that_is_new_since_the_snapshot() {
+        assert_eq!(rows(Validation::Full), json!([["a", 1], ["b", 2], ["c", 3]]));
+        for validation in [Validation::OfRows, Validation::OfWrites] {
+            assert_eq!(rows(validation), json!([["a", 1], ["b", 2]]));
+        }
     }
 }

@@ -4,5 +4,6 @@ pub(crate) mod averages;
 pub(crate) mod keys;
 pub(crate) mod operations;
 pub(crate) mod outages;
+pub(crate) mod ranges;
 pub(crate) mod settings;
 pub(crate) mod translated;

@@ -9,9 +9,11 @@ pub(crate) use bank::Bank;
 use ordalia_checker::transactions::{Isolation, Level};
 use ordalia_checker::{Checker, CheckerInfo, WRITING_TXN};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
+use ordalia_history::verdict::{is_read_step, rows_read};
 use ordalia_history::{Operation, Value};
 use ordalia_judge::Stats;
 use ordalia_node::Body;
+use ordalia_vocabulary::scan::Scan;
 use ordalia_vocabulary::txn::{ISOLATION, LEVEL, MicroOp, Txn, TxnOk};
 use plan::{Plan, read};
 use serde_json::json;
@@ -20,8 +22,8 @@ use crate::shared::settings::with_general;
 
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = Txn::TYPES;
-/// The keys of one final read.
-const FINAL_KEYS: u64 = 16;
+/// The types of request for `txn-scan`. It sends only transactions, but a target with scans must have them there too.
+pub(crate) const SCAN_REQUIRES: &[&str] = &["txn", Scan::TYPE];
 
 /// The checker of these workloads.
 pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
@@ -38,6 +40,7 @@ pub(crate) enum Pattern {
     Mini,
     LongFork,
     WriteSkew,
+    Scan,
 }
 
 /// The workload of transactions with this pattern.
@@ -61,11 +64,11 @@ fn results(request: &Body, reply: &Reply) -> Option<Vec<MicroOp>> {
 /// Whether a transaction has read a value that it did not write itself.
 fn reads_from_another(txn: &Operation) -> bool {
     let steps = txn.output.as_array().map_or(&[][..], Vec::as_slice);
-    steps.iter().filter(|step| step[0] == "r").any(|read| {
+    steps.iter().flat_map(rows_read).any(|(key, result)| {
         let is_own = |value: &Value| {
-            steps.iter().any(|step| step[0] != "r" && step[1] == read[1] && step[2] == *value)
+            steps.iter().any(|step| !is_read_step(step) && step[1] == *key && step[2] == *value)
         };
-        let values = read[2].as_array().map_or(std::slice::from_ref(&read[2]), Vec::as_slice);
+        let values = result.as_array().map_or(std::slice::from_ref(result), Vec::as_slice);
         values.iter().any(|value| !value.is_null() && !is_own(value))
     })
 }
@@ -82,8 +85,7 @@ impl Workload for Transactions {
         for _ in 0..invoked {
             drop(plan.transaction());
         }
-        let reads = |first| operation(&(first..first + FINAL_KEYS).map(read).collect::<Vec<_>>());
-        Box::new(generators::ops((0..=plan.keys).step_by(FINAL_KEYS as usize).map(reads)))
+        Box::new(generators::ops(plan.final_reads().map(|steps| operation(&steps))))
     }
 
     fn request(&self, op: &Op, _: u64) -> Body {

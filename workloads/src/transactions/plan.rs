@@ -8,6 +8,7 @@ use rand_chacha::ChaCha8Rng;
 
 use super::Pattern;
 use crate::shared::keys::rng;
+use crate::shared::ranges::{GROUP_KEYS, Group};
 
 /// The usual number of keys in use, the most steps of a transaction, and the most writes of a key.
 const KEYS: u64 = 8;
@@ -15,8 +16,12 @@ const LENGTH: u64 = 4;
 const WRITES: f64 = 64.0;
 /// The keys that each read of `long-fork` has.
 const GROUP: u64 = 4;
+/// The usual number of keys in use for `txn-scan`. They are few, because only transactions in the same group conflict.
+const SCANNED_KEYS: u64 = 2 * GROUP_KEYS;
+/// The keys of one final read.
+const FINAL_KEYS: u64 = 16;
 
-/// A key in use, its writes so far, and the number after which it is replaced.
+/// A key in use, its writes so far, and the number after which it is replaced. For `txn-scan` it is a group of keys.
 #[derive(Clone, Copy, Default)]
 struct Active {
     key: u64,
@@ -29,8 +34,8 @@ pub(super) struct Plan {
     rng: ChaCha8Rng,
     shape: LoadShape,
     active: Vec<Active>,
-    /// The number of keys so far. All keys in use are below it.
-    pub keys: u64,
+    /// The number of keys, or groups of keys, so far. All that are in use are below it.
+    keys: u64,
     turn: u64,
 }
 
@@ -38,13 +43,26 @@ pub(super) fn read(key: u64) -> MicroOp {
     MicroOp(Verb::R, key.into(), Value::Null)
 }
 
+/// Reads a group as a range, and then each of its keys alone, so that the two ways to a row must agree.
+fn read_group(group: Group) -> Vec<MicroOp> {
+    let mut steps = vec![MicroOp::reading(group.whole())];
+    for position in 0..GROUP_KEYS {
+        steps.push(MicroOp(Verb::R, group.key(position).0.into(), Value::Null));
+    }
+    steps
+}
+
 impl Plan {
     pub fn new(pattern: Pattern, settings: &WorkloadSettings) -> Self {
+        let active = match pattern {
+            Pattern::Scan => settings.shape.keys_or(SCANNED_KEYS).div_ceil(GROUP_KEYS),
+            _ => settings.shape.keys_or(KEYS),
+        };
         Self {
             pattern,
             rng: rng(settings.seed, 0),
             shape: settings.shape,
-            active: vec![Active::default(); settings.shape.keys_or(KEYS) as usize],
+            active: vec![Active::default(); active as usize],
             keys: 0,
             turn: 0,
         }
@@ -102,6 +120,44 @@ impl Plan {
         vec![read(own), read(own ^ 1), MicroOp(Verb::W, own.into(), 1.into())]
     }
 
+    /// The next transaction of `txn-scan`: it reads a range, and most then insert a key of the same group.
+    ///
+    /// Each key is written once and never deleted. So a row that a range lacks can only have been seen before its insert, and
+    /// the checker needs no search. The group is replaced when it is full.
+    fn scan(&mut self) -> Vec<MicroOp> {
+        let at = self.rng.random_range(0..self.active.len() as u32) as usize;
+        if self.active[at].written == self.active[at].lifetime {
+            self.active[at] = Active { key: self.keys, written: 0, lifetime: GROUP_KEYS };
+            self.keys += 1;
+        }
+        let Active { key: number, written, .. } = self.active[at];
+        let group = Group(number);
+        let mut steps = vec![MicroOp::reading(group.random_range(&mut self.rng))];
+
+        let inserts = self.rng.random_bool(0.7);
+        if inserts {
+            // The number of keys is a prime, so these steps reach each key once, and often one between two earlier ones.
+            let position = (number + 3 * written) % GROUP_KEYS;
+            steps.push(MicroOp(Verb::W, group.key(position).0.into(), (written + 1).into()));
+            self.active[at].written += 1;
+        }
+
+        // A second read must agree with the first one, and must show the transaction's own insert.
+        if !inserts || self.rng.random_bool(0.25) {
+            steps.push(MicroOp::reading(group.whole()));
+        }
+        steps
+    }
+
+    /// The transactions that read all keys that were used so far.
+    pub fn final_reads(&self) -> Box<dyn Iterator<Item = Vec<MicroOp>> + Send> {
+        if matches!(self.pattern, Pattern::Scan) {
+            return Box::new((0..self.keys.max(1)).map(Group).map(read_group));
+        }
+        let reads = |first: u64| (first..first + FINAL_KEYS).map(read).collect::<Vec<_>>();
+        Box::new((0..=self.keys).step_by(FINAL_KEYS as usize).map(reads))
+    }
+
     pub fn transaction(&mut self) -> Vec<MicroOp> {
         match self.pattern {
             Pattern::ListAppend => self.mixed(Verb::Append),
@@ -109,6 +165,7 @@ impl Plan {
             Pattern::Mini => self.mini(),
             Pattern::LongFork => self.long_fork(),
             Pattern::WriteSkew => self.write_skew(),
+            Pattern::Scan => self.scan(),
         }
     }
 }
@@ -127,5 +184,15 @@ mod tests {
         assert_eq!(transactions.iter().map(Vec::len).max(), Some(9));
         // The n-th write of a key writes n.
         assert_eq!(transactions.iter().flatten().filter_map(|step| step.2.as_u64()).max(), Some(100));
+    }
+
+    #[test]
+    fn transactions_with_scans_insert_each_key_once() {
+        let mut plan = Plan::new(Pattern::Scan, &WorkloadSettings::default());
+        let mut inserted = std::collections::BTreeSet::new();
+        for step in (0..1_000).flat_map(|_| plan.transaction()).filter(MicroOp::writes) {
+            assert!(inserted.insert(step.key()), "{step:?}");
+        }
+        assert!(inserted.len() > 500, "{}", inserted.len());
     }
 }

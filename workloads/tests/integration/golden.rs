@@ -87,7 +87,7 @@ fn answer(request: &Body, number: u64) -> Reply {
         (.., Ok(request)) => Body::new(&of_tree(&request)),
         (other, ..) => Body::new(&json!({
             "type": format!("{other}_ok"), "value": number, "messages": [number], "echo": request.get("echo"),
-            "height": 1, "payments": [[0, 1]], "counts": [["a", 1]],
+            "rows": [], "height": 1, "payments": [[0, 1]], "counts": [["a", 1]],
             "owner": "n1", "hops": 1, "leader": "n1", "epoch": number, "exists": !number.is_multiple_of(4),
         })),
     })

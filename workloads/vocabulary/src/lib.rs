@@ -13,6 +13,7 @@ pub mod lookup;
 pub mod recipes;
 pub mod replicated;
 pub mod revisions;
+pub mod scan;
 pub mod txn;
 pub mod word_count;
 

@@ -23,6 +23,7 @@ mod live;
 mod locks;
 mod names;
 mod own_system;
+mod ranges;
 mod real;
 mod refusals;
 mod report;

@@ -11,6 +11,7 @@ use ordalia_store::record::ACCESS_DENIED;
 use serde_json::json;
 
 use super::call::{Outcome, refused};
+use super::rows;
 use crate::error::malformed;
 use crate::excerpt;
 use crate::file::{Errors, Pattern, Pointer, RequestSpec};
@@ -80,6 +81,12 @@ impl Answer {
                     named.or(self.location.clone()).unwrap_or_else(|| excerpt(&self.text)),
                 ));
             }
+            // Some servers answer a scan of an empty range like a read of a missing key.
+            "scan" if is(&errors.absent) => {
+                return Some(Outcome::Done(Reply::Answer(Body::new(
+                    &json!({"type": "scan_ok", "rows": []}),
+                ))));
+            }
             "read" | "cas" | "delete" if is(&errors.absent) => ErrorCode::KeyDoesNotExist,
             "cas" | "acquire" | "release" if is(&errors.mismatch) => ErrorCode::PreconditionFailed,
             _ if is(&errors.definite) => ErrorCode::TemporarilyUnavailable,
@@ -132,11 +139,29 @@ impl Answer {
     }
 
     fn value(&self, kind: &str, spec: &RequestSpec, values: &Values) -> io::Result<Value> {
-        let wrong = |why: String| self.malformed(kind, &why);
-        let mut value = match &spec.value {
+        let result: Value = match &spec.value {
             Some(pointer) => self.part(kind, pointer, values)?,
             None => self.text.trim().into(),
         };
+        if kind != "scan" {
+            return self.decoded(kind, spec, result);
+        }
+
+        // Only the outer text is parsed here. A key must stay a text, even if it looks like a number.
+        let parsed: Option<Value> = result.as_str().and_then(|text| serde_json::from_str(text).ok());
+        let result = parsed.unwrap_or(result);
+        let wrong = || self.malformed(kind, &format!("expected {}", rows::FORMS));
+        let mut listed = Vec::new();
+        for (key, value) in rows::parse(&result).ok_or_else(wrong)? {
+            let value = self.decoded(kind, spec, value.clone())?;
+            listed.push(json!([key, value]));
+        }
+        Ok(Value::Array(listed))
+    }
+
+    /// A single value of the answer in its canonical form.
+    fn decoded(&self, kind: &str, spec: &RequestSpec, mut value: Value) -> io::Result<Value> {
+        let wrong = |why: String| self.malformed(kind, &why);
         if spec.base64 && !value.is_null() {
             let bytes = BASE64_STANDARD
                 .decode(plain(&value))
@@ -145,7 +170,7 @@ impl Answer {
         }
         // No workload writes objects or empty texts. To take them for values would give a false alarm.
         match canonical(value.clone()) {
-            Value::Object(fields) if kind == "read" => {
+            Value::Object(fields) if kind == "read" || kind == "scan" => {
                 Err(wrong(format!("the value is an object with {:?}", Vec::from_iter(fields.keys()))))
             }
             form if form == "" => Err(wrong("the value is empty".to_owned())),
@@ -173,6 +198,20 @@ mod tests {
             Ok(Outcome::Redirect(leader)) => leader,
             Err(_) => "malformed".to_owned(),
         }
+    }
+
+    #[test]
+    fn the_rows_of_a_scan_are_read_in_each_form() {
+        for rows in [
+            r#"{"b": 2, "a": "1"}"#,
+            r#"[["a", 1], ["b", 2]]"#,
+            r#"[{"Key": "a", "Value": 1}, {"key": "b", "value": 2}]"#,
+        ] {
+            let answer = meaning("scan", 200, &format!(r#"{{"v": {rows}}}"#));
+            assert_eq!(answer, r#"{"type":"scan_ok","rows":[["a",1],["b",2]]}"#);
+        }
+        assert_eq!(meaning("scan", 404, ""), r#"{"type":"scan_ok","rows":[]}"#);
+        assert_eq!(meaning("scan", 200, r#"{"v": ["a", "b"]}"#), "malformed");
     }
 
     #[test]

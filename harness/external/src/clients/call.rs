@@ -43,7 +43,7 @@ pub(super) trait Connection: Send {
 }
 
 impl<'a> Call<'a> {
-    /// The description of the request, and the values of its placeholders: the key, the owner and the version as text, and other fields as JSON.
+    /// The description of the request, and the values of its placeholders: keys, the owner and the version as text, and other fields as JSON.
     pub fn described(&self) -> io::Result<(&'a RequestSpec, Values)> {
         let spec = self
             .file
@@ -59,7 +59,7 @@ impl<'a> Call<'a> {
         let text = |(name, value): (&String, &Value)| {
             (
                 name.clone(),
-                if ["key", "owner", "version"].contains(&name.as_str()) {
+                if ["key", "start_key", "end_key", "owner", "version"].contains(&name.as_str()) {
                     plain(value)
                 } else {
                     value.to_string()

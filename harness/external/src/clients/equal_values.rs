@@ -11,7 +11,7 @@ use ordalia_runner::target::{Async, Client, canonical};
 use crate::lock;
 
 /// The fields of answers that hold stored values or offsets. A generated id is not among them: `"1.1"` and `"1.10"` differ.
-const RESULTS: [&str; 6] = ["value", "messages", "txn", "offset", "offsets", "msgs"];
+const RESULTS: [&str; 7] = ["value", "rows", "messages", "txn", "offset", "offsets", "msgs"];
 
 /// The written values that are not in canonical form, such as the text `"17"`. A checker expects them back as they were.
 #[derive(Debug, Default)]

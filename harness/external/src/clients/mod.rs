@@ -14,6 +14,7 @@ mod json_lines;
 pub(crate) mod nats;
 mod own_keys;
 mod redis;
+mod rows;
 #[cfg(any(feature = "postgres", feature = "mysql"))]
 mod sql;
 mod versioned;

@@ -32,13 +32,41 @@ fn own(token: &str, key: &Value) -> Value {
     }
 }
 
-/// The keys of a request or an answer: its own, or those of the steps of its transaction.
+/// The keys of a request or an answer: its own, the bounds of its range, or those of the steps of its transaction.
 fn keys(fields: &mut Map<String, Value>) -> impl Iterator<Item = &mut Value> {
     fields.iter_mut().flat_map(|(name, value)| match (name.as_str(), value) {
-        ("key", key) => vec![key],
-        ("txn", Value::Array(steps)) => steps.iter_mut().filter_map(|step| step.get_mut(1)).collect(),
+        ("key" | "start_key" | "end_key", key) => vec![key],
+        ("txn", Value::Array(steps)) => steps.iter_mut().flat_map(keys_of_step).collect(),
         _ => Vec::new(),
     })
+}
+
+/// The key of a step, or the bounds in the `["range", start, end]` of a predicate read.
+fn keys_of_step(step: &mut Value) -> Vec<&mut Value> {
+    let is_range = step[0] == "rp";
+    let Some(key) = step.get_mut(1) else { return Vec::new() };
+    if is_range { key.as_array_mut().into_iter().flatten().skip(1).collect() } else { vec![key] }
+}
+
+/// The lists of rows in an answer: that of a scan, or those of the predicate reads of a transaction.
+fn lists_of_rows(fields: &mut Map<String, Value>) -> impl Iterator<Item = &mut Value> {
+    fields.iter_mut().flat_map(|(name, value)| match (name.as_str(), value) {
+        ("rows", rows) => vec![rows],
+        ("txn", Value::Array(steps)) => {
+            steps.iter_mut().filter(|step| step[0] == "rp").filter_map(|step| step.get_mut(2)).collect()
+        }
+        _ => Vec::new(),
+    })
+}
+
+/// Removes the prefix of the run from the keys of rows. A scan returns keys that its request does not have.
+fn choose_keys_of_rows(token: &str, rows: &mut Value) {
+    let prefix = prefix(token);
+    for row in rows.as_array_mut().into_iter().flatten() {
+        if let Some(Value::String(key)) = row.get_mut(0) {
+            *key = key.strip_prefix(&prefix).unwrap_or(key).to_owned();
+        }
+    }
 }
 
 /// Removes the prefix of the run from the events of a watch. A watch of a prefix reports keys that its request does not have.
@@ -74,7 +102,7 @@ impl Client for OwnKeys {
                 path.insert_str(path.rfind('/').map_or(0, |slash| slash + 1), &prefix(&self.token));
             }
             let answer = match self.client.call(&Body::new(&fields), within).await {
-                Reply::Answer(answer) if answer.get("txn").is_some() => answer,
+                Reply::Answer(answer) if answer.get("txn").or(answer.get("rows")).is_some() => answer,
                 Reply::Answer(answer) if answer.get("responses").is_some() => {
                     return Reply::Answer(with_chosen_keys(&self.token, answer));
                 }
@@ -85,6 +113,9 @@ impl Client for OwnKeys {
                 if let Some((_, chosen)) = renamed.iter().find(|(sent, _)| sent == key) {
                     key.clone_from(chosen);
                 }
+            }
+            for rows in lists_of_rows(&mut fields) {
+                choose_keys_of_rows(&self.token, rows);
             }
             Reply::Answer(Body::new(&fields))
         })
@@ -121,6 +152,19 @@ mod tests {
         let seen =
             json!([["r", (1_u64 << 53) - (1 << 24) + 1, null], ["w", "ordalia-ffffffffffffffff-k", 1]]);
         assert_eq!((answer.get("txn"), &answer.get("seen").unwrap()["txn"]), (Some(&txn), &seen));
+    }
+
+    #[tokio::test]
+    async fn the_bounds_of_a_range_get_the_prefix_and_its_rows_lose_it() {
+        let mut client = OwnKeys { client: Box::new(Echo), token: "ff".to_owned() };
+        let txn = json!([["rp", ["range", "a", "c"], [["ordalia-ff-b", 1]]]]);
+        let request = Body::new(&json!({"type": "txn", "txn": txn}));
+        let Reply::Answer(answer) = client.call(&request, Duration::ZERO).await else { panic!() };
+        assert_eq!(
+            answer.get("seen").unwrap()["txn"][0][1],
+            json!(["range", "ordalia-ff-a", "ordalia-ff-c"])
+        );
+        assert_eq!(answer.get("txn"), Some(&json!([["rp", ["range", "a", "c"], [["b", 1]]]])));
     }
 
     #[tokio::test]

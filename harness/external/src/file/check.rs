@@ -355,6 +355,7 @@ impl Check<'_> {
                 {
                     "token"
                 }
+                "scan" => "start_key",
                 _ if fields.contains(&"key") => "key",
                 _ => continue,
             };

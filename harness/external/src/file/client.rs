@@ -132,11 +132,12 @@ impl ClientSpec {
 
 impl RequestSpec {
     /// The requests that can be described: the type, its placeholders, and the field of its answer.
-    pub const TYPES: [(&str, &[&str], Option<&str>); 9] = [
+    pub const TYPES: [(&str, &[&str], Option<&str>); 10] = [
         ("read", &["key"], Some("value")),
         ("write", &["key", "value"], None),
         ("cas", &["key", "from", "to"], None),
         ("delete", &["key"], None),
+        ("scan", &["start_key", "end_key"], Some("rows")),
         ("add", &["element", "delta"], None),
         ("generate", &[], Some("id")),
         ("echo", &["echo"], Some("echo")),

@@ -321,12 +321,13 @@ impl Description {
         }
         let default_operations: &[&str] = match self.client.protocol {
             Protocol::Http | Protocol::Redis => return self.requests.keys().cloned().collect(),
-            Protocol::Postgres | Protocol::Mysql => &["txn", "read", "write"],
+            Protocol::Postgres | Protocol::Mysql => &["txn", "read", "write", "delete", "scan"],
             Protocol::Etcd => &[
                 "read",
                 "write",
                 "cas",
                 "delete",
+                "scan",
                 "acquire",
                 "release",
                 "grant_lease",

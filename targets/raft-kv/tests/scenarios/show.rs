@@ -4,7 +4,7 @@ use ordalia_node::{NodeId, Refusal};
 use ordalia_raft::Raft;
 use ordalia_raft::message::{AppendResult, Entry, Message, Op, Outcome};
 use ordalia_raft_kv::Answer;
-use ordalia_raft_kv::kv::{Command, Kv};
+use ordalia_raft_kv::kv::{Command, Kv, Query};
 
 pub fn command(command: &Command) -> String {
     match command {
@@ -86,7 +86,8 @@ pub fn message(message: &Message<Kv>) -> String {
         Message::TimeoutNow(now) => format!("timeout-now t{}", now.term),
         Message::Forward(forward) => match forward.op.as_ref() {
             Op::Command(what) => format!("forward #{} {}", forward.seq, command(what)),
-            Op::Query(key) => format!("forward #{} read {key}", forward.seq),
+            Op::Query(Query::Read(key)) => format!("forward #{} read {key}", forward.seq),
+            Op::Query(Query::Scan(_)) => format!("forward #{} scan", forward.seq),
             Op::Reconfigure(change) => format!("forward #{} {}", forward.seq, members(&change.members)),
             Op::Transfer(to) => format!("forward #{} transfer to {to:?}", forward.seq),
         },
@@ -101,6 +102,7 @@ pub fn result(result: &Result<Answer, Refusal>) -> String {
     match result {
         Ok(Answer::Kv(answer)) => format!("{answer:?}"),
         Ok(Answer::Leader(answer)) => format!("{answer:?}"),
+        Ok(Answer::Scan(answer)) => format!("{answer:?}"),
         Ok(Answer::Txn(answer)) => format!("{answer:?}"),
         Ok(Answer::Reconfigure(answer)) => format!("{answer:?}"),
         Err(refusal) => refusal.to_string(),

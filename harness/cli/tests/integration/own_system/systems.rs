@@ -176,6 +176,24 @@ fn repeatable_read_of_postgres_has_write_skew() {
 }
 
 #[needs("namespaces pg_ctlcluster")]
+#[test]
+fn repeatable_read_of_postgres_has_phantoms() {
+    let test = "-w txn-scan --level serializable --faults none -t 2s -r max -c 4";
+    finding("postgres", ["--isolation repeatable-read", "--isolation serializable"], test, "G2: ");
+}
+
+#[needs("namespaces etcd etcdctl mariadbd pg_ctlcluster")]
+#[nightly]
+#[test]
+fn installed_stores_are_ordered_maps() {
+    for system in ["etcd", "mariadb", "postgres"] {
+        let (status, said) =
+            Home::new().run(&format!("run {system} -w scan --faults none -t 3s -r 200 --seed 1"));
+        assert_eq!(status, 0, "{said}");
+    }
+}
+
+#[needs("namespaces pg_ctlcluster")]
 #[nightly]
 #[test]
 fn an_asynchronous_standby_of_postgres_loses_commits() {

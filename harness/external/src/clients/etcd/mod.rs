@@ -18,6 +18,7 @@ use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 use ordalia_vocabulary::lease::LeaseRequest;
 use ordalia_vocabulary::lock::LockRequest;
 use ordalia_vocabulary::revisions::RevisionRequest;
+use ordalia_vocabulary::scan::{Scan, ScanOk};
 use serde_json::json;
 pub(crate) use shared::Shared;
 use tokio::time::timeout;
@@ -127,6 +128,18 @@ impl Etcd {
         parse_reply(&request, &self.ask(path, &body).await?)?.map_err(Failure::Refused)
     }
 
+    async fn serve_scan(&mut self, scan: &Scan, is_local: bool) -> Result<ScanOk, Failure> {
+        let range =
+            json!({"key": name(&scan.start_key), "range_end": name(&scan.end_key), "serializable": is_local});
+        let answer = self.ask("/v3/kv/range", &range).await?;
+        let mut rows = Vec::new();
+        // The list is absent if the range is empty.
+        for pair in answer["kvs"].as_array().into_iter().flatten() {
+            rows.push((key_of_pair(pair)?, stored(pair)?));
+        }
+        Ok(ScanOk { rows })
+    }
+
     async fn serve(&mut self, Call { request, file, .. }: Call<'_>) -> Result<Body, Failure> {
         Ok(if LockRequest::TYPES.contains(&request.kind()) {
             Body::new(&self.serve_lock(typed(request)?, !file.client.unfenced_locks).await?)
@@ -134,6 +147,9 @@ impl Etcd {
             Body::new(&self.serve_lease(typed(request)?).await?)
         } else if RevisionRequest::TYPES.contains(&request.kind()) {
             Body::new(&self.serve_revisions(typed(request)?).await?)
+        } else if request.kind() == Scan::TYPE {
+            let scan: Scan = typed(request)?;
+            Body::new(&self.serve_scan(&scan, file.client.local_reads).await?)
         } else if LogRequest::TYPES.contains(&request.kind()) {
             match typed(request)? {
                 LogRequest::Set { path, value } => Body::new(&self.set(&path, &value).await?),
@@ -254,6 +270,13 @@ fn parse_reply(request: &KvRequest, answer: &Value) -> io::Result<Served> {
 /// Parses the value in the reply to a range request for one key.
 fn value(range: &Value) -> io::Result<Option<Value>> {
     range["kvs"].get(0).map(stored).transpose()
+}
+
+/// Parses the key in a pair of a key and its value.
+fn key_of_pair(pair: &Value) -> io::Result<Key> {
+    let bytes = pair["key"].as_str().and_then(|text| BASE64_STANDARD.decode(text).ok());
+    let text = bytes.and_then(|bytes| String::from_utf8(bytes).ok());
+    text.map(Key).ok_or_else(|| malformed(format!("the key is not a text in base64: {pair}")))
 }
 
 /// Parses the value of a key.

@@ -200,3 +200,13 @@ fn unknown_errors_are_indefinite() {
     assert!(!refusal(503, &json!({"code": 14, "error": "etcdserver: request timed out"})).code.is_definite());
     assert!(!refusal(500, &json!({})).code.is_definite());
 }
+
+#[tokio::test]
+async fn a_scan_sends_both_bounds_and_decodes_its_rows() {
+    let reply = json!({"kvs": [{"key": "Yg==", "value": "Nw=="}]});
+    let script = vec![step("kv/range", r#""key":"YQ==","range_end":"Yw==""#, &reply)];
+    let mut etcd = client(&Arc::default(), script).await;
+    let scan = Scan { start_key: Key::new("a"), end_key: Key::new("c") };
+    let rows = vec![(Key::new("b"), json!(7))];
+    assert_eq!(outcome(etcd.serve_scan(&scan, false).await), Ok(ScanOk { rows }));
+}

@@ -13,7 +13,9 @@ use ordalia_generator::Reply;
 use ordalia_node::{Body, ErrorCode, Value};
 use ordalia_runner::target::Async;
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
-use ordalia_vocabulary::txn::{MicroOp, Txn, TxnOk, Verb};
+use ordalia_vocabulary::scan::Scan;
+use ordalia_vocabulary::txn::{EXPECTED_RANGE, MicroOp, Txn, TxnOk, Verb};
+use serde_json::json;
 
 use super::call::{Call, Connection, Outcome, refused};
 use crate::error::{impossible, malformed};
@@ -21,8 +23,8 @@ use crate::error::{impossible, malformed};
 /// An error of the server: its SQLSTATE, and its text.
 pub(super) struct SqlError(String, String);
 
-/// The first value of the result of a statement, if there is one.
-type Queried = io::Result<Result<Option<String>, SqlError>>;
+/// The rows in the result of a statement, each with the texts of its columns. The text of NULL is empty.
+type Queried = io::Result<Result<Vec<Vec<String>>, SqlError>>;
 
 pub(super) trait Database: Send {
     /// The end of an `INSERT` that sets `v` if the key exists.
@@ -39,32 +41,54 @@ fn quoted(text: &str) -> String {
     format!("'{}'", text.replace('\'', "''"))
 }
 
+/// The value that a text in the column `v` stands for.
+fn stored(text: &str) -> Value {
+    let json = text.strip_prefix(',').map_or_else(|| text.to_owned(), |list| format!("[{list}]"));
+    serde_json::from_str(&json).unwrap_or_else(|_| text.into())
+}
+
+/// The text in a column of a row; empty if there is no such column.
+fn column(row: &[String], position: usize) -> &str {
+    row.get(position).map_or("", String::as_str)
+}
+
 impl<D: Database> Sql<D> {
+    /// Reads the rows in a range, as a list of `[key, value]`.
+    async fn scan(&mut self, range: &Scan) -> io::Result<Result<Value, SqlError>> {
+        let start = quoted(&range.start_key.0);
+        let end = quoted(&range.end_key.0);
+        let statement = format!("SELECT k, v FROM kv WHERE k >= {start} AND k < {end} ORDER BY k");
+        let rows = match self.0.query(&statement).await? {
+            Ok(rows) => rows,
+            Err(error) => return Ok(Err(error)),
+        };
+        Ok(Ok(rows.iter().map(|row| json!([column(row, 0), stored(column(row, 1))])).collect()))
+    }
+
+    /// Executes a step, and puts what it has read into it. A write of null deletes the row.
     async fn step(&mut self, step: &mut MicroOp) -> io::Result<Result<(), SqlError>> {
+        if step.0 == Verb::Rp {
+            let range = step.range().ok_or_else(|| impossible(EXPECTED_RANGE))?;
+            return Ok(self.scan(&range).await?.map(|rows| step.2 = rows));
+        }
         let key = quoted(&step.key().0);
         let mut value = step.2.clone();
         if matches!(step.0, Verb::R | Verb::Add) {
-            let text = match self.0.query(&format!("SELECT v FROM kv WHERE k = {key}")).await? {
-                Ok(text) => text.unwrap_or_else(|| "null".to_owned()),
+            value = match self.0.query(&format!("SELECT v FROM kv WHERE k = {key}")).await? {
+                Ok(rows) => rows.first().map_or(Value::Null, |row| stored(column(row, 0))),
                 Err(error) => return Ok(Err(error)),
             };
-            value = serde_json::from_str(
-                &text.strip_prefix(',').map_or(text.clone(), |list| format!("[{list}]")),
-            )
-            .unwrap_or(Value::String(text));
             step.apply(&mut value);
         }
         let text = quoted(&format!("{}{value}", if step.0 == Verb::Append { "," } else { "" }));
-        let new = match step.0 {
-            Verb::R => return Ok(Ok(())),
-            Verb::Append => format!("CONCAT(kv.v, {text})"),
-            Verb::W | Verb::Add => text.clone(),
+        let upsert = |new: &str| format!("INSERT INTO kv VALUES ({key}, {text}) {} v = {new}", D::UPSERT);
+        let statement = match step.0 {
+            Verb::R | Verb::Rp => return Ok(Ok(())),
+            Verb::W if value.is_null() => format!("DELETE FROM kv WHERE k = {key}"),
+            Verb::Append => upsert(&format!("CONCAT(kv.v, {text})")),
+            Verb::W | Verb::Add => upsert(&text),
         };
-        Ok(self
-            .0
-            .query(&format!("INSERT INTO kv VALUES ({key}, {text}) {} v = {new}", D::UPSERT))
-            .await?
-            .map(drop))
+        Ok(self.0.query(&statement).await?.map(drop))
     }
 
     /// `None` if it has committed. An error before the commit is definite.
@@ -107,6 +131,11 @@ impl<D: Database> Connection for Sql<D> {
             let mut txn = match call.request.read() {
                 Ok(KvRequest::Read { key }) => vec![MicroOp(Verb::R, key.0.into(), Value::Null)],
                 Ok(KvRequest::Write { key, value }) => vec![MicroOp(Verb::W, key.0.into(), value)],
+                Ok(KvRequest::Delete { key }) => vec![MicroOp(Verb::W, key.0.into(), Value::Null)],
+                _ if call.request.kind() == Scan::TYPE => {
+                    let range = call.request.read::<Scan>().map_err(|error| impossible(error.to_string()))?;
+                    vec![MicroOp::reading(range)]
+                }
                 _ => call.request.read::<Txn>().map_err(|error| impossible(error.to_string()))?.txn,
             };
             Ok(self.transact(&mut txn, call).await?.unwrap_or_else(|| match call.request.kind() {
@@ -115,6 +144,10 @@ impl<D: Database> Connection for Sql<D> {
                 }
                 "read" => Ok(KvAnswer::ReadOk { value: txn[0].2.take() }).into(),
                 "write" => Ok(KvAnswer::WriteOk).into(),
+                "delete" => Ok(KvAnswer::DeleteOk).into(),
+                "scan" => {
+                    Outcome::Done(Reply::Answer(Body::new(&json!({"type": "scan_ok", "rows": txn[0].2}))))
+                }
                 _ => Outcome::Done(Reply::Answer(Body::new(&TxnOk { txn }))),
             }))
         })

@@ -66,11 +66,8 @@ impl Database for Mysql {
 
     fn query<'a>(&'a mut self, statement: &'a str) -> Async<'a, Queried> {
         Box::pin(async move {
-            match self.0.query_first::<Row, _>(statement).await {
-                Ok(row) => Ok(Ok(row.map(|row| match row.as_ref(0) {
-                    Some(Value::Bytes(bytes)) => String::from_utf8_lossy(bytes).into_owned(),
-                    _ => String::new(),
-                }))),
+            match self.0.query::<Row, _>(statement).await {
+                Ok(rows) => Ok(Ok(rows.iter().map(columns).collect())),
                 Err(Error::Server(error)) => {
                     let state = if error.code == CHANGED { "40001".to_owned() } else { error.state };
                     Ok(Err(SqlError(state, error.message)))
@@ -79,4 +76,13 @@ impl Database for Mysql {
             }
         })
     }
+}
+
+/// The texts in the columns of a row.
+fn columns(row: &Row) -> Vec<String> {
+    let text = |position: usize| match row.as_ref(position) {
+        Some(Value::Bytes(bytes)) => String::from_utf8_lossy(bytes).into_owned(),
+        _ => String::new(),
+    };
+    (0..row.len()).map(text).collect()
 }

@@ -94,7 +94,7 @@ impl Database for Postgres {
     fn query<'a>(&'a mut self, statement: &'a str) -> Async<'a, Queried> {
         Box::pin(async move {
             let error = match self.client.simple_query(statement).await {
-                Ok(messages) => return Ok(Ok(messages.iter().find_map(first_value))),
+                Ok(messages) => return Ok(Ok(messages.iter().filter_map(columns).collect())),
                 Err(error) => error,
             };
             // After any other severity the server closes the connection, perhaps in the middle of a commit.
@@ -106,7 +106,9 @@ impl Database for Postgres {
     }
 }
 
-fn first_value(message: &SimpleQueryMessage) -> Option<String> {
+/// The texts in the columns of a row; `None` for any other message.
+fn columns(message: &SimpleQueryMessage) -> Option<Vec<String>> {
     let SimpleQueryMessage::Row(row) = message else { return None };
-    Some(row.try_get(0).ok().flatten().unwrap_or_default().to_owned())
+    let text = |position: usize| row.try_get(position).ok().flatten().unwrap_or_default().to_owned();
+    Some((0..row.len()).map(text).collect())
 }

@@ -1,0 +1,45 @@
+//! Scans of ranges of keys. A scan is a query, so it is as fresh as a read of one key, and it sees one state.
+
+use std::collections::BTreeMap;
+
+use ordalia_node::{Key, Value};
+use ordalia_vocabulary::scan::{Row, Scan};
+use serde::{Deserialize, Serialize};
+
+ordalia_node::bugs! {
+    TornScan = "torn-scan", "the node that is asked reads the first rows of a scan at once, and the leader reads the others later";
+}
+
+/// The number of rows that are read too early with the bug `torn-scan`.
+const FIRST_PAGE: usize = 2;
+
+/// A scan on its way to the state machine.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RangeQuery {
+    /// The rows that were read already. There are none without a planted bug.
+    first_page: Vec<Row>,
+    /// The range that is still to be read.
+    rest: Scan,
+}
+
+impl RangeQuery {
+    /// The query for a request at a node with this state.
+    pub(crate) fn new(scan: Scan, state: &BTreeMap<Key, Value>, bugs: Bugs) -> Self {
+        if !bugs.has(Bug::TornScan) {
+            return Self { first_page: Vec::new(), rest: scan };
+        }
+        let mut first_page = scan.rows(state);
+        let Some((next_key, _)) = first_page.get(FIRST_PAGE).cloned() else {
+            return Self { first_page: Vec::new(), rest: scan };
+        };
+        first_page.truncate(FIRST_PAGE);
+        Self { first_page, rest: Scan { start_key: next_key, end_key: scan.end_key } }
+    }
+
+    /// The result of the scan in this state.
+    pub(crate) fn rows(&self, state: &BTreeMap<Key, Value>) -> Vec<Row> {
+        let mut rows = self.first_page.clone();
+        rows.extend(self.rest.rows(state));
+        rows
+    }
+}

@@ -1,0 +1,72 @@
+//! Scans of ranges of keys, for a store that keeps its keys in order.
+
+use std::collections::BTreeMap;
+
+use ordalia_node::{Key, Value};
+use serde::{Deserialize, Serialize};
+
+/// A key that exists, and its value. On the wire it is a list of these two.
+pub type Row = (Key, Value);
+
+/// A request for all rows in a range of keys, as they are at one instant. Keys are ordered by their bytes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "type", rename = "scan")]
+pub struct Scan {
+    /// The first key of the range.
+    pub start_key: Key,
+    /// The first key after the range. If it is not above `start_key`, the range is empty.
+    pub end_key: Key,
+}
+
+impl Scan {
+    /// The type of the request on the wire.
+    pub const TYPE: &'static str = "scan";
+
+    /// The rows of a map that are in the range, in ascending order. A key with the value null does not exist.
+    pub fn rows(&self, map: &BTreeMap<Key, Value>) -> Vec<Row> {
+        let mut rows = Vec::new();
+        for (key, value) in map.range(self.start_key.clone()..) {
+            if *key >= self.end_key {
+                break;
+            }
+            if !value.is_null() {
+                rows.push((key.clone(), value.clone()));
+            }
+        }
+        rows
+    }
+}
+
+/// The answer to a [`Scan`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "type", rename = "scan_ok")]
+pub struct ScanOk {
+    /// The rows in the range, in ascending order of their keys.
+    pub rows: Vec<Row>,
+}
+
+/// Rows as a list of `[key, value]`.
+pub fn listed(rows: Vec<Row>) -> Value {
+    rows.into_iter().map(|(Key(key), value)| Value::Array(vec![key.into(), value])).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn keys(start: &str, end: &str) -> Vec<String> {
+        let map = BTreeMap::from(["a", "b", "c"].map(|key| (Key::new(key), Value::from(1))));
+        let scan = Scan { start_key: Key::new(start), end_key: Key::new(end) };
+        scan.rows(&map).into_iter().map(|(Key(key), _)| key).collect()
+    }
+
+    #[test]
+    fn a_range_has_its_start_and_not_its_end() {
+        assert_eq!(keys("a", "c"), ["a", "b"]);
+    }
+
+    #[test]
+    fn a_range_that_ends_before_its_start_is_empty() {
+        assert!(keys("c", "a").is_empty());
+    }
+}
