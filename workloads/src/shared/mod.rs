@@ -6,5 +6,6 @@ pub(crate) mod keys;
 pub(crate) mod losses;
 pub(crate) mod operations;
 pub(crate) mod outages;
+pub(crate) mod ranges;
 pub(crate) mod settings;
 pub(crate) mod translated;
