@@ -97,9 +97,9 @@ impl Pace {
         700 + self.unit_ms() / 20
     }
 
-    /// The time that is planned for a recovery. The measured one is only a sample.
+    /// The time that is planned for a recovery. The measured one is only a sample, although the slowest one.
     pub fn planned_recovery_ms(&self) -> u64 {
-        self.recovery_ms.saturating_mul(3) / 2
+        self.recovery_ms.saturating_add((self.recovery_ms / 2).min(2_000))
     }
 
     /// The longest wait for a recovery, or for the first write.

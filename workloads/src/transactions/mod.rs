@@ -1,11 +1,14 @@
 //! Workloads of transactions. The checker `isolation` judges them, at the level that the target claims.
 
 mod bank;
+mod lost_commits;
 mod plan;
 
 use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 pub(crate) use bank::Bank;
+use lost_commits::{Ledger, LostCommits};
 use ordalia_checker::transactions::{Isolation, Level};
 use ordalia_checker::{Checker, CheckerInfo, ClaimInfo, WRITING_TXN};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
@@ -26,12 +29,19 @@ pub(crate) const REQUIRES: &[&str] = Txn::TYPES;
 /// The types of request for `txn-scan`. It sends only transactions, but a target with scans must have them there too.
 pub(crate) const SCAN_REQUIRES: &[&str] = &["txn", Scan::TYPE];
 
-/// The checker of these workloads.
-pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
-    name: Isolation::NAME,
-    about: "transactions have no anomaly that their isolation level forbids; see --level, and --claim for runs",
-    make: |_| Box::new(Isolation(Level::STRICT)),
-}];
+/// The checkers of these workloads.
+pub(crate) static CHECKERS: &[CheckerInfo] = &[
+    CheckerInfo {
+        name: Isolation::NAME,
+        about: "transactions have no anomaly that their isolation level forbids; see --level, and --claim for runs",
+        make: |_| Box::new(Isolation(Level::STRICT)),
+    },
+    CheckerInfo {
+        name: LostCommits::NAME,
+        about: "at any isolation level, what a transaction has committed is still there after all faults",
+        make: |_| Box::new(LostCommits),
+    },
+];
 
 /// What the transactions look like.
 #[derive(Clone, Copy, Debug)]
@@ -45,7 +55,22 @@ pub(crate) enum Pattern {
 }
 
 /// The workload of transactions with this pattern.
-pub(crate) struct Transactions(pub Pattern, pub WorkloadSettings);
+pub(crate) struct Transactions {
+    pattern: Pattern,
+    settings: WorkloadSettings,
+    /// Only lists show every write that they have had, so only their workload has a ledger.
+    ledger: Option<Mutex<Ledger>>,
+}
+
+impl Transactions {
+    pub(crate) fn new(pattern: Pattern, settings: WorkloadSettings) -> Self {
+        Self { pattern, settings, ledger: matches!(pattern, Pattern::ListAppend).then(Mutex::default) }
+    }
+
+    fn ledger(&self) -> Option<MutexGuard<'_, Ledger>> {
+        self.ledger.as_ref().map(|ledger| ledger.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+}
 
 fn operation(steps: &[MicroOp]) -> Op {
     Op { f: "txn", key: None, value: json!(steps) }
@@ -76,17 +101,28 @@ fn reads_from_another(txn: &Operation) -> bool {
 
 impl Workload for Transactions {
     fn load(&self) -> Box<dyn Generator> {
-        let mut plan = Plan::new(self.0, &self.1);
-        self.1.paced(generators::ops(std::iter::repeat_with(move || operation(&plan.transaction()))))
+        let mut plan = Plan::new(self.pattern, &self.settings);
+        self.settings.paced(generators::ops(std::iter::repeat_with(move || operation(&plan.transaction()))))
     }
 
     /// Reads every key, so that the last writes have an order too.
     fn final_phase(&self, invoked: u64) -> Box<dyn Generator> {
-        let mut plan = Plan::new(self.0, &self.1);
+        let mut plan = Plan::new(self.pattern, &self.settings);
+        if let Some(mut ledger) = self.ledger() {
+            ledger.begin_final_phase();
+        }
         for _ in 0..invoked {
             drop(plan.transaction());
         }
         Box::new(generators::ops(plan.final_reads().map(|steps| operation(&steps))))
+    }
+
+    fn follow_up(&self) -> Option<Box<dyn Generator>> {
+        let markers = self.ledger()?.markers();
+        if markers.is_empty() {
+            return None;
+        }
+        Some(Box::new(generators::ops(markers.into_iter().map(|steps| operation(&steps)))))
     }
 
     fn request(&self, op: &Op, _: u64) -> Body {
@@ -94,13 +130,20 @@ impl Workload for Transactions {
     }
 
     fn complete(&self, op: &Op, request: &Body, reply: Reply) -> Completion {
-        results(request, &reply)
-            .map_or_else(|| Completion::unanswered(op, reply), |steps| Completion::ok(json!(steps)))
+        let Some(steps) = results(request, &reply) else { return Completion::unanswered(op, reply) };
+        if let Some(mut ledger) = self.ledger() {
+            ledger.note(&steps);
+        }
+        Completion::ok(json!(steps))
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         let stats = Stats::default().expecting(["txn"]).observing(&[WRITING_TXN], reads_from_another);
-        with_general(claims::default_checkers(self.claims()), stats)
+        let mut checkers = claims::default_checkers(self.claims());
+        if self.ledger.is_some() {
+            checkers.push(Box::new(LostCommits));
+        }
+        with_general(checkers, stats)
     }
 
     fn claims(&self) -> Vec<ClaimInfo> {

@@ -32,6 +32,7 @@ mod requests;
 mod results;
 mod resuming;
 mod run;
+mod scripts;
 mod shards;
 mod sim;
 mod support;

@@ -49,8 +49,8 @@ fn a_scan_that_is_not_atomic_is_found() {
 fn a_phantom_is_found_and_is_allowed_by_repeatable_read() {
     let case = Case::new("");
     case.expect(&format!("{BUSY} -w txn-scan"), 0, "valid");
-    case.expect(&format!("{BUSY} -w txn-scan --bug phantom --level serializable"), 1, "isolation");
-    case.expect(&format!("{BUSY} -w txn-scan --bug phantom --level repeatable-read"), 0, "valid");
+    case.expect(&format!("{BUSY} -w txn-scan --bug phantom --claim serializable"), 1, "isolation");
+    case.expect(&format!("{BUSY} -w txn-scan --bug phantom --claim repeatable-read"), 0, "valid");
 }
 
 #[second_tier]

@@ -5,7 +5,7 @@
 //! remaining time.
 
 use crate::definition::Weighted;
-use crate::pace::{Length, Pace};
+use crate::pace::{Length, Pace, TABLE_FAILOVER_MS};
 use crate::rng::Rng;
 use crate::table::{FaultTable, aimed_rows};
 use crate::{Aim, FaultKind, Profile, Role, Schedule, Selection, Subject, Targets};
@@ -72,6 +72,17 @@ pub(super) fn items(
         }
     }
     if is_full {
+        // Only if all copies of a write are hit at once does it matter whether they were durable.
+        let whole = |kind: FaultKind| {
+            Some((kind, *table.rows_of(kind).iter().find(|row| row.variant == "all" && row.aim.is_none())?))
+        };
+        if let Some((kind, row)) = whole(FaultKind::PowerLoss).or(whole(FaultKind::Kill)) {
+            items.push(Item {
+                kind,
+                form: Some((row, Length::Below(TABLE_FAILOVER_MS))),
+                purpose: Purpose::Coverage,
+            });
+        }
         for kind in table.listed_kinds() {
             if items.iter().all(|item| item.kind != kind) {
                 items.push(Item { kind, form: None, purpose: Purpose::Coverage });
@@ -140,11 +151,14 @@ fn roles(subject: &Subject, profile: &Profile, unit_ms: u64, rng: &mut Rng) -> V
         let rows = aimed_rows(&aim, &subject.groups, nodes);
         if !rows.is_empty() {
             let row = rows[rng.index(rows.len())];
-            items.push(Item {
-                kind: aim.kind,
-                form: Some((row, Length::Near(unit_ms))),
-                purpose: Purpose::Coverage,
-            });
+            // The failovers have taken nodes that serve clients away for a long time already.
+            let serves = row.aim.is_some_and(|(position, _)| subject.groups[position].takes_clients);
+            let length = if serves && !profile.aims.contains(&aim) {
+                Length::Below(unit_ms)
+            } else {
+                Length::Near(unit_ms)
+            };
+            items.push(Item { kind: aim.kind, form: Some((row, length)), purpose: Purpose::Coverage });
         }
     }
     items

@@ -121,7 +121,8 @@ impl RealTest {
         interrupted: &watch::Receiver<bool>,
     ) -> Result<(TestPlan, Option<String>), Failure> {
         let mut plan = self.calibration_plan(catalog)?;
-        let declared = self.settings().plan.election_timeout(self.target().info().fault_model.election_timeout);
+        let declared =
+            self.settings().plan.election_timeout(self.target().info().fault_model.election_timeout);
         let limit = declared.map_or(LIMIT, |timeout| timeout.saturating_mul(5).max(LIMIT / 4));
         observer.note(&format!(
             "calibrating, with at most {} for each failover; failover-time in [defaults] or --failover-time skips this",
@@ -144,7 +145,10 @@ impl RealTest {
 
         let Measured { mut timing, problem } = measured?;
         if let Some(start_ms) = info.and_then(|info| info.start_ms) {
-            observer.phase(&format!("calibrating: the cluster took {} to start", span::text(Duration::from_millis(start_ms))));
+            observer.phase(&format!(
+                "calibrating: the cluster took {} to start",
+                span::text(Duration::from_millis(start_ms))
+            ));
         }
         if timing.failover_time.is_some() {
             timing.preload = plan.preload.filter(|preload| preload.0 > 0);
@@ -205,7 +209,8 @@ impl RealTest {
                 ..plan.clone()
             };
             let test = self.with_plan(catalog, &plan)?.stored_in(&self.settings().results.join(DIRECTORY));
-            let schedule = script::schedule(&test, self.settings().plan.failover_time != Some(Failover::Never), limit)?;
+            let schedule =
+                script::schedule(&test, self.settings().plan.failover_time != Some(Failover::Never), limit)?;
             let run = test.with_schedule(schedule).record(&watcher, watcher.stop())?;
             timing::read(&run)
         };

@@ -1,11 +1,13 @@
 //! Reads the timing of a system from the records of its calibration, and passes it on to plans.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ordalia_history::verdict::OperationSource;
-use ordalia_history::{FaultPhase, Outcome};
 use ordalia_history::verdict::only_reads;
-use ordalia_nemesis::{FaultRecord, Schedule, TimedFault, Until, Waited};
+use ordalia_history::{FaultPhase, Outcome, Process};
+use ordalia_nemesis::{FaultRecord, Injection, Schedule, TimedFault, Until, Waited};
+use ordalia_node::NodeId;
 use ordalia_store::plan::{Failover, Preload, SETTINGS, Section, Setting, TestPlan, span};
 use ordalia_store::record::{RunDirectory, RunInfo, StoredHistory, read_fault_records, read_json};
 use serde::Deserialize;
@@ -87,14 +89,19 @@ pub(super) fn read(run: &RunDirectory) -> Result<Measured, Failure> {
         answers_ns.iter().filter(|time_ns| window.contains(time_ns)).count() as f64 * 1e9 / window_ns as f64;
     let is_saturated = info.rate().is_none_or(|offered| rate < SUSTAINED_SHARE * offered);
 
-    let mut measured = from_faults(&info, &schedule, &records);
+    let mut measured = from_faults(&info, &schedule, &records, &history);
     measured.timing.first_write_time = Some(rounded(first_write_ns));
     measured.timing.sustained_rate = is_saturated.then_some((rate as u64).max(1));
     Ok(measured)
 }
 
 /// Reads the slowest failover and the slowest recovery.
-fn from_faults(info: &RunInfo, schedule: &Schedule, records: &[FaultRecord]) -> Measured {
+fn from_faults(
+    info: &RunInfo,
+    schedule: &Schedule,
+    records: &[FaultRecord],
+    history: &dyn OperationSource,
+) -> Measured {
     let record =
         |fault: u64, phase| records.iter().find(|record| record.fault == fault && record.phase == phase);
     let mut failover_ns = None;
@@ -109,7 +116,11 @@ fn from_faults(info: &RunInfo, schedule: &Schedule, records: &[FaultRecord]) -> 
         };
         if let Some(until) = &timed.until {
             if heal.evidence[Until::FIRED] == true {
-                failover_ns = failover_ns.max(Some(heal.time.saturating_sub(start.time)));
+                let interruption_ns = match until.trigger.as_str() {
+                    TimedFault::SERVED => interruption_ns(history, start, heal.time, info),
+                    _ => None,
+                };
+                failover_ns = failover_ns.max(interruption_ns.or(Some(heal.time.saturating_sub(start.time))));
             } else if until.trigger == TimedFault::SERVED {
                 // The others cannot do without this node, even if they can without another one.
                 is_needed = true;
@@ -146,6 +157,52 @@ fn from_faults(info: &RunInfo, schedule: &Schedule, records: &[FaultRecord]) -> 
         ..TestPlan::default()
     };
     Measured { timing, problem }
+}
+
+/// How long a fault has interrupted the node that was the first to serve without the affected ones: until its last failure, or for
+/// its slowest answer.
+///
+/// The length of the fault would be too much. It ends only after many answers, and those come slowly while most clients wait for the
+/// affected node.
+fn interruption_ns(
+    history: &dyn OperationSource,
+    start: &FaultRecord,
+    end_ns: u64,
+    info: &RunInfo,
+) -> Option<u64> {
+    let affected = Injection::deserialize(&start.resolved).ok()?.removed(&NodeId::all(info.nodes));
+    let affected = Vec::from_iter(affected.iter().map(NodeId::to_string));
+    let mut by_node = BTreeMap::<String, (u64, bool)>::new();
+    let mut previous = BTreeMap::new();
+    history.each_of_clients(&mut |operation| {
+        // A client may be stuck with one request that the system always refuses. Its retries say nothing about the others.
+        let Process::Client(process) = operation.process else { return };
+        let request = (operation.f.clone(), operation.key.clone(), operation.input.clone());
+        let is_retry =
+            previous.insert(process % info.concurrency().max(1) as u64, request.clone()) == Some(request);
+        if is_retry && !operation.is_answered() {
+            return;
+        }
+
+        let Some(node) = operation.node.as_deref().filter(|node| !affected.iter().any(|hit| hit == node))
+        else {
+            return;
+        };
+        let Some(completed_ns) =
+            operation.completed_ns.filter(|time_ns| (start.time..=end_ns).contains(time_ns))
+        else {
+            return;
+        };
+        let invoked_ns = operation.invoked_ns.max(start.time);
+        let (longest_ns, has_served) = by_node.entry(node.to_owned()).or_default();
+        if operation.is_answered() {
+            *longest_ns = (*longest_ns).max(completed_ns.saturating_sub(invoked_ns));
+            *has_served = true;
+        } else {
+            *longest_ns = (*longest_ns).max(invoked_ns - start.time);
+        }
+    });
+    by_node.into_values().filter(|(_, has_served)| *has_served).map(|(longest_ns, _)| longest_ns).min()
 }
 
 /// A time, rounded up to two digits. More would only suggest a precision that one sample does not have.

@@ -11,7 +11,7 @@ use ordalia_nemesis::{FaultKind, Profile, ProfileError, Schedule, Scope, Subject
 use ordalia_node::{Group, NodeId};
 use ordalia_runner::target::{Target, Transport};
 use ordalia_runner::{BuiltIn, Observer, TestSettings, check_test, run_test};
-use ordalia_store::plan::{Command, Concurrency, TestPlan, };
+use ordalia_store::plan::{Command, Concurrency, TestPlan};
 use ordalia_store::record::{JudgeError, RunDirectory};
 use tokio::runtime::Runtime;
 use tokio::sync::watch;

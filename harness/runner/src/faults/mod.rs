@@ -15,6 +15,7 @@ mod upgrades;
 mod watchdog;
 
 use crate::load::service::Service;
+use crate::world::heal::works;
 use std::cell::{Cell, RefCell};
 use std::io;
 use std::path::Path;
@@ -123,6 +124,8 @@ pub(crate) struct Driver<'a> {
     pub nemesis: RefCell<Nemesis>,
     journal: &'a Journal,
     start: Instant,
+    /// A cluster has recovered if it works at both ends of this time.
+    pub steady_time: Duration,
     /// What the clients have got. `None` if they send nothing.
     service: Option<&'a RefCell<Service>>,
     processes: Processes<'a>,
@@ -158,6 +161,7 @@ impl<'a> Driver<'a> {
             nemesis: RefCell::new(Nemesis::new(schedule, polling)),
             journal,
             start: start.into(),
+            steady_time: Duration::ZERO,
             service,
             processes: Processes::new(world),
             hosts: HostFaults::default(),
@@ -248,12 +252,17 @@ impl<'a> Driver<'a> {
         if self.service.is_some_and(|service| !service.borrow().has_write_since(since_ns)) {
             return false;
         }
-        let has_recovered = crate::world::heal::works(self.world).await;
-        if !has_recovered {
+        if !works(self.world).await {
             // Probes may start programs, which must not slow the recovery down.
             sleep(5 * POLL_INTERVAL).await;
+            return false;
         }
-        has_recovered
+        // A node may pass its probes for a moment, before it finds out that it must repair its data.
+        if self.steady_time.is_zero() {
+            return true;
+        }
+        sleep(self.steady_time).await;
+        works(self.world).await
     }
 
     async fn observe(&self, group: Option<&str>) -> ClusterView {

@@ -13,8 +13,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ordalia_generator::{Interpreter, Invocation, Op, Poll, Reply, Routing, Thread, Workload};
-use ordalia_history::{Event, EventType};
 use ordalia_history::verdict::only_reads;
+use ordalia_history::{Event, EventType};
 use ordalia_node::NodeId;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
@@ -141,7 +141,7 @@ impl Load<'_> {
         let Invocation { thread, process, op, event, .. } = invocation;
         // The invocation is recorded before the request is sent, so the operation cannot take effect before its recorded start.
         let invoked_ns = self.recorder.record(Event { node: Some(node.to_string().into()), ..event })?;
-        self.service.borrow_mut().note(node, invoked_ns, Fate::Unanswered);
+        self.service.borrow_mut().note_request(thread, &op, node, invoked_ns);
         if let Some(aim) = self.interpreter.aimed_reads() {
             aim.note_request(thread, node);
         }
@@ -193,7 +193,7 @@ impl Load<'_> {
             true => Fate::Answered,
             false => Fate::Unanswered,
         };
-        self.service.borrow_mut().note(job.node, job.invoked_ns, fate);
+        self.service.borrow_mut().note_end(job.node, job.invoked_ns, fate);
         if completion.kind == EventType::Ok {
             self.note_acknowledged(thread, &job.op);
         }

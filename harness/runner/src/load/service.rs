@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use ordalia_generator::{Op, Thread};
 use ordalia_node::NodeId;
 
 /// So many requests in a row must be answered. With fewer, a node would seem to serve while only some of its keys have a leader.
@@ -23,12 +24,28 @@ pub(crate) enum Fate {
 #[derive(Debug, Default)]
 pub(crate) struct Service {
     requests: BTreeMap<NodeId, BTreeMap<u64, Fate>>,
+    /// The latest operation of each thread.
+    previous: BTreeMap<Thread, Op>,
     last_write_ns: Option<u64>,
 }
 
 impl Service {
-    /// Notes a request when it is sent, and again when it has ended.
-    pub(crate) fn note(&mut self, node: NodeId, invoked_ns: u64, fate: Fate) {
+    /// Notes a request that is sent. A client may be stuck with one request that the system always refuses, so a retry counts only
+    /// if it is answered.
+    pub(crate) fn note_request(&mut self, thread: Thread, op: &Op, node: NodeId, invoked_ns: u64) {
+        if self.previous.insert(thread, op.clone()).as_ref() != Some(op) {
+            self.note(node, invoked_ns, Fate::Unanswered);
+        }
+    }
+
+    /// Notes how a request has ended.
+    pub(crate) fn note_end(&mut self, node: NodeId, invoked_ns: u64, fate: Fate) {
+        if fate != Fate::Unanswered {
+            self.note(node, invoked_ns, fate);
+        }
+    }
+
+    fn note(&mut self, node: NodeId, invoked_ns: u64, fate: Fate) {
         let requests = self.requests.entry(node).or_default();
         requests.insert(invoked_ns, fate);
         if requests.len() > REMEMBERED {
@@ -90,6 +107,19 @@ mod tests {
     fn a_node_that_fails_some_requests_does_not_serve() {
         let service = service(|time| if time % 10 == 0 { Fate::Unanswered } else { Fate::Acknowledged });
         assert_eq!(service.serving_node(0, &[]), None);
+    }
+
+    #[test]
+    fn the_failed_retries_of_one_client_do_not_keep_a_node_from_serving() {
+        let mut service = Service::default();
+        let payment = |number: u64| Op { f: "pay", key: None, value: number.into() };
+        for time in 0..100 {
+            let (thread, number, fate) =
+                if time % 2 == 0 { (0, 0, Fate::Unanswered) } else { (1, time, Fate::Acknowledged) };
+            service.note_request(thread, &payment(number), NodeId::new(1), time);
+            service.note_end(NodeId::new(1), time, fate);
+        }
+        assert_eq!(service.serving_node(0, &[]), Some(NodeId::new(1)));
     }
 
     #[test]

@@ -48,7 +48,8 @@ impl Test<'_> {
         let (end_load, mut load_ended) = watch::channel(false);
         // The time at which an order has ended the load, if one has.
         let ended_ms = Cell::new(None);
-        let driver = Driver::new(world, &journal, &self.schedule, recorder.start(), service);
+        let mut driver = Driver::new(world, &journal, &self.schedule, recorder.start(), service);
+        driver.steady_time = (plan.recovery_time.unwrap_or_default() / 8).min(Duration::from_secs(2));
         self.observer.schedule(&self.schedule);
 
         // The load runs until its time limit or a violation. Either way, the faults end with it.

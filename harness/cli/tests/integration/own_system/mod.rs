@@ -2,6 +2,7 @@
 
 mod bad_input;
 mod blame;
+mod calibration;
 mod claims;
 mod credentials;
 mod default_workload;

@@ -178,7 +178,7 @@ fn repeatable_read_of_postgres_has_write_skew() {
 #[needs("namespaces pg_ctlcluster")]
 #[test]
 fn repeatable_read_of_postgres_has_phantoms() {
-    let test = "-w txn-scan --level serializable --faults none -t 2s -r max -c 4";
+    let test = "-w txn-scan --claim serializable --faults none -t 2s -r max -c 4";
     finding("postgres", ["--isolation repeatable-read", "--isolation serializable"], test, "G2: ");
 }
 

@@ -15,10 +15,10 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ordalia_history::verdict::only_reads;
 use ordalia_history::verdict::text::{count, duration, many};
 use ordalia_history::verdict::{Judgement, TestVerdict};
 use ordalia_history::{FaultEffect, FaultPhase, FaultWindow, Outcome};
-use ordalia_history::verdict::only_reads;
 use ordalia_nemesis::{Injection, Role, TimedFault, Until, Waited};
 use ordalia_node::{Group, NodeId};
 use ordalia_store::plan::{Failover, span};

@@ -1,8 +1,8 @@
 use std::time::Duration;
 
+use ordalia_history::verdict::History;
 use ordalia_history::verdict::Verdict;
 use ordalia_history::{Event, EventType, Process, Value};
-use ordalia_history::verdict::History;
 use ordalia_nemesis::{FaultRecord, Kill, PowerLoss, Roles, Schedule, Targets, Unsynced};
 use ordalia_node::Status;
 use ordalia_store::record::{HealInfo, Phase, StatusSample};

@@ -1,0 +1,93 @@
+//! Calibration, with a store whose failover takes longer than any fault of a quick system.
+
+use std::fs;
+
+use ordalia_tiers::needs;
+use tempfile::TempDir;
+
+use crate::support::{ordalia, results};
+
+const STORE: &str = r#"
+# It only shortens the longest wait for a failover.
+election_timeout = "2s"
+
+[defaults]
+workload = "set"
+nodes = 2
+rate = 50
+
+[options.timeout]
+default = "4"
+
+[lists.peers]
+each = "{peer_addr}"
+
+[node]
+command = "python3 store.py {id} {listen} {peers} {data} {timeout}"
+
+[leader]
+http = "/role"
+contains = "primary"
+
+[client]
+protocol = "http"
+
+[requests]
+read = { method = "GET", path = "/key/{key}" }
+write = { method = "PUT", path = "/key/{key}", body = "{value}" }
+
+[errors]
+absent = [404]
+definite = [503]
+"#;
+
+fn directory() -> TempDir {
+    let directory = results();
+    fs::write(directory.path().join("store.toml"), STORE).unwrap();
+    fs::write(directory.path().join("store.py"), include_str!("primary_backup.py")).unwrap();
+    directory
+}
+
+/// Runs a command with calibration. Expects a status, and each of these texts in its output with single spaces.
+#[track_caller]
+fn expect(directory: &TempDir, command: &str, status: i32, texts: &[&str]) {
+    let mut program = ordalia();
+    program.current_dir(directory.path()).env_remove(ordalia::calibration::VARIABLE);
+    let output = program.args(command.split(' ')).output().unwrap();
+    let said = String::from_utf8_lossy(&[output.stderr, output.stdout].concat()).into_owned();
+    assert_eq!(output.status.code(), Some(status), "{said}");
+    let words = Vec::from_iter(said.split_whitespace()).join(" ");
+    for text in texts {
+        assert!(words.contains(text), "expected {text:?} in: {said}");
+    }
+}
+
+#[needs("python3")]
+#[test]
+fn a_slow_failover_is_measured_once_and_then_tested() {
+    let directory = directory();
+    let found = ["calibrated: preload = 500000", "1 failover under load", "acknowledged writes lost"];
+    expect(&directory, "run store.toml --faults partition:leader -t 11s --seed 1", 1, &found);
+    expect(&directory, "run store.toml -t 3s", 254, &["calibrated earlier", "too short for one failover"]);
+}
+
+#[needs("python3")]
+#[test]
+fn a_leader_that_is_never_replaced_is_reported_with_the_logs() {
+    let said = ["the system did not fail over", "failover-time = \"none\"", "n2: n2 is starting"];
+    expect(&directory(), "run store.toml --timeout 1000", 254, &said);
+}
+
+#[needs("python3")]
+#[test]
+fn faults_that_are_too_short_for_a_failover_are_no_pass() {
+    let command =
+        "run store.toml --timeout 1000 --failover-time 4s --faults pause:leader --fault-duration 300ms -t 3s";
+    expect(&directory(), command, 2, &["no failover was tested", "use a longer --fault-duration"]);
+}
+
+#[needs("python3")]
+#[test]
+fn the_check_prints_the_timing_as_lines_for_the_file() {
+    expect(&directory(), "target check store.toml --timeout 2", 0, &["[defaults]", "failover-time = \""]);
+}

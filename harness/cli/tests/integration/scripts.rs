@@ -1,0 +1,56 @@
+//! Fault scripts, in the simulator and with real processes.
+
+use std::fs;
+
+use ordalia_tiers::second_tier;
+use tempfile::TempDir;
+
+use crate::support::{expect_in, results};
+
+const CUT_THEN_KILL: &str = r#"
+[[step]]
+after = "500ms"
+fault = "partition:leader"
+until = "new-leader"
+
+[[step]]
+fault = "kill:leader"
+for = "200ms"
+"#;
+
+fn directory(script: &str) -> TempDir {
+    let directory = results();
+    fs::write(directory.path().join("faults.toml"), script).unwrap();
+    directory
+}
+
+#[test]
+fn a_script_runs_in_the_simulator() {
+    let command = "sim raft-kv -n 3 --schedule faults.toml -t 6s --seed 1";
+    expect_in(directory(CUT_THEN_KILL).path(), command, 0, "2 faults (kill 1, partition 1)");
+}
+
+#[second_tier]
+#[test]
+fn a_script_runs_with_real_processes() {
+    let command = "run raft-kv -n 3 -r 100 --schedule faults.toml --seed 1";
+    expect_in(directory(CUT_THEN_KILL).path(), command, 0, "2 faults (kill 1, partition 1)");
+}
+
+#[test]
+fn an_unknown_role_is_refused_with_its_line() {
+    let directory = directory(&CUT_THEN_KILL.replace("kill:leader", "kill:cache"));
+    expect_in(
+        directory.path(),
+        "run raft-kv --schedule faults.toml",
+        254,
+        "faults.toml:8: unknown role \"cache\"",
+    );
+}
+
+#[test]
+fn a_step_that_waits_in_vain_is_named_with_its_line() {
+    let directory = directory("[[step]]\nfault = \"pause:all\"\nuntil = \"new-leader\"\nfor = \"1s\"\n");
+    let command = "sim raft-kv -n 3 --schedule faults.toml -t 4s --seed 1";
+    expect_in(directory.path(), command, 2, "faults.toml:2 waited for new-leader in vain");
+}
