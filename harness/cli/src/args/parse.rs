@@ -23,7 +23,7 @@ const WITH_OPTIONS: [&[&str]; 7] =
 const WITH_DEFAULT: [&[&str]; 5] = [&["run"], &["search"], &["sim"], &["bench"], &["cluster", "up"]];
 
 /// The flags whose values may look like a target file.
-const NAME_OTHER_FILES: [&str; 4] = ["--program", "--ensemble", "--hosts-file", "--scheduler-file"];
+const NAME_OTHER_FILES: [&str; 5] = ["--schedule", "--program", "--ensemble", "--hosts-file", "--scheduler-file"];
 
 /// Parses the command line.
 ///
@@ -132,6 +132,7 @@ fn file_among(catalog: &Catalog, words: &[OsString]) -> Result<Option<SystemEntr
     let file = words.find(|word| {
         !NAME_OTHER_FILES.contains(&std::mem::replace(&mut before, word))
             && takes_options
+            && !word.starts_with('-')
             && TestPlan::is_file(word)
     });
     match file.map(|file| catalog.startable(file)) {

@@ -187,7 +187,7 @@ mod tests {
         for setting in SETTINGS {
             let text = match setting.spec.value_name {
                 None => "true",
-                Some("TIME") => "7s",
+                Some("TIME" | "TIMES") => "7s",
                 Some("NAME") => "register",
                 Some("NAMES") => "kill,pause",
                 Some("FILE") => file.path().to_str().unwrap(),

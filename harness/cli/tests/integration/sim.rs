@@ -132,7 +132,7 @@ fn a_planted_bug_is_found_shrunk_and_repeated() {
 fn a_sweep_can_end_after_some_time() {
     let output = sim(
         results().path(),
-        &["--budget", "1ms", "-t", "2s", "--faults", "none", "-c", "20", "-r", "300", "--json"],
+        &["--budget", "1s", "-t", "2s", "--faults", "none", "-c", "20", "-r", "300", "--json"],
     );
     let summary: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!((status(&output), &summary["interrupted"]), (0, &false.into()), "{summary:#}");

@@ -100,11 +100,17 @@ impl Keys<'_> {
             _ => return Err(refuse("until-node and until-delay need a trigger in `until`")),
         };
 
+        // The setting `after` of a crash has the name of a key of the step.
+        let after_ms = self.take_ms("after")?.unwrap_or(0);
+        if let Some(effects) = self.table.remove("after-effects") {
+            self.table.insert("after".to_owned(), effects);
+        }
+
         Ok(ScriptStep {
             fault,
             nodes: self.take("nodes")?.unwrap_or_default(),
             begin,
-            after_ms: self.take_ms("after")?.unwrap_or(0),
+            after_ms,
             for_ms: self.take_ms("for")?,
             on,
             until,

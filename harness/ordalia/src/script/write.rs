@@ -57,7 +57,10 @@ fn keys(step: &ScriptStep) -> Vec<(&str, Value)> {
     if !step.nodes.is_empty() {
         keys.push(("nodes", json!(step.nodes)));
     }
-    keys.extend(step.settings.iter().map(|(key, value)| (key.as_str(), value.clone())));
+    for (key, value) in &step.settings {
+        // The setting `after` of a crash has the name of a key of the step.
+        keys.push((if key == "after" { "after-effects" } else { key }, value.clone()));
+    }
     keys.push(("for", time(step.for_ms.unwrap_or(0))));
     if let Some(until) = &step.until {
         keys.extend([("until", json!(until.trigger)), ("until-node", json!(until.node))]);

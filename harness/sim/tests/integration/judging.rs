@@ -104,7 +104,10 @@ fn verdict(settings: &SimSettings) -> TestVerdict {
         (verdict, fs::read(directory.verdict()).unwrap())
     };
     let first = judge();
-    assert_eq!(first.0, unstored, "from memory");
+    // Only a stored run has the account of what it has tested.
+    let mut stored = first.0.clone();
+    stored.checkers.get_mut("faults").unwrap().details.remove(ordalia_judge::Stakes::DETAIL);
+    assert_eq!(stored, unstored, "from memory");
     assert_eq!(judge(), first, "a second time");
     directory.compress().unwrap();
     assert_eq!(judge(), first, "compressed");
