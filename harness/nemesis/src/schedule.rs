@@ -58,7 +58,8 @@ pub struct Schedule {
     /// faults: see [`Schedule::led_by`]. Absent if the faults hit the nodes that they name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<NodeId>,
-    /// How long the load of real processes goes on after the last fault, in milliseconds. Absent if only its time limit ends it.
+    /// How long the load of real processes goes on after the last fault, in milliseconds. With it, the time limit is only an
+    /// estimate, and the load may take twice as long. Absent if the time limit ends the load.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tail_ms: Option<u64>,
     /// The faults, sorted by `at_ms` and numbered from 0.

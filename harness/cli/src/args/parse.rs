@@ -23,7 +23,8 @@ const WITH_OPTIONS: [&[&str]; 7] =
 const WITH_DEFAULT: [&[&str]; 5] = [&["run"], &["search"], &["sim"], &["bench"], &["cluster", "up"]];
 
 /// The flags whose values may look like a target file.
-const NAME_OTHER_FILES: [&str; 5] = ["--schedule", "--program", "--ensemble", "--hosts-file", "--scheduler-file"];
+const NAME_OTHER_FILES: [&str; 5] =
+    ["--schedule", "--program", "--ensemble", "--hosts-file", "--scheduler-file"];
 
 /// Parses the command line.
 ///

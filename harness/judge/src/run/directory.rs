@@ -56,18 +56,25 @@ pub fn judge_directory(
     }
     // A run whose nodes never came up has no samples.
     let mut changes = super::stakes::LeaderChanges::new(&info);
+    let mut are_changes_known = true;
     if directory.status().exists() {
         let mut judge = (!info.reported.is_empty()).then(|| StatusJudge::new(&info, history.faults()));
-        each_json_line(&directory.status(), "the status of a node", |sample| {
+        let read = each_json_line(&directory.status(), "the status of a node", |sample| {
             changes.add(&sample);
             if let Some(judge) = &mut judge {
                 judge.add(sample);
             }
-        })?;
+        });
+        are_changes_known = read.is_ok();
+        // Only the verdict of a real run depends on its failovers.
+        if judge.is_some() || (info.has_leader && !info.simulated) {
+            read?;
+        }
         judgements.extend(judge.map(|judge| (STATUS.to_owned(), judge.finish().with_property(STATUS))));
     }
 
-    let mut verdict = conclude(&run, history.in_memory(), Some(&changes.times_ns), checkers, judgements);
+    let changes_ns = are_changes_known.then_some(changes.times_ns.as_slice());
+    let mut verdict = conclude(&run, history.in_memory(), changes_ns, checkers, judgements);
     verdict.claim = judge_claim(criteria, &verdict, history.in_memory(), budget);
     history.confirm_passes()?;
     write_evidence(directory, evidence)?;

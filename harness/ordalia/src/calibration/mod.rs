@@ -35,7 +35,10 @@ pub const DIRECTORY: &str = "calibration";
 /// With the value `never`, this variable of the environment turns calibration off. Faults then suit only a quick system.
 pub const VARIABLE: &str = "ORDALIA_CALIBRATE";
 /// The longest wait for the first write, for a failover and for a recovery, unless the target declares an election timeout.
-const LIMIT: Duration = Duration::from_secs(60);
+/// Erlang clusters notice a silent node after up to 75 s.
+const LIMIT: Duration = Duration::from_secs(90);
+/// The shortest such wait, for a target with a short election timeout.
+const MIN_LIMIT: Duration = Duration::from_secs(15);
 /// The data that is written before the load, if the system stores large values. Many systems send a snapshot in parts of 64 KiB.
 const PRELOAD: Preload = Preload(500_000);
 /// The number of lines that are shown of each log.
@@ -123,7 +126,7 @@ impl RealTest {
         let mut plan = self.calibration_plan(catalog)?;
         let declared =
             self.settings().plan.election_timeout(self.target().info().fault_model.election_timeout);
-        let limit = declared.map_or(LIMIT, |timeout| timeout.saturating_mul(5).max(LIMIT / 4));
+        let limit = declared.map_or(LIMIT, |timeout| timeout.saturating_mul(5).max(MIN_LIMIT));
         observer.note(&format!(
             "calibrating, with at most {} for each failover; failover-time in [defaults] or --failover-time skips this",
             span::text(limit)
@@ -143,7 +146,14 @@ impl RealTest {
             return Err(anyhow::anyhow!("the calibration was interrupted").into());
         }
 
-        let Measured { mut timing, problem } = measured?;
+        let Measured { mut timing, problem, needed } = measured?;
+        if let Some(fault) = needed {
+            observer.note(&format!(
+                "no other node served for {} during: {fault}. So the system is taken to have no failover; if it has a slower one, \
+                 set failover-time",
+                span::text(limit)
+            ));
+        }
         if let Some(start_ms) = info.and_then(|info| info.start_ms) {
             observer.phase(&format!(
                 "calibrating: the cluster took {} to start",

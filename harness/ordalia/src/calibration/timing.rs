@@ -25,6 +25,8 @@ pub(super) struct Measured {
     /// A plan that has only the settings of the timing. It is empty if the system never served.
     pub timing: TestPlan,
     pub problem: Option<Problem>,
+    /// The label of a fault during which no other node served, in a system without a known leader.
+    pub needed: Option<String>,
 }
 
 /// What a calibration has waited for in vain.
@@ -77,7 +79,7 @@ pub(super) fn read(run: &RunDirectory) -> Result<Measured, Failure> {
     });
     let has_begun = schedule.faults.is_empty() || !records.is_empty();
     let Some(first_write_ns) = first_write_ns.filter(|_| has_begun) else {
-        return Ok(Measured { timing: TestPlan::default(), problem: Some(Problem::NoService) });
+        return Ok(Measured { timing: TestPlan::default(), problem: Some(Problem::NoService), needed: None });
     };
 
     // The rate is that of the last part of the calm, after connections have been opened and caches are warm.
@@ -107,7 +109,7 @@ fn from_faults(
     let mut failover_ns = None;
     let mut recovery_ns = 0;
     let mut problem = None;
-    let mut is_needed = false;
+    let mut needed = None;
     for timed in &schedule.faults {
         let (Some(start), Some(heal)) =
             (record(timed.id, FaultPhase::Start), record(timed.id, FaultPhase::Heal))
@@ -123,7 +125,7 @@ fn from_faults(
                 failover_ns = failover_ns.max(interruption_ns.or(Some(heal.time.saturating_sub(start.time))));
             } else if until.trigger == TimedFault::SERVED {
                 // The others cannot do without this node, even if they can without another one.
-                is_needed = true;
+                needed = Some(start.label.clone());
             } else if failover_ns.is_none() {
                 problem = Some(Problem::NoSuccessor);
             }
@@ -150,13 +152,13 @@ fn from_faults(
     }
 
     let failover =
-        failover_ns.filter(|_| !is_needed).map_or(Failover::Never, |ns| Failover::After(rounded(ns)));
+        failover_ns.filter(|_| needed.is_none()).map_or(Failover::Never, |ns| Failover::After(rounded(ns)));
     let timing = TestPlan {
         failover_time: Some(failover),
         recovery_time: Some(rounded(recovery_ns)),
         ..TestPlan::default()
     };
-    Measured { timing, problem }
+    Measured { timing, problem, needed }
 }
 
 /// How long a fault has interrupted the node that was the first to serve without the affected ones: until its last failure, or for

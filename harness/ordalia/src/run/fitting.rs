@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use ordalia_nemesis::{Agenda, Profile, Schedule, Subject, Wait, needed_ms};
+use ordalia_nemesis::{Agenda, Profile, Schedule, Subject, needed_ms};
 use ordalia_store::plan::{Rate, TestPlan, ValueSize, span};
 
 use crate::Failure;
@@ -19,8 +19,10 @@ const OPERATIONS: f64 = 40_000.0;
 const MIN_LONG_RATE: f64 = 50.0;
 /// The lengths of values in a system that stores large ones.
 const VALUE_SIZE: ValueSize = ValueSize { min: Some(8), max: 1_000 };
-/// The load after the last step of a script, in addition to the recovery.
-const SCRIPT_TAIL_MS: u64 = 3_000;
+/// The load after the last fault, in addition to the recovery.
+const TAIL_MS: u64 = 2_000;
+/// A slower system gets shorter faults after its first failover, so that its default test takes about this time.
+const LONG_TEST_MS: u64 = 360_000;
 
 /// Gives a profile the times that a plan of real processes has.
 pub(crate) fn timed_profile(profile: Profile, plan: &TestPlan) -> Profile {
@@ -44,7 +46,11 @@ pub(crate) fn time_limit(plan: &TestPlan, subject: &Subject, profile: &Profile) 
     }
     let shortest = if plan.draw { DRAWN_TIME_LIMIT } else { plan.time_limit() };
     let pace = profile.pace.clone().unwrap_or_default();
-    let mut needed_ms = needed_ms(subject, profile).agenda_ms;
+    let needed = needed_ms(subject, profile);
+    let mut needed_ms = needed.agenda_ms;
+    if pace.timeouts_ms.is_empty() && profile.fixed_ms.is_none() {
+        needed_ms = needed_ms.min(LONG_TEST_MS.max(needed.failover_ms.unwrap_or(u64::MAX).saturating_mul(4)));
+    }
     if profile.agenda == Agenda::Brief {
         // A brief agenda may be empty, and it is followed by at least one random fault.
         needed_ms += profile.fixed_ms.unwrap_or(pace.long_fault_ms() / 2) + pace.planned_recovery_ms();
@@ -84,23 +90,28 @@ pub(crate) fn check_time_limit(plan: &TestPlan, subject: &Subject, profile: &Pro
         span::text(limit),
         span::text(failover),
         seconds(failover_ms),
-        seconds(needed.agenda_ms),
+        span::text(time_limit(&TestPlan { time_limit: None, ..plan.clone() }, subject, profile)),
     );
     Err(Failure::wrong("time-limit", why))
+}
+
+/// The load after the last fault, if the faults decide when it ends. They do unless the user gives a time limit, because nobody knows
+/// before how long each recovery takes.
+pub(crate) fn tail_ms(plan: &TestPlan) -> Option<u64> {
+    let pace = plan.pace().filter(|_| plan.time_limit.is_none())?;
+    Some(pace.planned_recovery_ms().saturating_add(TAIL_MS))
 }
 
 /// Lets the load end soon after the last step of a script, and returns a time limit that no step can reach.
 pub(crate) fn fit_script(plan: &TestPlan, schedule: &mut Schedule) -> Duration {
     let pace = plan.pace().unwrap_or_default();
-    let tail_ms = pace.planned_recovery_ms().saturating_add(SCRIPT_TAIL_MS);
+    let tail_ms = tail_ms(plan).unwrap_or(TAIL_MS);
     schedule.tail_ms = Some(tail_ms);
 
     // A step that restarts nodes ends only when they are ready, so each wait may take as long as a recovery.
-    let waits = schedule.faults.iter().filter_map(|timed| timed.wait).map(|wait| match wait {
-        Wait::Recovery { limit_ms } => limit_ms.saturating_add(pace.wait_limit_ms()),
-        Wait::EarlierFaults => pace.wait_limit_ms(),
-    });
-    let limit_ms = waits.fold(schedule.end_ms().saturating_add(tail_ms), u64::saturating_add);
+    let waits = schedule.faults.iter().filter(|timed| timed.wait.is_some()).count() as u64;
+    let waits_ms = waits.saturating_mul(pace.wait_limit_ms());
+    let limit_ms = schedule.end_ms().saturating_add(tail_ms).saturating_add(waits_ms);
     Duration::from_secs(limit_ms.div_ceil(1_000))
 }
 

@@ -122,8 +122,10 @@ impl RealTest {
                 let profile = parse_faults(&plan, &scope).map_err(with_note)?;
                 let subject = subject(&plan, target.as_ref(), &scope, nodes);
                 fitting::check_time_limit(&plan, &subject, &profile)?;
+                let tail_ms = fitting::tail_ms(&plan);
                 plan.time_limit = Some(fitting::time_limit(&plan, &subject, &profile));
-                generate(&plan, target.as_ref(), &scope, nodes, seed).map_err(with_note)?
+                let schedule = generate(&plan, target.as_ref(), &scope, nodes, seed).map_err(with_note)?;
+                Schedule { tail_ms: tail_ms.filter(|_| !schedule.faults.is_empty()), ..schedule }
             }
         };
 
@@ -141,7 +143,7 @@ impl RealTest {
             _ => Vec::new(),
         };
 
-        // With a time limit in its command, a script would not end its load.
+        // With a time limit in its command, the faults would not decide when the load ends.
         let time_limit = plan.time_limit.filter(|_| given.time_limit.is_some() || schedule.tail_ms.is_none());
         let command =
             command_to_repeat(given, &TestPlan { time_limit, ..plan.clone() }, catalog.program(), results);

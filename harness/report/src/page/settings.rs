@@ -50,7 +50,7 @@ fn list(info: &RunInfo) -> Markup {
         ("Nodes", nodes(info)),
         ("Clients", info.concurrency().to_string()),
         ("Rate", rate),
-        ("Load duration", milliseconds(info.time_limit_ms())),
+        ("Load duration", milliseconds(info.load_duration_ms())),
         ("Client timeout", milliseconds(info.client_timeout_ms())),
         ("Faults", faults),
         ("Assumptions of the target", info.assumptions.clone().unwrap_or_else(|| "not recorded".to_owned())),

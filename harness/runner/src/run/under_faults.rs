@@ -53,9 +53,12 @@ impl Test<'_> {
         self.observer.schedule(&self.schedule);
 
         // The load runs until its time limit or a violation. Either way, the faults end with it.
+        let limit = self.load_limit();
+        // The time at which the load has ended after the last fault, if it has.
+        let tail_end_ms = Cell::new(None);
         let loading = async {
             let outcome = tokio::select! {
-                outcome = load.run(plan.time_limit(), &mut load_ended) => outcome.map(ControlFlow::Continue),
+                outcome = load.run(limit, &mut load_ended) => outcome.map(ControlFlow::Continue),
                 // The open operations stay without a completion, because each could take until its timeout.
                 () = self.wait_for_violation() => Ok(ControlFlow::Break(())),
             };
@@ -65,11 +68,12 @@ impl Test<'_> {
 
         let faulting = async {
             driver.run(stop_faults.subscribe()).await.map_err(recording(&faults))?;
-            // A script ends its load by itself, because the times of its steps are not known before.
+            // The faults decide when the load ends, because their waits take a time that is not known before.
             if let Some(tail_ms) = self.schedule.tail_ms {
                 let mut stopped = stop_faults.subscribe();
                 let load_end = stopped.wait_for(|is_stopped| *is_stopped);
                 if tokio::time::timeout(Duration::from_millis(tail_ms), load_end).await.is_err() {
+                    tail_end_ms.set(Some(driver.now_ms()));
                     end_load.send_replace(true);
                 }
             }
@@ -120,8 +124,18 @@ impl Test<'_> {
 
         journal.sync().map_err(recording(&faults))?;
         let schedule = driver.nemesis.borrow().schedule();
+        if self.schedule.tail_ms.is_some() && ended_ms.get().is_none() {
+            let latest_ms = span::in_ms(limit).min(driver.now_ms());
+            self.info.load_ms = Some(tail_end_ms.get().unwrap_or(latest_ms));
+        }
         self.record_changes(schedule, ended_ms.get())?;
         Ok(flow)
+    }
+
+    /// The longest duration of the load. If the faults decide when it ends, the time limit of the plan is only an estimate.
+    fn load_limit(&self) -> Duration {
+        let planned = self.settings.plan.time_limit();
+        if self.schedule.tail_ms.is_some() { planned.saturating_mul(2) } else { planned }
     }
 
     /// Updates the record if the user has added faults or ended the load, so that the test can be judged and repeated.
@@ -176,7 +190,7 @@ impl Test<'_> {
             self.observer.progress(&Progress {
                 elapsed,
                 headline: self.workload.headline(&statuses),
-                total: self.settings.plan.time_limit(),
+                total: elapsed.clamp(self.settings.plan.time_limit(), self.load_limit()),
                 ok,
                 fail,
                 info,

@@ -33,7 +33,7 @@ impl Load {
     pub fn new(info: &RunInfo, operations: usize) -> Self {
         Self {
             end_ns: end_ns(info),
-            limit_ns: info.time_limit_ms().saturating_mul(1_000_000),
+            limit_ns: info.load_duration_ms().saturating_mul(1_000_000),
             last_ns: 0,
             ok: 0,
             fail: 0,

@@ -172,6 +172,9 @@ pub struct RunInfo {
     /// Why the data that the plan asks for could not be written before the load.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub preload_error: Option<String>,
+    /// For how long clients began operations, in milliseconds, if the faults decided that instead of the time limit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub load_ms: Option<u64>,
     /// The phases that were reached.
     #[serde(default)]
     pub phases: Vec<Phase>,
@@ -304,7 +307,12 @@ impl RunInfo {
         self.plan.real_rate().0
     }
 
-    /// The duration of the load, in milliseconds.
+    /// For how long clients began operations, in milliseconds, unless the run ended early.
+    pub fn load_duration_ms(&self) -> u64 {
+        self.load_ms.unwrap_or(self.time_limit_ms())
+    }
+
+    /// The planned duration of the load, in milliseconds.
     pub fn time_limit_ms(&self) -> u64 {
         span::in_ms(self.plan.time_limit())
     }

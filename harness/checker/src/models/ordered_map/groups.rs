@@ -62,11 +62,11 @@ fn has_keys_of_map(operations: &[Operation]) -> bool {
 /// Puts the key of an operation before its argument and its result.
 fn move_into_values(operation: &mut Operation, key: &Value) {
     let input = operation.input.take();
-    let is_echo = operation.output == input;
+    let repeats_input = operation.output == input;
     if PUTS.contains(&operation.f.as_str()) {
         operation.input = json!([key, input]);
         // Any other result stays as it is, so that it can be reported as unchecked.
-        if is_echo {
+        if repeats_input {
             operation.output = operation.input.clone();
         }
         return;
@@ -74,7 +74,7 @@ fn move_into_values(operation: &mut Operation, key: &Value) {
 
     // Go writes "" or 0 for an argument that is not used. A real argument stays, and the model refuses it.
     let is_delete = operation.f == DELETE;
-    let is_unused = input.is_null() || input == "" || input == 0 || is_echo && !is_delete;
+    let is_unused = input.is_null() || input == "" || input == 0 || repeats_input && !is_delete;
     operation.input = if is_unused { key.clone() } else { json!([key, input]) };
 }
 

@@ -10,7 +10,7 @@ use tempfile::TempDir;
 use crate::support::{Background, ROOT, eventually, expect_in, json, ordalia, results};
 
 /// Only the third of these faults keeps n2 from n1. It resets connections, so each read at n2 gets its answer from the cache at once.
-/// A client leaves n2 when a write fails there, so the tests have many clients.
+/// A client leaves n2 when a write fails there, so the tests have many clients. They keep their key, because a new one is in no cache.
 const FAULTS: &str = r#"{"version":1,"nodes":2,"faults":[
     {"id":0,"at_ms":200,"for_ms":200,"kind":"pause","targets":{"nodes":["n2"]}},
     {"id":1,"at_ms":600,"for_ms":300,"kind":"delay","links":[["n2","n1"]],"delay_ms":5,"jitter_ms":0},
@@ -68,7 +68,7 @@ fn a_run_is_shrunk_to_the_fault_that_it_needs_although_that_is_interrupted() {
     let run = directory.path().join("results/latest");
     expect_in(
         here,
-        "run python-kv.toml --schedule faults.json -t 3s -r 100 -c 24 --keys 1",
+        "run python-kv.toml --schedule faults.json -t 3s -r 100 -c 24 --keys 1 --max-writes-per-key 1000",
         1,
         "ordalia shrink results/",
     );
@@ -109,7 +109,8 @@ fn a_finding_that_does_not_repeat_is_unknown_and_kept() {
     // The cut is late enough for n2 to have the key in its cache.
     let only_the_cut = r#"{"version":1,"nodes":2,"faults":[{"id":0,"at_ms":1200,"for_ms":1500,"kind":"partition","shape":"one-way","mode":"reject","links":[["n2","n1"]]}]}"#;
     fs::write(here.join("faults.json"), only_the_cut).unwrap();
-    let command = "run python-kv.toml --schedule faults.json -t 3s -r 100 -c 24 --keys 1";
+    let command =
+        "run python-kv.toml --schedule faults.json -t 3s -r 100 -c 24 --keys 1 --max-writes-per-key 1000";
     expect_in(here, command, 1, "INVALID");
     fs::copy(here.join("fixed.py"), here.join("server.py")).unwrap();
     expect_in(here, "shrink -j 5", 2, "did not repeat in");
@@ -151,7 +152,21 @@ fn an_interrupted_search_is_unknown_and_goes_on() {
     assert!(status == Some(2) && said.contains("the same command goes on"), "{said}");
     // The time of the first call counts, so this one runs nothing.
     let said = expect_in(here, &format!("{command} --budget 1s"), 0, "resuming after");
-    assert!(said.contains("with an effect: pause") && journal().is_none(), "{said}");
+    assert!(said.contains("with an effect: pause"), "{said}");
+}
+
+#[needs("python3")]
+#[test]
+fn a_search_that_has_found_nothing_goes_on_only_with_a_larger_budget() {
+    let directory = example();
+    let here = directory.path();
+    // Each test takes longer than these budgets, so only a search that begins anew runs one.
+    let command =
+        "search python-kv.toml --server fixed.py -n 2 -t 2s -r 100 -j 1 --faults none --seed 0 --budget";
+    expect_in(here, &format!("{command} 1s"), 0, "seed 0");
+    expect_in(here, &format!("{command} 1500ms"), 0, "resuming after 1 test");
+    let said = expect_in(here, &format!("{command} 1500ms"), 0, "seed 0");
+    assert!(!said.contains("resuming"), "{said}");
 }
 
 #[second_tier]
@@ -161,7 +176,7 @@ fn sequences_of_faults_need_the_election_timeout_of_the_file() {
     let path = directory.path().join("python-kv.toml");
     let file = fs::read_to_string(&path).unwrap() + "\n[leader]\nhttp = '/role'\ncontains = 'leader'\n";
     for (line, status, expected) in [
-        ("", 254, "in a target file election_timeout"),
+        ("", 254, "and a failover time"),
         ("election_timeout = '1ms'", 254, "expected 10ms to 1m"),
         ("election_timeout = '1s'", 0, ""),
     ] {

@@ -20,6 +20,7 @@ fn what_is_not_possible_is_explained_and_the_cluster_goes_on() {
     expect("cluster kill leder", 254, "did you mean");
     expect("cluster cut n1 n2 n3", 254, "at least one link");
     expect("cluster resume n1", 254, "no pause");
+    expect("cluster put x 0", 0, "ok");
     expect("cluster kill n1", 0, "kill n1");
     expect("cluster pause n1", 254, "killed");
     expect("cluster get x --node n1", 1, "n1 is down");

@@ -143,7 +143,7 @@ pub(super) fn judge(run: &Replayed<'_>, changes_ns: &[u64], judgement: &mut Judg
     let is_complete = info.heal.is_some() && info.ended_early.is_none();
     if is_complete && !info.simulated && !info.has_drawn_kinds {
         for kind in in_vain {
-            judgement.unknown("nothing-at-stake", writes.describe_lack(&kind));
+            judgement.unknown("nothing-at-stake", writes.describe_lack(&kind, run.schedule.seed.is_some()));
         }
         if stakes.was_failover_due && stakes.failovers == Some(0) {
             judgement.unknown("no-failover", describe_missing_failover(info, &stakes));
@@ -194,11 +194,16 @@ impl Writes {
         }
     }
 
-    fn describe_lack(&self, kind: &str) -> String {
+    /// `is_random` is false if the user has chosen the times of the faults.
+    fn describe_lack(&self, kind: &str, is_random: bool) -> String {
         let first = duration(self.times_ns.first().copied().unwrap_or(0));
+        let remedy = if is_random {
+            "Use a longer --time-limit, or tell the faults to wait with --first-write-time"
+        } else {
+            "Let such a fault begin later"
+        };
         format!(
-            "no {kind} fault had an acknowledged write at stake; the first write succeeded after {first}. Use a longer --time-limit, \
-             or tell the faults to wait with --first-write-time"
+            "no {kind} fault had an acknowledged write at stake; the first write succeeded after {first}. {remedy}"
         )
     }
 }
@@ -292,7 +297,7 @@ pub(super) fn judge_steps(run: &Replayed<'_>, judgement: &mut Judgement) {
 fn not_tested(info: &RunInfo, stakes: &Stakes, effects: &[FaultEffect]) -> Vec<String> {
     let mut phrases = Vec::new();
     if info.plan.failover_time == Some(Failover::Never) && info.nodes > 1 {
-        phrases.push("a failover, because the system has none".to_owned());
+        phrases.push("a failover, because failover-time is none".to_owned());
     } else if stakes.failovers == Some(0) {
         phrases.push("a failover".to_owned());
     }
