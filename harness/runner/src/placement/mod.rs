@@ -44,7 +44,7 @@ mod order;
 mod pid_namespace;
 mod port;
 mod port_block;
-mod proc_stat;
+pub(crate) mod proc_stat;
 mod process;
 mod process_tree;
 mod reaper;

@@ -28,6 +28,13 @@ pub(crate) fn children(pid: i32) -> Vec<i32> {
         threads.filter_map(|thread| fs::read_to_string(thread.path().join("children")).ok()).collect();
     lists.split_whitespace().filter_map(|child| child.parse().ok()).collect()
 }
+
+/// True if a thread of a process, or of one of its descendants, runs or waits for a processor or a disk.
+pub(crate) fn is_busy(pid: i32) -> bool {
+    let is_itself_busy = thread_states(pid).iter().any(|state| matches!(state, 'R' | 'D'));
+    is_itself_busy || children(pid).into_iter().any(is_busy)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -36,6 +43,12 @@ mod tests {
     fn the_state_is_found_after_a_name_with_parentheses() {
         assert_eq!(parse_state("7 (a) S (b) T 1 7 7 0"), Some('T'));
         assert_eq!(parse_state(""), None);
+    }
+
+    #[test]
+    fn a_process_that_looks_at_itself_is_busy() {
+        assert!(is_busy(i32::try_from(std::process::id()).unwrap()));
+        assert!(!is_busy(0));
     }
 
     #[test]

@@ -1,29 +1,37 @@
 //! How long the controller waits for nodes that are starting.
 //!
-//! A database may need a minute to start, whereas a wrong probe should be reported quickly. The logs tell them apart: a node that is
-//! still starting usually says so.
+//! A database may need a minute to start, whereas a wrong probe should be reported quickly. A node that is still starting
+//! writes to its log, or at least computes. One that has started, and fails a wrong probe, does neither.
 
 use std::time::Duration;
 
 use tokio::time::Instant;
 
 use super::World;
+use crate::placement::proc_stat;
 
 /// A flexible limit ends at this multiple of the default.
 const MAX_EXTENSION: u32 = 6;
+/// The time between two looks at the nodes.
+const LOOK_INTERVAL: Duration = Duration::from_millis(500);
+/// The nodes compute if so many looks in a row find one of them at work. A single look may catch the answer to a probe.
+const BUSY_LOOKS: u32 = 6;
 
 /// The limit of one wait.
 pub(super) struct StartLimit {
     begun: Instant,
-    /// The total length of the logs at the last look, and when it has last changed.
+    last_look: Instant,
+    /// The total length of the logs at the last look.
     log_bytes: u64,
-    last_output: Instant,
+    /// The number of looks since all nodes were last found idle.
+    busy_looks: u32,
+    last_progress: Instant,
 }
 
 impl StartLimit {
     pub(super) fn new(begun: impl Into<Instant>) -> Self {
         let begun = begun.into();
-        Self { begun, log_bytes: 0, last_output: begun }
+        Self { begun, last_look: begun, log_bytes: 0, busy_looks: 0, last_progress: begun }
     }
 
     /// Returns the limit that has been reached, or `None` while the wait goes on.
@@ -34,14 +42,27 @@ impl StartLimit {
             return (waited > timing.start).then_some(timing.start);
         }
 
-        // One node may wait silently for another one, so all logs count.
+        if self.last_look.elapsed() >= LOOK_INTERVAL {
+            self.look(world);
+        }
+        let is_over = self.last_progress.elapsed() > timing.start || waited > timing.start * MAX_EXTENSION;
+        is_over.then_some(Duration::from_secs(waited.as_secs()))
+    }
+
+    /// Notes whether the nodes have made progress. One node may wait silently for another one, so all of them count.
+    fn look(&mut self, world: &World<'_>) {
+        self.last_look = Instant::now();
         let logs = world.launches.values().filter_map(|launch| std::fs::metadata(&launch.log_file).ok());
         let log_bytes = logs.map(|log| log.len()).sum();
-        if log_bytes != self.log_bytes {
+
+        // The processes of other hosts cannot be seen from here.
+        let local = world.nodes.iter().filter(|node| world.placement.host_directory(**node).is_none());
+        let is_busy = local.filter_map(|node| world.placement.pid(*node)).any(proc_stat::is_busy);
+        self.busy_looks = if is_busy { self.busy_looks + 1 } else { 0 };
+
+        if log_bytes != self.log_bytes || self.busy_looks >= BUSY_LOOKS {
             self.log_bytes = log_bytes;
-            self.last_output = Instant::now();
+            self.last_progress = self.last_look;
         }
-        let is_over = self.last_output.elapsed() > timing.start || waited > timing.start * MAX_EXTENSION;
-        is_over.then_some(Duration::from_secs(waited.as_secs()))
     }
 }

@@ -24,6 +24,7 @@ mod command;
 mod concurrency;
 mod error;
 mod mode;
+mod pace;
 mod profiles;
 mod rate;
 mod seeds;

@@ -4,9 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
-use ordalia_nemesis::Pace;
-
-use super::{TestPlan, span};
+use super::span;
 
 /// Whether a system goes on without its leader, or without any one node. In files it is a duration, or `none`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -52,34 +50,9 @@ pub(super) fn durations(text: &str) -> Result<Vec<Duration>, String> {
     text.split(',').map(|item| span::parse(item.trim())).collect()
 }
 
-impl TestPlan {
-    /// The shortest election timeout of the system: the declared one, or else half of its failover time.
-    pub fn election_timeout(&self, declared: Option<Duration>) -> Option<Duration> {
-        declared.or(self.failover_time.and_then(Failover::time).map(|time| time / 2))
-    }
-
-    /// The times of the system. `None` if its failover time is neither measured nor declared.
-    pub fn pace(&self) -> Option<Pace> {
-        let failover = self.failover_time?.time();
-        Some(Pace {
-            first_write_ms: self.first_write_time.map_or(0, span::in_ms),
-            failover_ms: failover.map(span::in_ms),
-            recovery_ms: self.recovery_time.or(failover).map_or(0, span::in_ms),
-            timeouts_ms: self.timeouts.iter().flatten().copied().map(span::in_ms).collect(),
-        })
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_declared_failover_time_also_stands_for_the_recovery() {
-        let mut plan = TestPlan::default();
-        plan.set("failover-time", "20s").unwrap();
-        assert_eq!(plan.pace().map(|pace| pace.recovery_ms), Some(20_000));
-    }
 
     #[test]
     fn a_wrong_failover_time_is_refused_with_the_word_for_no_failover() {
