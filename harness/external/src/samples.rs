@@ -6,7 +6,7 @@ use serde_json::json;
 
 use crate::file::{Description, Protocol};
 
-const ABSENT: &str = "if this answer means that there is no such key, list it under `absent` in [errors]";
+const ABSENT: &str = "if this answer means that there is no such key, list it under `absent` in [errors], and see that nothing under `unknown` fits it";
 const MISMATCH: &str =
     "if this answer means that the key has another value, list it under `mismatch` in [errors]";
 const REQUEST: &str = "compare the description of this request with what the server expects";

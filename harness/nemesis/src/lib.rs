@@ -62,7 +62,7 @@ pub use check::{SizeMismatch, TooMuchDamage, ValidationError};
 pub use clause::Surroundings;
 pub use cluster_view::{ClusterView, Leader};
 pub use file::ScheduleError;
-pub use generate::{Agenda, NeededTime, generate, generate_for, needed_ms};
+pub use generate::{Agenda, MAX_SUSPECTS, NeededTime, generate, generate_for, needed_ms};
 pub use injector::Injector;
 pub use kinds::*;
 pub use link_state::{LinkState, compose};

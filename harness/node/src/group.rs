@@ -93,6 +93,13 @@ impl Group {
         named.map_or_else(|| Self::electing(groups), |group| group.nodes.clone())
     }
 
+    /// The groups of several nodes that have a leader of their own, other than the main one.
+    pub fn with_other_leaders(groups: &[Self]) -> Vec<&Self> {
+        let main = Self::electing(groups);
+        let is_other = |group: &&Self| group.has_own_leader() && group.nodes.len() > 1 && group.nodes != main;
+        groups.iter().filter(is_other).collect()
+    }
+
     /// True if the group always has one of its own nodes as its leader.
     pub fn has_own_leader(&self) -> bool {
         self.elects && self.replica_set.is_none()

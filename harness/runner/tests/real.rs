@@ -224,6 +224,7 @@ fn settings(results: &std::path::Path) -> TestSettings {
         command: "test".to_owned(),
         allows_hazards: false,
         has_drawn_kinds: false,
+        lacks_failover: false,
         unscheduled_faults: Vec::new(),
     }
 }

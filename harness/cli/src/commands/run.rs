@@ -34,7 +34,7 @@ pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
     let first_seed = plan.seeds.get(0).unwrap_or_default();
     let mut first = RealTest::new(catalog, &plan.with_seed(first_seed), &args.output.results)?;
     if args.dry_run {
-        return print_dry_run(&first);
+        return print_dry_run(catalog, first);
     }
     consent::ask_about_hazards(&mut first, args.yes)?;
 
@@ -87,7 +87,15 @@ fn repeated_plan(catalog: &Catalog, directory: &Path, args: &RunArgs) -> Result<
 }
 
 /// Prints what the test would do, without running it.
-fn print_dry_run(test: &RealTest) -> Outcome {
+fn print_dry_run(catalog: &Catalog, mut test: RealTest) -> Outcome {
+    if test.needs_calibration(catalog) {
+        match test.with_cached_timing(catalog)? {
+            Some(calibrated) => test = calibrated,
+            None => note!(
+                "a run calibrates the system first, so its faults, its rate and its length will differ from these",
+            ),
+        }
+    }
     let sections =
         block_on(test.target(), async || dry_run(test.target(), test.settings()))?.map_err(as_usage)?;
     let mut out = stdout();

@@ -73,8 +73,8 @@ pub fn judge_directory(
         judgements.extend(judge.map(|judge| (STATUS.to_owned(), judge.finish().with_property(STATUS))));
     }
 
-    let changes_ns = are_changes_known.then_some(changes.times_ns.as_slice());
-    let mut verdict = conclude(&run, history.in_memory(), changes_ns, checkers, judgements);
+    let changes = are_changes_known.then_some(changes.found.as_slice());
+    let mut verdict = conclude(&run, history.in_memory(), changes, checkers, judgements);
     verdict.claim = judge_claim(criteria, &verdict, history.in_memory(), budget);
     history.confirm_passes()?;
     write_evidence(directory, evidence)?;

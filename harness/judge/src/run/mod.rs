@@ -53,11 +53,11 @@ pub fn judge(run: &Recorded<'_>, checkers: &[Box<dyn Checker>], budget: &Budget)
 }
 
 /// Combines the judgements of the checkers with those of the run itself. `loaded_history` is the history, if it is in memory.
-/// `leader_changes_ns` are known only for a stored run. A sweep does not pay for the account of what each of its runs has tested.
+/// `leader_changes` are known only for a stored run. A sweep does not pay for the account of what each of its runs has tested.
 fn conclude(
     run: &Replayed<'_>,
     loaded_history: Option<&History>,
-    leader_changes_ns: Option<&[u64]>,
+    leader_changes: Option<&[stakes::LeaderChange]>,
     checkers: &[Box<dyn Checker>],
     judgements: BTreeMap<String, Judgement>,
 ) -> TestVerdict {
@@ -90,8 +90,8 @@ fn conclude(
     let mut faults = judge_faults(run.info, run.schedule, run.faults);
     stakes::judge_steps(run, &mut faults);
     judge_traffic(run, &verdict, &mut faults);
-    if let Some(changes_ns) = leader_changes_ns {
-        stakes::judge(run, changes_ns, &mut faults);
+    if let Some(changes) = leader_changes {
+        stakes::judge(run, changes, &mut faults);
     }
     verdict.add("faults", faults);
     verdict.add("run", completion::judge_run(run.info, run.is_torn));

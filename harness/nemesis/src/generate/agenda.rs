@@ -4,6 +4,8 @@
 //! pass says little. So a schedule for real processes begins with an agenda, in order of importance, and random faults fill the
 //! remaining time.
 
+use ordalia_node::{Group, NodeId};
+
 use crate::definition::Weighted;
 use crate::pace::{Length, Pace, TABLE_FAILOVER_MS};
 use crate::rng::Rng;
@@ -15,13 +17,16 @@ use crate::{Aim, FaultKind, Profile, Role, Schedule, Selection, Subject, Targets
 const REMOVING: [FaultKind; 4] =
     [FaultKind::Partition, FaultKind::Kill, FaultKind::Pause, FaultKind::PowerLoss];
 
+/// Without a known leader, so many nodes are taken away in turn, because any of them may lead.
+pub const MAX_SUSPECTS: usize = 7;
+
 /// Which faults a schedule must have.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Agenda {
     /// All faults are random. That suits a simulator, which runs thousands of seeds.
     #[default]
     Empty,
-    /// A failover, and a fault of each role alone.
+    /// A failover of each group that elects, and a fault of each role alone.
     Brief,
     /// Also each kind of fault, and lengths below, near and above each timeout.
     Full,
@@ -34,6 +39,14 @@ pub(super) struct Item {
     /// The variant and its length. With `None`, both are drawn from the table.
     pub form: Option<(Weighted, Length)>,
     pub purpose: Purpose,
+    /// The node that it hits, in place of a drawn one.
+    pub node: Option<NodeId>,
+}
+
+impl Item {
+    fn new(kind: FaultKind, row: Weighted, length: Length, purpose: Purpose) -> Self {
+        Self { kind, form: Some((row, length)), purpose, node: None }
+    }
 }
 
 /// Why an item is on the agenda.
@@ -43,8 +56,8 @@ pub(super) enum Purpose {
     Failover,
     /// A kind or a role. In a short test, earlier items are shortened to leave time for it.
     Coverage,
-    /// A further length, for a test that has the time.
-    Length,
+    /// A further length or node. A test without the time for it leaves it out.
+    Depth,
 }
 
 /// Lists the faults that a schedule with this profile must have.
@@ -68,8 +81,16 @@ pub(super) fn items(
     if pace.failover_ms.is_some() {
         for &(kind, row) in removals.iter().take(if is_full { usize::MAX } else { 1 }) {
             let purpose = if items.is_empty() { Purpose::Failover } else { Purpose::Coverage };
-            items.push(Item { kind, form: Some((row, Length::Above(unit_ms))), purpose });
+            let item = Item::new(kind, row, Length::Above(unit_ms), purpose);
+            // A cut and a kill are the two ways in which a node goes away: silently, or with its connections.
+            let has_suspects = is_full && !subject.has_leader() && REMOVING[..2].contains(&kind);
+            if has_suspects {
+                items.extend(for_each_suspect(item, subject, rng));
+            } else {
+                items.push(item);
+            }
         }
+        items.extend(other_leaders(subject, profile, unit_ms, rng));
     }
     if is_full {
         // Only if all copies of a write are hit at once does it matter whether they were durable.
@@ -77,15 +98,11 @@ pub(super) fn items(
             Some((kind, *table.rows_of(kind).iter().find(|row| row.variant == "all" && row.aim.is_none())?))
         };
         if let Some((kind, row)) = whole(FaultKind::PowerLoss).or(whole(FaultKind::Kill)) {
-            items.push(Item {
-                kind,
-                form: Some((row, Length::Below(TABLE_FAILOVER_MS))),
-                purpose: Purpose::Coverage,
-            });
+            items.push(Item::new(kind, row, Length::Below(TABLE_FAILOVER_MS), Purpose::Coverage));
         }
         for kind in table.listed_kinds() {
             if items.iter().all(|item| item.kind != kind) {
-                items.push(Item { kind, form: None, purpose: Purpose::Coverage });
+                items.push(Item { kind, form: None, purpose: Purpose::Coverage, node: None });
             }
         }
     }
@@ -103,7 +120,7 @@ pub(super) fn items(
         lengths.extend([Length::Above(timeout_ms), Length::Near(timeout_ms), Length::Below(timeout_ms)]);
     }
     for (length, (kind, row)) in lengths.into_iter().zip(rng.shuffled(&removals).into_iter().cycle()) {
-        items.push(Item { kind, form: Some((row, length)), purpose: Purpose::Length });
+        items.push(Item::new(kind, row, length, Purpose::Depth));
     }
     items
 }
@@ -126,12 +143,48 @@ fn removals(subject: &Subject, table: &FaultTable) -> Vec<(FaultKind, Weighted)>
     removals
 }
 
+/// Repeats an item for each node that serves clients. If one of them leads, one of these faults causes a failover.
+fn for_each_suspect(item: Item, subject: &Subject, rng: &mut Rng) -> Vec<Item> {
+    let mut items = Vec::new();
+    for node in rng.shuffled(&Group::for_clients(&subject.groups)).into_iter().take(MAX_SUSPECTS) {
+        let purpose = if items.is_empty() { item.purpose } else { Purpose::Depth };
+        items.push(Item { node: Some(node), purpose, ..item });
+    }
+    items
+}
+
+/// A failover of each group that has another leader than the main one. A full agenda has one by a cut and one by a kill.
+fn other_leaders(subject: &Subject, profile: &Profile, unit_ms: u64, rng: &mut Rng) -> Vec<Item> {
+    let nodes = subject.groups.iter().map(|group| group.nodes.len()).sum::<usize>() as u16;
+    let mut kinds = unrestricted_kinds(profile);
+    kinds.truncate(2);
+
+    let mut items = Vec::new();
+    for group in Group::with_other_leaders(&subject.groups) {
+        let count = if profile.agenda == Agenda::Full { kinds.len() } else { 1 };
+        let mut purpose = Purpose::Coverage;
+        for kind in rng.shuffled(&kinds).into_iter().take(count) {
+            let aim = Aim { kind, group: group.name.clone(), selection: Some(Selection::Leader) };
+            if let Some(&row) = aimed_rows(&aim, &subject.groups, nodes).first() {
+                items.push(Item::new(kind, row, Length::Above(unit_ms), purpose));
+                purpose = Purpose::Depth;
+            }
+        }
+    }
+    items
+}
+
+/// The kinds that take nodes away, and that the profile allows for any node.
+fn unrestricted_kinds(profile: &Profile) -> Vec<FaultKind> {
+    let is_unrestricted =
+        |kind: &FaultKind| profile.kinds.get(kind).is_some_and(|variants| variants.is_empty());
+    REMOVING.into_iter().filter(is_unrestricted).collect()
+}
+
 /// A fault for each group that the profile aims at. If it has a kind for any node, each other group gets one too.
 fn roles(subject: &Subject, profile: &Profile, unit_ms: u64, rng: &mut Rng) -> Vec<Item> {
     let nodes = subject.groups.iter().map(|group| group.nodes.len()).sum::<usize>() as u16;
-    let is_unrestricted =
-        |kind: &FaultKind| profile.kinds.get(kind).is_some_and(|variants| variants.is_empty());
-    let kinds: Vec<FaultKind> = REMOVING.into_iter().filter(is_unrestricted).collect();
+    let kinds = unrestricted_kinds(profile);
 
     let mut aims = profile.aims.clone();
     if subject.groups.len() > 1 && !kinds.is_empty() {
@@ -158,7 +211,7 @@ fn roles(subject: &Subject, profile: &Profile, unit_ms: u64, rng: &mut Rng) -> V
             } else {
                 Length::Near(unit_ms)
             };
-            items.push(Item { kind: aim.kind, form: Some((row, length)), purpose: Purpose::Coverage });
+            items.push(Item::new(aim.kind, row, length, Purpose::Coverage));
         }
     }
     items

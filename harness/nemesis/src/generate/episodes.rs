@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use super::NeededTime;
 use super::agenda::{self, Item, Purpose};
-use crate::aim::retarget;
+use crate::aim::{hit, retarget};
 use crate::definition::{Trait, Weighted};
 use crate::draw::Draw;
 use crate::presets::ELECTION_MS;
@@ -126,7 +126,8 @@ impl<'a> Episodes<'a> {
         // The end of a short load, which has no fault, is a tenth of it.
         let has_failover = self.agenda.front().is_some_and(|item| item.purpose == Purpose::Failover);
         let failover_ms = lead_ms.saturating_add(self.pace.shortest_failover_ms()).saturating_mul(10) / 9;
-        NeededTime { failover_ms: has_failover.then_some(failover_ms), agenda_ms }
+        let failover_ms = has_failover.then_some(failover_ms);
+        NeededTime { failover_ms, agenda_ms: agenda_ms.max(failover_ms.unwrap_or(0)) }
     }
 
     /// The longest planned time between the end of one episode and the next one.
@@ -181,11 +182,31 @@ impl<'a> Episodes<'a> {
     /// Adds a fault of the agenda, an episode or a burst. Returns the time at which all of its faults are healed, or `None` if no
     /// time is left.
     fn next_faults(&mut self, at_ms: u64) -> Option<u64> {
-        match self.agenda.pop_front() {
+        match self.next_item(at_ms) {
             Some(item) => self.add_item(at_ms, item),
             None if self.in_bursts => self.burst(at_ms),
             None => self.episode(at_ms),
         }
+    }
+
+    /// Takes the next item of the agenda that is needed, or for which there is time.
+    fn next_item(&mut self, at_ms: u64) -> Option<Item> {
+        loop {
+            let item = self.agenda.pop_front()?;
+            let shortest_ms = item.form.map_or(0, |(_, length)| length.range_ms().0);
+            if item.purpose != Purpose::Depth
+                || self.profile.fixed_ms.unwrap_or(shortest_ms) <= self.room_ms(at_ms)
+            {
+                return Some(item);
+            }
+        }
+    }
+
+    /// The longest fault from this time on that leaves time for the kinds and the roles that are still to come.
+    fn room_ms(&self, at_ms: u64) -> u64 {
+        let to_cover = self.agenda.iter().filter(|later| later.purpose == Purpose::Coverage).count() as u64;
+        let reserved_ms = to_cover.saturating_mul(self.longest_gap_ms().saturating_add(MIN_ITEM_MS));
+        self.duration_ms.saturating_sub(at_ms).saturating_sub(reserved_ms)
     }
 
     /// Adds a fault of the agenda, and returns its end.
@@ -201,13 +222,15 @@ impl<'a> Episodes<'a> {
             }
         };
 
-        // In a short test, the fault leaves time for the kinds and the roles that are still to come.
-        let to_cover = self.agenda.iter().filter(|later| later.purpose == Purpose::Coverage).count() as u64;
-        let reserved_ms = to_cover.saturating_mul(self.longest_gap_ms().saturating_add(MIN_ITEM_MS));
-        let room_ms = self.duration_ms.saturating_sub(at_ms).saturating_sub(reserved_ms);
+        let room_ms = self.room_ms(at_ms);
         let min_ms =
             if item.purpose == Purpose::Failover { self.pace.shortest_failover_ms() } else { MIN_ITEM_MS };
         let for_ms = self.place(at_ms, drawn_ms.min(room_ms.max(min_ms)), item.kind, row)?;
+        if let (Some(node), Some(timed)) = (item.node, self.faults.last_mut()) {
+            hit(&mut timed.fault, Targets::Nodes(vec![node]), &self.draw.nodes);
+            let group = self.subject.groups.iter().find(|group| group.nodes.contains(&node));
+            timed.group = group.filter(|_| timed.group.is_some()).map(|group| group.name.clone());
+        }
         Some(at_ms + for_ms)
     }
 

@@ -11,7 +11,7 @@ use episodes::Episodes;
 use crate::rng::Rng;
 use crate::{Profile, Schedule, Subject};
 
-pub use agenda::Agenda;
+pub use agenda::{Agenda, MAX_SUSPECTS};
 
 /// The shortest load, in milliseconds, whose random faults are replaced if they miss something of the agenda.
 const MIN_AGENDA_MS: u64 = 8_000;

@@ -311,6 +311,35 @@ fn each_role_is_hit_alone() {
 }
 
 #[test]
+fn without_a_known_leader_each_node_is_cut_off_and_killed_for_longer_than_a_failover() {
+    let subject = Subject { groups: ordalia_node::Group::all_leaderless(5), ..Subject::new(5) };
+    let nodes = ordalia_node::NodeId::all(5);
+    for schedule in slow_schedules(&subject, &slow_profile()) {
+        let mut removed = std::collections::BTreeSet::new();
+        for timed in schedule.faults.iter().take(10).filter(|timed| timed.for_ms >= 30_000) {
+            let injection = timed.fault.resolve(&crate::Roles { leader: None, trigger: None }, &nodes);
+            removed.insert((timed.fault.kind(), Vec::from_iter(injection.removed(&nodes))));
+        }
+        assert_eq!(removed.len(), 10, "{schedule:?}");
+    }
+}
+
+#[test]
+fn each_group_that_elects_has_a_failover() {
+    let mut subject = two_groups(3, 6);
+    for group in &mut subject.groups {
+        group.elects = true;
+    }
+    for schedule in slow_schedules(&subject, &slow_profile()) {
+        let is_failover = |timed: &&crate::TimedFault| {
+            timed.fault.role() == Some(crate::Role::Leader) && timed.for_ms >= 30_000
+        };
+        let mut failovers = schedule.faults.iter().filter(is_failover);
+        assert!(failovers.any(|timed| timed.group.as_ref() == Some(&subject.groups[1].name)), "{schedule:?}");
+    }
+}
+
+#[test]
 fn most_later_faults_wait_for_the_recovery_and_some_do_not() {
     let schedule = generate_for(1, &Subject::new(3), 3_600_000, &slow_profile());
     let waiting = schedule.faults.iter().filter(|timed| timed.wait.is_some()).count();

@@ -80,6 +80,16 @@ impl RealTest {
         self.with_plan(catalog, &with_timing(catalog, self.given(), &timing)?)
     }
 
+    /// The same test with the cached timing of its system, or `None` if there is none. Nothing is started.
+    ///
+    /// # Errors
+    /// Fails if the time limit of the plan is too short for the system.
+    pub fn with_cached_timing(&self, catalog: &Catalog) -> Result<Option<Self>, Failure> {
+        let cache = Cache::new(&self.settings().results, &self.calibration_plan(catalog)?)?;
+        let Some(timing) = cache.read() else { return Ok(None) };
+        self.with_plan(catalog, &with_timing(catalog, self.given(), &timing)?).map(Some)
+    }
+
     /// The timing of the system, from the cache or from a calibration, as a plan that has only these settings. The plan is empty
     /// if the system never served: then the test itself shows why.
     ///
@@ -133,26 +143,21 @@ impl RealTest {
         ));
 
         let (mut run, mut measured) = self.run_calibration(catalog, &plan, limit, observer, interrupted);
-        // A value that a system does not expect may end a node or confuse its client, so the next attempt has none.
-        let info = run.as_ref().and_then(|run| info_of(run).ok());
+        // A failed preload may have ended a node or filled the store, so the next attempt has a new cluster and none.
+        let mut info = run.as_ref().and_then(|run| info_of(run).ok());
         if let Some(why) = info.as_ref().and_then(|info| info.preload_error.as_ref()) {
-            observer.note(&format!("not tested: large values, because {}", one_line(why)));
+            observer.note(&format!("no large values will be tested, because {}", one_line(why)));
             plan.preload = None;
-            if measured.is_err() || info.as_ref().is_some_and(|info| !info.deaths.is_empty()) {
-                (run, measured) = self.run_calibration(catalog, &plan, limit, observer, interrupted);
-            }
+            (run, measured) = self.run_calibration(catalog, &plan, limit, observer, interrupted);
+            info = run.as_ref().and_then(|run| info_of(run).ok());
         }
         if *interrupted.borrow() {
             return Err(anyhow::anyhow!("the calibration was interrupted").into());
         }
 
-        let Measured { mut timing, problem, needed } = measured?;
-        if let Some(fault) = needed {
-            observer.note(&format!(
-                "no other node served for {} during: {fault}. So the system is taken to have no failover; if it has a slower one, \
-                 set failover-time",
-                span::text(limit)
-            ));
+        let Measured { mut timing, problem, note } = measured?;
+        if let Some(note) = note {
+            observer.note(&note);
         }
         if let Some(start_ms) = info.and_then(|info| info.start_ms) {
             observer.phase(&format!(

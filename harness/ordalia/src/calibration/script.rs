@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use ordalia_nemesis::{Begin, FaultKind, Pace, Schedule, ScriptStep, Subject, TimedFault, Until, Wait};
+use ordalia_nemesis::{
+    Begin, FaultKind, MAX_SUSPECTS, Pace, Schedule, ScriptStep, Subject, TimedFault, Until, Wait,
+};
 use ordalia_node::{Group, NodeId};
 use ordalia_store::plan::span;
 
@@ -15,8 +17,6 @@ pub(super) const CALM_MS: u64 = 2_000;
 const GAP_MS: u64 = 500;
 /// How long a node stays down if only its recovery is measured.
 const BLINK_MS: u64 = 200;
-/// Without a known leader, so many nodes are cut off in turn, because any of them may lead.
-const MAX_SUSPECTS: usize = 3;
 
 /// Makes the schedule for the cluster of a test, with faults that its target claims to tolerate. No wait takes much longer than
 /// `limit`. Unless the system `may_fail_over`, only its recovery is measured.
@@ -53,6 +53,11 @@ pub(super) fn schedule(test: &RealTest, may_fail_over: bool, limit: Duration) ->
         let suspects = if nodes == 2 { 1 } else { MAX_SUSPECTS };
         for &node in serving.iter().take(suspects) {
             steps.extend(silence.map(|kind| until(TimedFault::SERVED, kind.to_string(), vec![node])));
+        }
+    }
+    for group in Group::with_other_leaders(&groups).into_iter().filter(|_| may_fail_over) {
+        for kind in kill.into_iter().chain(silence) {
+            steps.push(until(TimedFault::NEW_LEADER, format!("{kind}:{}:leader", group.name), Vec::new()));
         }
     }
     // The restart of each other role may take longer than a failover.

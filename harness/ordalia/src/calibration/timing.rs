@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use ordalia_history::verdict::OperationSource;
 use ordalia_history::verdict::only_reads;
+use ordalia_history::verdict::text::duration;
 use ordalia_history::{FaultPhase, Outcome, Process};
 use ordalia_nemesis::{FaultRecord, Injection, Schedule, TimedFault, Until, Waited};
 use ordalia_node::NodeId;
@@ -25,8 +26,8 @@ pub(super) struct Measured {
     /// A plan that has only the settings of the timing. It is empty if the system never served.
     pub timing: TestPlan,
     pub problem: Option<Problem>,
-    /// The label of a fault during which no other node served, in a system without a known leader.
-    pub needed: Option<String>,
+    /// What was concluded from a fault during which no other node served in full, in a system without a known leader.
+    pub note: Option<String>,
 }
 
 /// What a calibration has waited for in vain.
@@ -79,7 +80,7 @@ pub(super) fn read(run: &RunDirectory) -> Result<Measured, Failure> {
     });
     let has_begun = schedule.faults.is_empty() || !records.is_empty();
     let Some(first_write_ns) = first_write_ns.filter(|_| has_begun) else {
-        return Ok(Measured { timing: TestPlan::default(), problem: Some(Problem::NoService), needed: None });
+        return Ok(Measured { timing: TestPlan::default(), problem: Some(Problem::NoService), note: None });
     };
 
     // The rate is that of the last part of the calm, after connections have been opened and caches are warm.
@@ -109,7 +110,8 @@ fn from_faults(
     let mut failover_ns = None;
     let mut recovery_ns = 0;
     let mut problem = None;
-    let mut needed = None;
+    let mut is_needed = false;
+    let mut note = None;
     for timed in &schedule.faults {
         let (Some(start), Some(heal)) =
             (record(timed.id, FaultPhase::Start), record(timed.id, FaultPhase::Heal))
@@ -124,8 +126,22 @@ fn from_faults(
                 };
                 failover_ns = failover_ns.max(interruption_ns.or(Some(heal.time.saturating_sub(start.time))));
             } else if until.trigger == TimedFault::SERVED {
-                // The others cannot do without this node, even if they can without another one.
-                needed = Some(start.label.clone());
+                let waited_ns = heal.time.saturating_sub(start.time);
+                let fault = format!("{} of the fault \"{}\"", duration(waited_ns), start.label);
+                if has_late_write(history, start, heal.time, info) {
+                    // Some keys have failed over and others have not, so no time can be measured. Long faults are the safe guess.
+                    failover_ns = failover_ns.max(Some(waited_ns / 3));
+                    note = Some(format!(
+                        "after {fault}, the other nodes still failed some requests, so the failover time is a guess"
+                    ));
+                } else {
+                    // The others cannot do without this node, even if they can without another one.
+                    is_needed = true;
+                    note = Some(format!(
+                        "after {fault}, no other node served. So the system is taken to have no failover; if it has a slower one, \
+                         set failover-time"
+                    ));
+                }
             } else if failover_ns.is_none() {
                 problem = Some(Problem::NoSuccessor);
             }
@@ -152,17 +168,38 @@ fn from_faults(
     }
 
     let failover =
-        failover_ns.filter(|_| needed.is_none()).map_or(Failover::Never, |ns| Failover::After(rounded(ns)));
+        failover_ns.filter(|_| !is_needed).map_or(Failover::Never, |ns| Failover::After(rounded(ns)));
     let timing = TestPlan {
         failover_time: Some(failover),
         recovery_time: Some(rounded(recovery_ns)),
         ..TestPlan::default()
     };
-    Measured { timing, problem, needed }
+    Measured { timing, problem, note }
 }
 
-/// How long a fault has interrupted the node that was the first to serve without the affected ones: until its last failure, or for
-/// its slowest answer.
+/// The names of the nodes that a fault has taken away.
+fn affected_nodes(start: &FaultRecord, info: &RunInfo) -> Vec<String> {
+    let Ok(injection) = Injection::deserialize(&start.resolved) else { return Vec::new() };
+    injection.removed(&NodeId::all(info.nodes)).iter().map(NodeId::to_string).collect()
+}
+
+/// True if a node that a fault has left alone has acknowledged a write in the second half of the fault.
+fn has_late_write(history: &dyn OperationSource, start: &FaultRecord, end_ns: u64, info: &RunInfo) -> bool {
+    let affected = affected_nodes(start, info);
+    let second_half = start.time.midpoint(end_ns)..end_ns;
+    let mut has_write = false;
+    history.each_of_clients(&mut |operation| {
+        let is_write = operation.outcome == Outcome::Ok && !only_reads(&operation.f, &operation.input);
+        let is_late = operation.completed_ns.is_some_and(|time_ns| second_half.contains(&time_ns));
+        let is_elsewhere =
+            operation.node.as_deref().is_some_and(|node| !affected.iter().any(|hit| hit == node));
+        has_write |= is_write && is_late && is_elsewhere;
+    });
+    has_write
+}
+
+/// How long a fault has interrupted the node that was the first to serve without the affected ones: until the first answer after its
+/// last failure, or for its slowest answer.
 ///
 /// The length of the fault would be too much. It ends only after many answers, and those come slowly while most clients wait for the
 /// affected node.
@@ -172,9 +209,9 @@ fn interruption_ns(
     end_ns: u64,
     info: &RunInfo,
 ) -> Option<u64> {
-    let affected = Injection::deserialize(&start.resolved).ok()?.removed(&NodeId::all(info.nodes));
-    let affected = Vec::from_iter(affected.iter().map(NodeId::to_string));
-    let mut by_node = BTreeMap::<String, (u64, bool)>::new();
+    let affected = affected_nodes(start, info);
+    // For each node: its longest latency, and the time of its first answer since its last failure.
+    let mut by_node = BTreeMap::<String, (u64, Option<u64>)>::new();
     let mut previous = BTreeMap::new();
     history.each_of_clients(&mut |operation| {
         // A client may be stuck with one request that the system always refuses. Its retries say nothing about the others.
@@ -196,15 +233,18 @@ fn interruption_ns(
             return;
         };
         let invoked_ns = operation.invoked_ns.max(start.time);
-        let (longest_ns, has_served) = by_node.entry(node.to_owned()).or_default();
-        if operation.is_answered() {
-            *longest_ns = (*longest_ns).max(completed_ns.saturating_sub(invoked_ns));
-            *has_served = true;
-        } else {
-            *longest_ns = (*longest_ns).max(invoked_ns - start.time);
+        let (latency_ns, served_ns) = by_node.entry(node.to_owned()).or_default();
+        if !operation.is_answered() {
+            *served_ns = None;
+            return;
+        }
+        *latency_ns = (*latency_ns).max(completed_ns.saturating_sub(invoked_ns));
+        // An earlier request may have been served before the fault.
+        if operation.invoked_ns >= start.time {
+            served_ns.get_or_insert(completed_ns - start.time);
         }
     });
-    by_node.into_values().filter(|(_, has_served)| *has_served).map(|(longest_ns, _)| longest_ns).min()
+    by_node.into_values().filter_map(|(latency_ns, served_ns)| Some(served_ns?.max(latency_ns))).min()
 }
 
 /// A time, rounded up to two digits. More would only suggest a precision that one sample does not have.

@@ -51,6 +51,10 @@ impl Observer for Watcher<'_> {
         }
     }
 
+    fn preload_failed(&self) {
+        self.stop.send_replace(true);
+    }
+
     fn progress(&self, progress: &Progress) {
         let mut state = lock(&self.state);
         let (faults, since) = &mut *state;

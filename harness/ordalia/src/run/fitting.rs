@@ -17,6 +17,11 @@ pub(crate) const PRESET_ELECTION_TIMEOUTS: u32 = 20;
 const OPERATIONS: f64 = 40_000.0;
 /// The rate below which the length of a test does not lower it.
 const MIN_LONG_RATE: f64 = 50.0;
+/// The lowest rate. A slower system is not flooded, because each client waits for its answer. It needs spare requests, since many
+/// go to nodes that refuse them.
+const MIN_RATE: f64 = 10.0;
+/// The load of a slow system lasts until it can have answered so many operations. Fewer would be too little evidence.
+const MIN_ANSWERS: u64 = 300;
 /// The lengths of values in a system that stores large ones.
 const VALUE_SIZE: ValueSize = ValueSize { min: Some(8), max: 1_000 };
 /// The load after the last fault, in addition to the recovery.
@@ -57,6 +62,9 @@ pub(crate) fn time_limit(plan: &TestPlan, subject: &Subject, profile: &Profile) 
         needed_ms = needed_ms.saturating_mul(10) / 9;
     }
     let mut limit = shortest.max(Duration::from_secs(needed_ms.div_ceil(1_000)));
+    if let Some(sustained) = plan.sustained_rate {
+        limit = limit.max(Duration::from_secs(MIN_ANSWERS / sustained.max(2)));
+    }
     if !profile.presets.is_empty() {
         limit =
             limit.max(subject.election_timeout.unwrap_or_default().saturating_mul(PRESET_ELECTION_TIMEOUTS));
@@ -130,7 +138,7 @@ pub(crate) fn fit_load(plan: &mut TestPlan, given: &TestPlan, has_own_judges: bo
         rate = rate.min((OPERATIONS / plan.time_limit().as_secs_f64()).max(MIN_LONG_RATE));
         // Half of what the system can do leaves it room to catch up after a fault.
         if let Some(sustained) = plan.sustained_rate {
-            rate = rate.min(sustained as f64 / 2.0);
+            rate = rate.min((sustained as f64 / 2.0).max(MIN_RATE));
         }
         plan.rate = Some(Rate(Some(rate.floor().max(1.0))));
     }
@@ -139,8 +147,9 @@ pub(crate) fn fit_load(plan: &mut TestPlan, given: &TestPlan, has_own_judges: bo
         // By Little's law, this is the mean latency when the system is saturated.
         let clients = plan.real_concurrency().total(plan.nodes.unwrap_or(1)) as u64;
         let latency_ms = plan.sustained_rate.map_or(0, |sustained| 1_000 * clients / sustained.max(1));
+        let slowest_ms = latency_ms.saturating_mul(8).min(latency_ms.saturating_mul(2).saturating_add(5_000));
         // Each timeout leaves an operation of unknown outcome, and a long outage must not leave too many.
-        let shortest_ms = latency_ms.saturating_mul(8).max(span::in_ms(failover) / 10);
+        let shortest_ms = slowest_ms.max(span::in_ms(failover) / 10);
         let timeout =
             plan.real_client_timeout().max(Duration::from_millis(shortest_ms.next_multiple_of(100)));
         plan.client_timeout = Some(timeout);
@@ -188,6 +197,13 @@ mod tests {
     #[test]
     fn the_rate_is_half_of_what_the_system_sustains() {
         assert_eq!(fitted(&slow_system(&[])).rate, Some(Rate(Some(45.0))));
+    }
+
+    #[test]
+    fn a_very_slow_system_gets_the_time_for_enough_answers() {
+        let plan = slow_system(&[("failover-time", "1s"), ("recovery-time", "1s"), ("sustained-rate", "3")]);
+        let limit = time_limit(&plan, &Subject::new(3), &timed_profile(Profile::default(), &plan));
+        assert_eq!(limit, Duration::from_secs(100));
     }
 
     #[test]

@@ -11,7 +11,7 @@ use ordalia_nemesis::{FaultKind, Profile, ProfileError, Schedule, Scope, Subject
 use ordalia_node::{Group, NodeId};
 use ordalia_runner::target::{Target, Transport};
 use ordalia_runner::{BuiltIn, Observer, TestSettings, check_test, run_test};
-use ordalia_store::plan::{Command, Concurrency, TestPlan};
+use ordalia_store::plan::{Command, Concurrency, Failover, TestPlan};
 use ordalia_store::record::{JudgeError, RunDirectory};
 use tokio::runtime::Runtime;
 use tokio::sync::watch;
@@ -147,6 +147,7 @@ impl RealTest {
         let time_limit = plan.time_limit.filter(|_| given.time_limit.is_some() || schedule.tail_ms.is_none());
         let command =
             command_to_repeat(given, &TestPlan { time_limit, ..plan.clone() }, catalog.program(), results);
+        let declared = entry.with_defaults(TestPlan { failover_time: None, ..given.clone() });
         let settings = TestSettings {
             plan,
             schedule,
@@ -154,6 +155,7 @@ impl RealTest {
             command,
             allows_hazards: false,
             has_drawn_kinds,
+            lacks_failover: declared.failover_time == Some(Failover::Never),
             unscheduled_faults,
         };
         let workload = workload.with_programs(&target.info().programs, &settings.workload());

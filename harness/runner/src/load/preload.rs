@@ -85,6 +85,9 @@ impl<'w> Writer<'w> {
     ) -> Result<(), String> {
         let begun = Instant::now();
         let mut attempts = 0;
+        // The other nodes may only say that they do not lead.
+        let trusted = self.position;
+        let mut cause = String::new();
         loop {
             let why = match self.clients[self.position].call(request, self.timeout).await {
                 Reply::Answer(answer) if is_right(&answer) => return Ok(()),
@@ -92,10 +95,13 @@ impl<'w> Writer<'w> {
                 Reply::Refused(refusal) => format!("{} ({})", refusal.code.name(), refusal.text),
                 Reply::NotSent(error) | Reply::Lost(error) => error.to_string(),
             };
+            if self.position == trusted {
+                cause = why;
+            }
             attempts += 1;
             let is_hopeless = self.world.check_target().is_err();
             if is_hopeless || (begun.elapsed() > patience && attempts >= self.clients.len()) {
-                return Err(format!("a {} for the preload failed: {why}", request.kind()));
+                return Err(format!("a {} for the preload failed: {cause}", request.kind()));
             }
             self.position = (self.position + 1) % self.clients.len();
             sleep(RETRY_DELAY).await;

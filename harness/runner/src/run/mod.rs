@@ -48,6 +48,8 @@ const STOP_GRACE: Duration = Duration::from_secs(2);
 
 /// The shortest timeout of a write of the preload, whose values are larger than those of the load.
 const PRELOAD_TIMEOUT: Duration = Duration::from_secs(3);
+/// The longest wait for the first write of a preload.
+const WARM_UP_LIMIT: Duration = Duration::from_secs(120);
 
 /// The inputs of one test, and its record as it grows.
 struct Test<'a> {
@@ -246,10 +248,15 @@ impl Test<'_> {
         let Some(Preload(bytes @ 1..)) = plan.preload else { return Ok(()) };
         self.observer.phase("loading data");
         let timeout = plan.real_client_timeout().max(PRELOAD_TIMEOUT);
+        // A calibrated system is known to serve in the end, and its calibration may have waited this long.
+        let limit = if plan.pace().is_some() { plan.liveness().max(WARM_UP_LIMIT) } else { plan.liveness() };
         tokio::select! {
             // The test goes on after a failure, because its load may show the cause. Its verdict cannot be valid.
-            loaded = preload(world, bytes, timeout, plan.liveness()) => self.info.preload_error = loaded.err(),
+            loaded = preload(world, bytes, timeout, limit) => self.info.preload_error = loaded.err(),
             Ok(_) = self.interrupt.wait_for(|is_interrupted| *is_interrupted) => {}
+        }
+        if self.info.preload_error.is_some() {
+            self.observer.preload_failed();
         }
         world.check_target()
     }
@@ -423,6 +430,7 @@ fn describe(target: &dyn Target, settings: &TestSettings) -> RunInfo {
         plan: TestPlan { mode: Mode::Real, ..plan.clone() }.with_real_defaults(),
         faults: fault_names(plan),
         has_drawn_kinds: settings.has_drawn_kinds,
+        lacks_failover: settings.lacks_failover,
         unscheduled_faults: settings.unscheduled_faults.clone(),
         proxied: !plan.direct && target.info().wiring.transport != Transport::Packets,
         placed: target.info().site.record(nodes),

@@ -22,6 +22,8 @@ pub struct TestSettings {
     pub allows_hazards: bool,
     /// True if the kinds of fault were chosen by the seed. In that case, a kind is allowed to have no effect.
     pub has_drawn_kinds: bool,
+    /// Whether the target declares that it has no failover, whatever the plan says.
+    pub lacks_failover: bool,
     /// The faults that the user has named, and of which the random schedule has none.
     pub unscheduled_faults: Vec<String>,
 }

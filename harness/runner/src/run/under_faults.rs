@@ -190,7 +190,8 @@ impl Test<'_> {
             self.observer.progress(&Progress {
                 elapsed,
                 headline: self.workload.headline(&statuses),
-                total: elapsed.clamp(self.settings.plan.time_limit(), self.load_limit()),
+                total: Duration::from_secs(elapsed.as_secs() + 1)
+                    .clamp(self.settings.plan.time_limit(), self.load_limit()),
                 ok,
                 fail,
                 info,

@@ -2,12 +2,25 @@
 
 use super::World;
 use crate::target::Transport;
+use crate::{NotReady, RunError};
 
 /// A proxy has another address than its node. Nodes that know each other by address then take a peer for a stranger.
 const PROXIES: &str = "the nodes reach each other through proxies; if they identify each other by their addresses, they need \
                        `network = \"userns\"` at the top of the target file, or --network userns";
+/// The supervisor could not see the syncs of these interfaces.
+const SUPERVISOR: &str = "the node ran under the supervisor for faults of disks and clocks, which refuses io_setup and io_uring_setup; \
+                          if it starts with --faults kill,partition, see whether the system can do without asynchronous I/O";
 
 impl World<'_> {
+    /// Adds the hint at the supervisor to the error of a foreign program that has ended under it at its first start.
+    pub(super) fn with_supervisor_hint(&self, error: RunError) -> RunError {
+        let has_exited = matches!(error, RunError::NotReady { why: NotReady::Exited(_), .. });
+        if has_exited && self.is_supervised && self.is_external() {
+            return RunError::Target(format!("{error}\n{SUPERVISOR}"));
+        }
+        error
+    }
+
     /// The hint at network namespaces, if the nodes are foreign programs with proxies between them.
     pub(super) fn proxy_hint(&self) -> Option<&'static str> {
         let is_described = self.target.probes().is_some() && self.is_external();

@@ -179,7 +179,7 @@ impl<'t> World<'t> {
                         };
                         return Err(self.explain(error).await);
                     }
-                    outcome => outcome?,
+                    outcome => outcome.map_err(|error| self.with_supervisor_hint(error))?,
                 }
             }
         }

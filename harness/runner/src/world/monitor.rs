@@ -10,7 +10,7 @@ use std::time::Duration;
 use ordalia_nemesis::ClusterView;
 use ordalia_node::{NodeId, Status};
 use ordalia_store::record::{LogMark, RunDirectory, StatusSample};
-use tokio::time::{MissedTickBehavior, interval};
+use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 
 use crate::world::World;
 use crate::world::reports::ask_all;
@@ -18,6 +18,9 @@ use crate::{Recorder, lock};
 
 /// The time between two polls of a node.
 const PERIOD: Duration = Duration::from_millis(200);
+
+/// The longest pause after a costly poll.
+const MAX_PAUSE: Duration = Duration::from_secs(1);
 
 /// The timeout of a status request.
 pub(crate) const STATUS_TIMEOUT: Duration = Duration::from_millis(500);
@@ -56,7 +59,14 @@ impl<'a> Monitor<'a> {
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             ticks.tick().await;
+            let begun = Instant::now();
             self.poll().await?;
+            // A probe that starts a program may be costly, and must leave the processors to the system. A poll with a silent
+            // node is slow only because it waits.
+            let have_all_answered = lock(&self.view.statuses).values().all(Option::is_some);
+            if have_all_answered && begun.elapsed() > PERIOD / 2 {
+                sleep((2 * begun.elapsed()).min(MAX_PAUSE)).await;
+            }
         }
     }
 

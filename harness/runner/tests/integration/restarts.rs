@@ -109,6 +109,7 @@ pub fn settings(results: &Path, schedule: Schedule) -> TestSettings {
         command: "test".to_owned(),
         allows_hazards: false,
         has_drawn_kinds: false,
+        lacks_failover: false,
         unscheduled_faults: Vec::new(),
     }
 }

@@ -133,6 +133,9 @@ pub struct RunInfo {
     /// Whether some of the nodes elect a leader.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_leader: bool,
+    /// Whether the target declares that it has no failover. Its plan may have the failover time of another side of a comparison.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_failover: bool,
     /// The plan of the test, with the defaults and the drawn settings filled in.
     pub plan: TestPlan,
     /// The names of the fault profile; `schedule` if a schedule was given; empty for no faults.

@@ -155,6 +155,7 @@ fn measure_target(
         command,
         allows_hazards: false,
         has_drawn_kinds: false,
+        lacks_failover: false,
         unscheduled_faults: Vec::new(),
     };
     let (_interrupted, interrupt) = watch::channel(false);

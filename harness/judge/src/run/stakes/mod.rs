@@ -12,8 +12,10 @@
 mod failovers;
 #[cfg(test)]
 mod tests;
+mod untested;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use ordalia_history::verdict::only_reads;
 use ordalia_history::verdict::text::{count, duration, many};
@@ -25,23 +27,13 @@ use ordalia_store::plan::{Failover, span};
 use ordalia_store::record::RunInfo;
 use serde::{Deserialize, Serialize};
 
-pub(super) use self::failovers::LeaderChanges;
+pub(super) use self::failovers::{LeaderChange, LeaderChanges};
 use super::recorded::Replayed;
 
 /// A write may be in the cache of the operating system for so long. Linux writes dirty pages back after 30 s.
 const AT_RISK_NS: u64 = 30_000_000_000;
 /// The number of power losses whose writes at risk are listed.
 const MAX_LISTED: usize = 8;
-/// The common effects of faults, each with its name in the list of what was not tested.
-const COMMON_EFFECTS: [(FaultEffect, &str); 7] = [
-    (FaultEffect::EndsProcess, "crashes"),
-    (FaultEffect::CutsLinks, "partitions"),
-    (FaultEffect::Pauses, "pauses"),
-    (FaultEffect::DelaysMessages, "slow links"),
-    (FaultEffect::LosesUnsyncedData, "power losses"),
-    (FaultEffect::DisturbsDisk, "disk faults"),
-    (FaultEffect::MovesClock, "wrong clocks"),
-];
 
 /// What a run has tested: the detail [`Stakes::DETAIL`] of the judgement `faults`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -59,6 +51,9 @@ pub struct Stakes {
     pub writes_at_risk: Vec<u64>,
     /// The roles of which a fault has hit some nodes, and no others. Empty if there is only one role.
     pub roles: Vec<String>,
+    /// The size of the data that was written before the load, in bytes.
+    #[serde(default)]
+    pub preload_bytes: u64,
     /// What the run says nothing about, each in a few words.
     pub not_tested: Vec<String>,
 }
@@ -95,21 +90,28 @@ impl Stakes {
         if !self.roles.is_empty() {
             phrases.push(format!("each of these roles alone: {}", self.roles.join(", ")));
         }
+        if self.preload_bytes > 0 && total > 0 {
+            phrases.push(format!(
+                "with {} bytes of other data in the system (--preload)",
+                count(self.preload_bytes)
+            ));
+        }
         phrases
     }
 }
 
-/// Adds the stakes of a run to its judgement `faults`. `changes_ns` are the times at which another node became a leader.
-pub(super) fn judge(run: &Replayed<'_>, changes_ns: &[u64], judgement: &mut Judgement) {
+/// Adds the stakes of a run to its judgement `faults`.
+pub(super) fn judge(run: &Replayed<'_>, changes: &[LeaderChange], judgement: &mut Judgement) {
     let info = run.info;
     let writes = Writes::new(run);
-    let mut stakes = Stakes::default();
+    let mut stakes = Stakes { preload_bytes: untested::preload_bytes(info), ..Stakes::default() };
 
     // Count the faults that had something at stake, and note the kinds of the others.
     let mut in_vain = BTreeSet::new();
-    let mut effects = Vec::new();
+    let mut windows = Vec::new();
     let shown = effects_shown(run);
-    for window in run.history.faults().iter().filter(|window| shown.get(&window.fault) == Some(&true)) {
+    let faults = run.history.faults();
+    for window in faults.iter().filter(|window| shown.get(&window.fault) == Some(&true)) {
         let at_risk = writes.at_risk(window);
         if window.has(FaultEffect::LosesUnsyncedData)
             && !info.simulated
@@ -124,7 +126,7 @@ pub(super) fn judge(run: &Replayed<'_>, changes_ns: &[u64], judgement: &mut Judg
         *stakes.faults.entry(window.kind.clone()).or_default() += 1;
         let length_ns = window.end_ns.unwrap_or(writes.load_end_ns).saturating_sub(window.start_ns);
         stakes.longest_ns = stakes.longest_ns.max(length_ns);
-        effects.extend(&window.effects);
+        windows.push(window);
         if stakes.roles.len() < info.groups.len()
             && let Some(role) = role_hit_alone(run, window.fault).filter(|role| !stakes.roles.contains(role))
         {
@@ -133,12 +135,13 @@ pub(super) fn judge(run: &Replayed<'_>, changes_ns: &[u64], judgement: &mut Judg
     }
     in_vain.retain(|kind| !stakes.faults.contains_key(kind));
 
+    let failovers =
+        failovers::failovers(info, changes, |tenure_ns, deposed| writes.has_any_within(tenure_ns, deposed));
     if has_leader(info) {
-        let under_load = changes_ns.iter().filter(|change_ns| writes.has_any_after(**change_ns));
-        stakes.failovers = Some(under_load.count() as u64);
+        stakes.failovers = Some(failovers.len() as u64);
         stakes.was_failover_due = is_failover_due(run);
     }
-    stakes.not_tested = not_tested(info, &stakes, &effects);
+    stakes.not_tested = untested::list(run, &stakes, &windows, &failovers);
 
     let is_complete = info.heal.is_some() && info.ended_early.is_none();
     if is_complete && !info.simulated && !info.has_drawn_kinds {
@@ -154,37 +157,46 @@ pub(super) fn judge(run: &Replayed<'_>, changes_ns: &[u64], judgement: &mut Judg
 
 /// The writes that were acknowledged during the load.
 struct Writes {
-    /// When each was acknowledged, in order.
-    times_ns: Vec<u64>,
+    /// When each was acknowledged and by which node, in order of time.
+    acknowledged: Vec<(u64, Option<NodeId>)>,
     load_end_ns: u64,
 }
 
 impl Writes {
     fn new(run: &Replayed<'_>) -> Self {
         let load_end_ns = run.info.phases.first().map_or(u64::MAX, |load| load.end_ns);
-        let mut times_ns = Vec::new();
+        let mut acknowledged = Vec::new();
         run.history.each_of_clients(&mut |operation| {
             if operation.outcome == Outcome::Ok && !only_reads(&operation.f, &operation.input) {
-                times_ns.extend(operation.completed_ns.filter(|completed_ns| *completed_ns <= load_end_ns));
+                let node = operation.node.as_deref().and_then(|name| name.parse().ok());
+                let completed_ns = operation.completed_ns.filter(|completed_ns| *completed_ns <= load_end_ns);
+                acknowledged.extend(completed_ns.map(|completed_ns| (completed_ns, node)));
             }
         });
-        times_ns.sort_unstable();
-        Self { times_ns, load_end_ns }
+        acknowledged.sort_unstable();
+        Self { acknowledged, load_end_ns }
     }
 
     /// False for a workload whose clients only read. If writes were tried and none succeeded, `stats` says so.
     fn has_any(&self) -> bool {
-        !self.times_ns.is_empty()
+        !self.acknowledged.is_empty()
     }
 
-    fn has_any_after(&self, time_ns: u64) -> bool {
-        self.times_ns.last().is_none_or(|last_ns| *last_ns > time_ns)
+    /// The number of writes before a time.
+    fn count_before(&self, time_ns: u64) -> usize {
+        self.acknowledged.partition_point(|(acknowledged_ns, _)| *acknowledged_ns < time_ns)
+    }
+
+    /// True if another node than the deposed one has acknowledged a write in this time, or if there are no writes at all.
+    fn has_any_within(&self, span_ns: Range<u64>, deposed: NodeId) -> bool {
+        let later = self.acknowledged.iter().skip(self.count_before(span_ns.start));
+        let mut within = later.take_while(|(time_ns, _)| *time_ns < span_ns.end);
+        !self.has_any() || within.any(|(_, node)| *node != Some(deposed))
     }
 
     /// The number of writes that a fault could harm. A fault that ends processes acts at its start, and others until their end.
     fn at_risk(&self, window: &FaultWindow) -> u64 {
-        let before =
-            |time_ns: u64| self.times_ns.partition_point(|acknowledged_ns| *acknowledged_ns < time_ns) as u64;
+        let before = |time_ns: u64| self.count_before(time_ns) as u64;
         if window.has(FaultEffect::LosesUnsyncedData) {
             before(window.start_ns) - before(window.start_ns.saturating_sub(AT_RISK_NS))
         } else if window.has(FaultEffect::KeepsDown) {
@@ -196,7 +208,7 @@ impl Writes {
 
     /// `is_random` is false if the user has chosen the times of the faults.
     fn describe_lack(&self, kind: &str, is_random: bool) -> String {
-        let first = duration(self.times_ns.first().copied().unwrap_or(0));
+        let first = duration(self.acknowledged.first().map_or(0, |(time_ns, _)| *time_ns));
         let remedy = if is_random {
             "Use a longer --time-limit, or tell the faults to wait with --first-write-time"
         } else {
@@ -219,13 +231,17 @@ fn effects_shown(run: &Replayed<'_>) -> BTreeMap<u64, bool> {
     shown
 }
 
+/// The nodes that a fault has stopped or cut off.
+fn removed_nodes(run: &Replayed<'_>, fault: u64) -> Vec<NodeId> {
+    let start = run.faults.iter().find(|record| record.fault == fault && record.phase == FaultPhase::Start);
+    let injection = start.and_then(|start| Injection::deserialize(&start.resolved).ok());
+    injection.map_or(Vec::new(), |injection| Vec::from_iter(injection.removed(&NodeId::all(run.info.nodes))))
+}
+
 /// The role to which all nodes belong that a fault has hit, if there are several roles.
 fn role_hit_alone(run: &Replayed<'_>, fault: u64) -> Option<String> {
     let groups = &run.info.groups;
-    let start =
-        run.faults.iter().find(|record| record.fault == fault && record.phase == FaultPhase::Start)?;
-    let injection = Injection::deserialize(&start.resolved).ok()?;
-    let removed = injection.removed(&NodeId::all(run.info.nodes));
+    let removed = removed_nodes(run, fault);
     let group = groups
         .iter()
         .find(|group| !removed.is_empty() && removed.iter().all(|node| group.nodes.contains(node)));
@@ -246,16 +262,19 @@ fn has_leader(info: &RunInfo) -> bool {
 /// if the user has asked for such faults with a length of their own.
 fn is_failover_due(run: &Replayed<'_>) -> bool {
     let plan = &run.info.plan;
-    let removes_leader = |timed: &TimedFault| {
-        let removing = [FaultEffect::CutsLinks, FaultEffect::KeepsDown, FaultEffect::Pauses];
-        let is_removing = timed.fault.kind().effects().iter().any(|effect| removing.contains(effect));
-        is_removing && timed.fault.role() == Some(Role::Leader)
-    };
-    let is_expected = match plan.failover_time {
-        Some(failover) => failover != Failover::Never,
-        None => plan.fault_duration.is_some(),
-    };
+    let is_expected =
+        !lacks_failover(run.info) && (plan.failover_time.is_some() || plan.fault_duration.is_some());
     is_expected && run.schedule.seed.is_some() && run.schedule.faults.iter().any(removes_leader)
+}
+
+fn lacks_failover(info: &RunInfo) -> bool {
+    info.lacks_failover || info.plan.failover_time == Some(Failover::Never)
+}
+
+fn removes_leader(timed: &TimedFault) -> bool {
+    let removing = [FaultEffect::CutsLinks, FaultEffect::KeepsDown, FaultEffect::Pauses];
+    let is_removing = timed.fault.kind().effects().iter().any(|effect| removing.contains(effect));
+    is_removing && timed.fault.role() == Some(Role::Leader)
 }
 
 fn describe_missing_failover(info: &RunInfo, stakes: &Stakes) -> String {
@@ -291,29 +310,4 @@ pub(super) fn judge_steps(run: &Replayed<'_>, judgement: &mut Judgement) {
             }
         }
     }
-}
-
-/// What a run says nothing about. `effects` are those of the faults that had something at stake.
-fn not_tested(info: &RunInfo, stakes: &Stakes, effects: &[FaultEffect]) -> Vec<String> {
-    let mut phrases = Vec::new();
-    if info.plan.failover_time == Some(Failover::Never) && info.nodes > 1 {
-        phrases.push("a failover, because failover-time is none".to_owned());
-    } else if stakes.failovers == Some(0) {
-        phrases.push("a failover".to_owned());
-    }
-    for group in info.groups.iter().filter(|group| !stakes.roles.contains(&group.name)) {
-        phrases.push(format!("the role {} alone", group.name));
-    }
-    for timeout in info.plan.timeouts.iter().flatten() {
-        if timeout.as_nanos() >= u128::from(stakes.longest_ns) {
-            phrases.push(format!("a fault that outlasts the timeout of {}", span::text(*timeout)));
-        }
-    }
-    for (effect, name) in COMMON_EFFECTS {
-        let is_possible = info.nodes > 1 || !FaultEffect::OF_LINKS.contains(&effect);
-        if is_possible && !effects.contains(&effect) {
-            phrases.push(name.to_owned());
-        }
-    }
-    phrases
 }

@@ -35,6 +35,18 @@ impl Run {
         }
     }
 
+    /// At these times, n1 and n2 take turns as the leader.
+    fn changes(&self) -> Vec<LeaderChange> {
+        let mut changes = Vec::new();
+        let mut previous = NodeId::new(1);
+        for second in &self.changes_s {
+            let leader = NodeId::new(3 - previous.number());
+            changes.push(LeaderChange { time_ns: second * SECOND_NS, previous, leader });
+            previous = leader;
+        }
+        changes
+    }
+
     fn judged(&self) -> (Judgement, Stakes) {
         let timed = &self.schedule.faults[0];
         let injection =
@@ -87,7 +99,7 @@ impl Run {
             is_torn: false,
         };
         let mut judgement = Judgement::new(Verdict::Valid);
-        judge(&run, &Vec::from_iter(self.changes_s.iter().map(|second| second * SECOND_NS)), &mut judgement);
+        judge(&run, &self.changes(), &mut judgement);
         judge_steps(&run, &mut judgement);
         let stakes = Stakes::deserialize(&judgement.details[Stakes::DETAIL]).unwrap();
         (judgement, stakes)
@@ -138,6 +150,40 @@ fn a_failover_counts_only_if_a_write_follows_it() {
 }
 
 #[test]
+fn the_return_of_a_leader_whose_successor_has_served_nobody_is_no_failover() {
+    let run = Run { changes_s: vec![30, 41], ..leader_kill(&[1, 50]) };
+    assert_eq!(run.judged().1.failovers, Some(0));
+}
+
+#[test]
+fn a_kind_of_fault_that_has_replaced_no_leader_is_named() {
+    let run = Run { changes_s: vec![70], ..leader_kill(&[1, 80]) };
+    assert_eq!(run.judged().1.not_tested[0], "a failover by kill");
+}
+
+#[test]
+fn a_group_whose_leader_was_never_replaced_is_named() {
+    let mut run = Run { changes_s: vec![30], ..leader_kill(&[1, 50]) };
+    let groups = <[Group; 2]>::from(Group::split(4, ("store", 2), "metadata"));
+    run.info.groups = groups.map(|group| Group { elects: true, ..group }).to_vec();
+    assert_eq!(run.judged().1.not_tested[0], "a failover of metadata");
+}
+
+#[test]
+fn without_a_known_leader_the_nodes_that_were_never_away_are_named() {
+    let mut run = leader_kill(&[1, 50]);
+    run.info.has_leader = false;
+    assert_eq!(run.judged().1.not_tested[0], "a failover by kill, if n2 or n3 leads");
+}
+
+#[test]
+fn a_side_without_failover_needs_none_under_the_timing_of_another_side() {
+    let mut run = leader_kill(&[1, 50]);
+    run.info.lacks_failover = true;
+    assert_eq!(run.judged().0.valid, Verdict::Valid);
+}
+
+#[test]
 fn a_system_may_declare_that_it_has_no_failover() {
     let mut run = leader_kill(&[1, 50]);
     run.info.plan.failover_time = Some(Failover::Never);
@@ -180,5 +226,8 @@ fn a_deposed_leader_that_still_claims_the_lead_is_no_second_failover() {
             pid: None,
         });
     }
-    assert_eq!(changes.times_ns, [3]);
+    assert_eq!(
+        changes.found,
+        [LeaderChange { time_ns: 3, previous: NodeId::new(1), leader: NodeId::new(2) }]
+    );
 }
