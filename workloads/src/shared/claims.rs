@@ -8,6 +8,9 @@ use ordalia_checker::transactions::{Isolation, Level};
 use ordalia_checker::{Checker, ClaimInfo, linearizability_checker, models};
 use ordalia_history::Value;
 
+/// The enqueues of a queue whose order is not checked. A queue of a real broker is costly, and hundreds of them slow it down.
+const LONG_QUEUE: u64 = 1_000;
+
 /// The checkers of the default claim among these.
 pub(crate) fn default_checkers(claims: Vec<ClaimInfo>) -> Vec<Box<dyn Checker>> {
     claims.into_iter().filter(|claim| claim.is_default).flat_map(|claim| claim.checkers).collect()
@@ -72,13 +75,15 @@ pub(crate) fn queues() -> Vec<ClaimInfo> {
             vec![Box::new(exactly_once)],
         )
         .also_named(&["total-queue"])
+        .with_writes_per_key(LONG_QUEUE)
         .implying(&["at-least-once"]),
         ClaimInfo::new(
             "at-least-once",
             "each acknowledged value is dequeued at least once in the end, and none is made up",
             vec![Box::new(at_least_once)],
         )
-        .also_named(&["total-queue-at-least-once"]),
+        .also_named(&["total-queue-at-least-once"])
+        .with_writes_per_key(LONG_QUEUE),
     ]
 }
 

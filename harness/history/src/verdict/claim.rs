@@ -22,13 +22,23 @@ pub struct ClaimInfo {
     pub is_default: bool,
     /// The claim holds if all of these checkers pass.
     pub checkers: Vec<Box<dyn Checker>>,
+    /// The writes after which a real test replaces a key, if these checkers allow more than the default of the workload.
+    pub writes_per_key: Option<u64>,
 }
 
 impl ClaimInfo {
     /// Creates a claim that is not the default, and implies no other.
     pub fn new(name: &'static str, about: &str, checkers: Vec<Box<dyn Checker>>) -> Self {
         let about = about.to_owned();
-        Self { name, other_names: Vec::new(), about, implies: Vec::new(), is_default: false, checkers }
+        Self {
+            name,
+            other_names: Vec::new(),
+            about,
+            implies: Vec::new(),
+            is_default: false,
+            checkers,
+            writes_per_key: None,
+        }
     }
 
     /// Sets the names of all weaker claims.
@@ -41,6 +51,12 @@ impl ClaimInfo {
     #[must_use]
     pub fn also_named(self, names: &[&'static str]) -> Self {
         Self { other_names: names.to_vec(), ..self }
+    }
+
+    /// Lets a real test keep each key for so many writes.
+    #[must_use]
+    pub fn with_writes_per_key(self, writes: u64) -> Self {
+        Self { writes_per_key: Some(writes), ..self }
     }
 
     /// Makes this the default claim of its workload.

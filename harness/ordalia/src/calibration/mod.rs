@@ -193,6 +193,7 @@ impl RealTest {
             workload: Some(workload.name.clone()),
             nodes: Some(self.settings().schedule.nodes),
             concurrency: given.concurrency,
+            claim: given.claim,
             // A rate of the user is a limit that the calibration keeps too, unless it allows no requests at all.
             rate: given.rate.filter(|rate| *rate != Rate(Some(0.0))),
             client_timeout: given.client_timeout,

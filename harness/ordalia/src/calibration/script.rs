@@ -33,7 +33,7 @@ pub(super) fn schedule(test: &RealTest, may_fail_over: bool, limit: Duration) ->
     let limit_ms = span::in_ms(limit);
     let until = |trigger: &str, fault: String, nodes: Vec<NodeId>| ScriptStep {
         // The watcher gives up before this time, so that the later steps do not wait in vain too.
-        for_ms: Some(2 * limit_ms),
+        for_ms: Some(4 * limit_ms),
         until: Some(Until { trigger: trigger.to_owned(), node: None, delay_ms: 0 }),
         ..step(fault, nodes)
     };

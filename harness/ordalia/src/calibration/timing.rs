@@ -163,7 +163,11 @@ fn from_faults(
         };
         match recovered_ns {
             Some(recovered_ns) => recovery_ns = recovery_ns.max(recovered_ns.saturating_sub(heal.time)),
-            None => problem = problem.or(Some(Problem::NoRecovery(start.label.clone()))),
+            None => {
+                // The recovery takes longer than the calibration has waited, if it ever comes.
+                recovery_ns = recovery_ns.max(heal_start_ns.saturating_sub(heal.time));
+                problem = problem.or(Some(Problem::NoRecovery(start.label.clone())));
+            }
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, OnceLock};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use ordalia_runner::{Observer, Progress, lock};
 use ordalia_store::record::RunDirectory;
@@ -14,6 +14,9 @@ pub(super) struct Watcher<'a> {
     interrupted: &'a watch::Receiver<bool>,
     stop: watch::Sender<bool>,
     limit: Duration,
+    begun: Instant,
+    /// The time until the load began.
+    start_time: OnceLock<Duration>,
     /// The faults in force, or none, and the time from which that has been so.
     state: Mutex<(Vec<String>, Duration)>,
     directory: OnceLock<PathBuf>,
@@ -26,7 +29,16 @@ impl<'a> Watcher<'a> {
         limit: Duration,
     ) -> Self {
         let stop = watch::Sender::new(false);
-        Self { observer, interrupted, stop, limit, state: Mutex::default(), directory: OnceLock::new() }
+        Self {
+            observer,
+            interrupted,
+            stop,
+            limit,
+            begun: Instant::now(),
+            start_time: OnceLock::new(),
+            state: Mutex::default(),
+            directory: OnceLock::new(),
+        }
     }
 
     /// Becomes true when the run must end.
@@ -65,8 +77,9 @@ impl Observer for Watcher<'_> {
                 self.observer.phase(&format!("calibrating: {fault}"));
             }
         }
-        // Each state is a wait: for the first write, for a failover, or for a recovery.
-        if progress.elapsed.saturating_sub(*since) > self.limit || *self.interrupted.borrow() {
+        // Each state is a wait: for the first write, for a failover, or for a recovery. It may include the start of a node.
+        let limit = self.limit + *self.start_time.get_or_init(|| self.begun.elapsed());
+        if progress.elapsed.saturating_sub(*since) > limit || *self.interrupted.borrow() {
             self.stop.send_replace(true);
         }
     }

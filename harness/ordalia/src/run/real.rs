@@ -102,6 +102,8 @@ impl RealTest {
         let info = target.info();
         let judged = judged_by(workload.example(), &info.programs);
         plan.claim = claim::choose(catalog, &info, &workload.name, judged.as_ref(), plan.claim.as_deref())?;
+        let claimed = judged.claims().into_iter().find(|claim| Some(claim.name) == plan.claim.as_deref());
+        plan.max_writes_per_key = plan.max_writes_per_key.or(claimed.and_then(|claim| claim.writes_per_key));
 
         // Use the recorded schedule if there is one, and otherwise generate a schedule from the seed. The target's note is
         // added to errors, because it may explain why a fault is not possible.

@@ -100,7 +100,7 @@ settings! {
     max_txn_length: Option<u64> = values::up_to::<MAX_TXN_LENGTH>,
         Spec::value("max-txn-length", "NUMBER", Section::Load).default("4");
 
-    /// Most writes of a key in register, list-append, rw-register, mini-transactions and kafka.
+    /// Most writes of a key in register, list-append, rw-register, mini-transactions, kafka and queue.
     max_writes_per_key: Option<u64> = values::up_to::<MAX_WRITES_PER_KEY>,
         Spec::value("max-writes-per-key", "NUMBER", Section::Load).default("varies by key");
 

@@ -36,7 +36,13 @@ pub struct Queue {
 impl Queue {
     /// Creates the workload with these settings.
     pub fn new(settings: &WorkloadSettings) -> Self {
-        Self { settings: *settings, keys: Keys::shaped(4, 100, settings), undelivered: Mutex::default() }
+        // About half of the operations are enqueues.
+        let operations = settings.shape.max_writes_per_key.map_or(100, |writes| 2 * writes);
+        Self {
+            settings: *settings,
+            keys: Keys::shaped(4, operations, settings),
+            undelivered: Mutex::default(),
+        }
     }
 
     fn undelivered(&self) -> MutexGuard<'_, Undelivered> {

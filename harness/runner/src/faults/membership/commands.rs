@@ -118,7 +118,14 @@ impl<'a> Commands<'a> {
             demand(administrator, node, &[node], true).await?;
             if world.dies_soon(node).await { Err(ended(world, node).await) } else { Ok(()) }
         };
-        self.patience.retry(start).await
+        self.patience.retry(start).await?;
+
+        // Like each node at the start of the test, a new one keeps the directories that it has created without a sync. If another
+        // fault has just ended the node, there is no supervisor to tell.
+        if world.is_supervised {
+            let _ = world.placement.order(node, Order::DeclareDurable).await;
+        }
+        Ok(())
     }
 
     /// Runs a command at one member after the other, until the node is listed as wanted. One member may be out of date. So it
