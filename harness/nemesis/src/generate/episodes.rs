@@ -24,6 +24,8 @@ const BURST: [u64; 5] = [1, 1, 3, 4, 5];
 const AGENDA_STREAM: u64 = 101;
 /// The length to which a fault of the agenda is shortened at most, in milliseconds.
 const MIN_ITEM_MS: u64 = 300;
+/// The shortest drawn length of a fault that stands for its kind. A blink may be over before it has had an effect.
+const MIN_KIND_MS: u64 = 1_500;
 
 /// Generates episodes of one or two faults or bursts of several, with quiet periods between them.
 pub(super) struct Episodes<'a> {
@@ -218,7 +220,7 @@ impl<'a> Episodes<'a> {
             }
             None => {
                 let (_, row) = self.table.sample(&mut self.draw.rng, |kind| kind == item.kind)?;
-                (row, self.sample_duration_ms(row))
+                (row, self.sample_duration_ms(row).max(MIN_KIND_MS))
             }
         };
 

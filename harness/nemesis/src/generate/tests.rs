@@ -318,7 +318,7 @@ fn without_a_known_leader_each_node_is_cut_off_and_killed_for_longer_than_a_fail
         let mut removed = std::collections::BTreeSet::new();
         for timed in schedule.faults.iter().take(10).filter(|timed| timed.for_ms >= 30_000) {
             let injection = timed.fault.resolve(&crate::Roles { leader: None, trigger: None }, &nodes);
-            removed.insert((timed.fault.kind(), Vec::from_iter(injection.removed(&nodes))));
+            removed.insert((timed.fault.kind(), injection.unwrap().removed(&nodes)));
         }
         assert_eq!(removed.len(), 10, "{schedule:?}");
     }

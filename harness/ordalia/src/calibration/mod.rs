@@ -59,7 +59,8 @@ impl RealTest {
         let is_external =
             matches!(catalog.startable_with(&plan.target, &plan.options), Ok(Startable::System(_)));
         let is_recorded = plan.schedule.as_deref().is_some_and(|path| !Script::is_script(path));
-        let has_faults = !self.settings().schedule.faults.is_empty();
+        // One seed may draw no faults, but its timing is also that of the other tests of a search.
+        let has_faults = !self.settings().schedule.faults.is_empty() || self.settings().has_drawn_kinds;
         is_external && has_faults && !is_recorded && plan.failover_time.is_none() && !is_turned_off()
     }
 

@@ -28,6 +28,9 @@ use ordalia_store::record::{RecordError, RunDirectory, read_json};
 use crate::run::{info_of, plan_of};
 use crate::{Catalog, Failure};
 
+/// The settings of faults that have the name of a key of a step, each with its key in a script.
+const RENAMED_SETTINGS: [(&str, &str); 2] = [("after", "after-effects"), ("fault", "disk-fault")];
+
 /// The name of the script in the directory of a run.
 pub const FILE: &str = "faults.toml";
 

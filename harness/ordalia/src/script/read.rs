@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use toml::Spanned;
 
-use super::Script;
+use super::{RENAMED_SETTINGS, Script};
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -100,10 +100,11 @@ impl Keys<'_> {
             _ => return Err(refuse("until-node and until-delay need a trigger in `until`")),
         };
 
-        // The setting `after` of a crash has the name of a key of the step.
         let after_ms = self.take_ms("after")?.unwrap_or(0);
-        if let Some(effects) = self.table.remove("after-effects") {
-            self.table.insert("after".to_owned(), effects);
+        for (setting, key) in RENAMED_SETTINGS {
+            if let Some(value) = self.table.remove(key) {
+                self.table.insert(setting.to_owned(), value);
+            }
         }
 
         Ok(ScriptStep {

@@ -8,7 +8,7 @@ use ordalia_node::Group;
 use ordalia_store::plan::span;
 use serde_json::{Value, json};
 
-use super::Script;
+use super::{RENAMED_SETTINGS, Script};
 
 impl Script {
     /// The script that makes the faults of a schedule in a cluster with these groups.
@@ -57,9 +57,9 @@ fn keys(step: &ScriptStep) -> Vec<(&str, Value)> {
     if !step.nodes.is_empty() {
         keys.push(("nodes", json!(step.nodes)));
     }
-    for (key, value) in &step.settings {
-        // The setting `after` of a crash has the name of a key of the step.
-        keys.push((if key == "after" { "after-effects" } else { key }, value.clone()));
+    for (setting, value) in &step.settings {
+        let renamed = RENAMED_SETTINGS.iter().find(|(name, _)| name == setting);
+        keys.push((renamed.map_or(setting.as_str(), |(_, key)| *key), value.clone()));
     }
     keys.push(("for", time(step.for_ms.unwrap_or(0))));
     if let Some(until) = &step.until {

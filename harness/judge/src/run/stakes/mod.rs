@@ -235,7 +235,7 @@ fn effects_shown(run: &Replayed<'_>) -> BTreeMap<u64, bool> {
 fn removed_nodes(run: &Replayed<'_>, fault: u64) -> Vec<NodeId> {
     let start = run.faults.iter().find(|record| record.fault == fault && record.phase == FaultPhase::Start);
     let injection = start.and_then(|start| Injection::deserialize(&start.resolved).ok());
-    injection.map_or(Vec::new(), |injection| Vec::from_iter(injection.removed(&NodeId::all(run.info.nodes))))
+    injection.map_or(Vec::new(), |injection| injection.removed(&NodeId::all(run.info.nodes)))
 }
 
 /// The role to which all nodes belong that a fault has hit, if there are several roles.

@@ -194,6 +194,7 @@ fn a_system_may_declare_that_it_has_no_failover() {
 fn a_role_that_no_fault_has_hit_is_not_tested() {
     let mut run = leader_kill(&[1, 50]);
     run.info.groups = <[Group; 2]>::from(Group::split(3, ("store", 2), "cache")).to_vec();
+    run.info.plan.failover_time = None;
     let (_, stakes) = run.judged();
     assert_eq!(
         (&stakes.roles[..], &stakes.not_tested[0][..]),
