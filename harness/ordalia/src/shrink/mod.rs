@@ -264,8 +264,8 @@ impl<'a> Shrink<'a> {
         if let Some((name, run)) = stored {
             self.write(&run, &experiment)?;
             root = directory.join(name);
+            experiment.smallest = Some(format!("{DIRECTORY}/{name}"));
         }
-        experiment.smallest = smallest.run.as_ref().map(|name| format!("{DIRECTORY}/{name}"));
         for (control, fault) in experiment.faults.iter_mut().zip(&smallest.test.faults) {
             control.fault = fault.origin;
         }

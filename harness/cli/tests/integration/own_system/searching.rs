@@ -10,7 +10,7 @@ use tempfile::TempDir;
 use crate::support::{Background, ROOT, eventually, expect_in, json, ordalia, results};
 
 /// Only the third of these faults keeps n2 from n1. It resets connections, so each read at n2 gets its answer from the cache at once.
-/// A client leaves n2 when a write fails there, so the tests have many clients. They keep their key, because a new one is in no cache.
+/// A client leaves n2 when a write fails there, so the tests have many clients.
 const FAULTS: &str = r#"{"version":1,"nodes":2,"faults":[
     {"id":0,"at_ms":200,"for_ms":200,"kind":"pause","targets":{"nodes":["n2"]}},
     {"id":1,"at_ms":600,"for_ms":300,"kind":"delay","links":[["n2","n1"]],"delay_ms":5,"jitter_ms":0},
@@ -68,7 +68,7 @@ fn a_run_is_shrunk_to_the_fault_that_it_needs_although_that_is_interrupted() {
     let run = directory.path().join("results/latest");
     expect_in(
         here,
-        "run python-kv.toml --schedule faults.json -t 3s -r 100 -c 24 --keys 1 --max-writes-per-key 1000",
+        "run python-kv.toml --schedule faults.json -t 3s -r 100 -c 24 --keys 1 --seed 2",
         1,
         "ordalia shrink results/",
     );
@@ -110,7 +110,7 @@ fn a_finding_that_does_not_repeat_is_unknown_and_kept() {
     let only_the_cut = r#"{"version":1,"nodes":2,"faults":[{"id":0,"at_ms":1200,"for_ms":1500,"kind":"partition","shape":"one-way","mode":"reject","links":[["n2","n1"]]}]}"#;
     fs::write(here.join("faults.json"), only_the_cut).unwrap();
     let command =
-        "run python-kv.toml --schedule faults.json -t 3s -r 100 -c 24 --keys 1 --max-writes-per-key 1000";
+        "run python-kv.toml --schedule faults.json -t 3s -r 100 -c 24 --keys 1 --seed 2";
     expect_in(here, command, 1, "INVALID");
     fs::copy(here.join("fixed.py"), here.join("server.py")).unwrap();
     expect_in(here, "shrink -j 5", 2, "did not repeat in");
