@@ -109,8 +109,7 @@ fn a_finding_that_does_not_repeat_is_unknown_and_kept() {
     // The cut is late enough for n2 to have the key in its cache.
     let only_the_cut = r#"{"version":1,"nodes":2,"faults":[{"id":0,"at_ms":1200,"for_ms":1500,"kind":"partition","shape":"one-way","mode":"reject","links":[["n2","n1"]]}]}"#;
     fs::write(here.join("faults.json"), only_the_cut).unwrap();
-    let command =
-        "run python-kv.toml --schedule faults.json -t 3s -r 100 -c 24 --keys 1 --seed 2";
+    let command = "run python-kv.toml --schedule faults.json -t 3s -r 100 -c 24 --keys 1 --seed 2";
     expect_in(here, command, 1, "INVALID");
     fs::copy(here.join("fixed.py"), here.join("server.py")).unwrap();
     expect_in(here, "shrink -j 5", 2, "did not repeat in");
