@@ -24,14 +24,13 @@ mod queue;
 mod queue_rule;
 mod router;
 mod rules;
-mod shaper;
 mod tools;
 
+pub(crate) use ordalia_nemesis::Shaped;
 pub use privileges::acquire;
 pub(super) use queue::PacketQueue;
 pub(super) use queue_rule::QueueRule;
 pub use router::{Router, address};
 pub(super) use rules::table_of_node;
 pub use rules::{End, Packets, Path, Rule};
-pub(crate) use shaper::Shaped;
 pub(super) use tools::find;

@@ -7,18 +7,17 @@ use std::fmt::Display;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::{Arc, Mutex, OnceLock};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use nix::libc;
-use ordalia_nemesis::{Link, LinkState};
+use ordalia_nemesis::{Link, LinkState, Release, Shapeable, Shaped, Shaper};
 use ordalia_node::NodeId;
 use socket2::{Domain, Protocol, Socket, Type};
 use tokio::sync::Notify;
 use tokio::task::JoinHandle;
 use tokio::time::sleep_until;
 
-use super::nfqueue::Queue;
-use super::shaper::{Action, Shaped, Shaper};
+use super::nfqueue::{Packet, Queue};
 use crate::lock;
 
 /// The queue of the network namespace in which this thread is. Dropping it closes the queue, and packets pass again.
@@ -30,7 +29,10 @@ pub(crate) struct PacketQueue {
 
 #[derive(Debug)]
 struct Shared {
-    shaper: Mutex<Shaper>,
+    shapers: Mutex<BTreeMap<Link, Shaper<Packet>>>,
+    seed: u64,
+    /// The moment from which the shapers count their time.
+    opened: Instant,
     nodes: BTreeMap<Ipv4Addr, NodeId>,
     changed: Notify,
     /// Why the task has ended.
@@ -44,10 +46,14 @@ impl PacketQueue {
         let queue = Queue::open().map_err(refused)?;
         let copies = Socket::new(Domain::IPV4, Type::RAW, Some(Protocol::from(libc::IPPROTO_RAW)))?;
         copies.set_nonblocking(true)?;
-        let shaper = Mutex::new(Shaper::new(seed));
-        let changed = Notify::new();
-        let failure = OnceLock::new();
-        let shared = Arc::new(Shared { shaper, nodes, changed, failure });
+        let shared = Arc::new(Shared {
+            shapers: Mutex::default(),
+            seed,
+            opened: Instant::now(),
+            nodes,
+            changed: Notify::new(),
+            failure: OnceLock::new(),
+        });
         let of_task = Arc::clone(&shared);
         let task = tokio::spawn(async move {
             let Err(error) = of_task.serve(&queue, &copies).await;
@@ -58,13 +64,13 @@ impl PacketQueue {
 
     /// Changes the faults of a link.
     pub(crate) fn set(&self, link: Link, state: LinkState) {
-        lock(&self.shared.shaper).set(link, state, Instant::now());
+        self.shared.with_shaper(link, |shaper, now| shaper.set(state, now));
         self.shared.changed.notify_one();
     }
 
     /// The packets of a link that were affected so far. Fails if the queue does not work any more.
     pub(crate) fn shaped(&self, link: Link) -> io::Result<Shaped> {
-        let shaped = lock(&self.shared.shaper).shaped(link);
+        let shaped = self.shared.with_shaper(link, |shaper, _| shaper.shaped());
         self.shared.failure.get().map_or(Ok(shaped), |why| Err(io::Error::other(why.clone())))
     }
 }
@@ -84,7 +90,7 @@ impl Shared {
                 packet = queue.receive(&mut buffer) => {
                     let packet = packet?;
                     match self.link(&packet.bytes) {
-                        Some(link) => lock(&self.shaper).offer(link, packet, Instant::now()),
+                        Some(link) => self.with_shaper(link, |shaper, now| shaper.offer(packet, now)),
                         None => queue.decide(packet.id, true)?,
                     }
                 }
@@ -100,25 +106,48 @@ impl Shared {
         Some(Link { from: node(12)?, to: node(16)? })
     }
 
+    /// Calls a function with the shaper of a link and the current time.
+    fn with_shaper<T>(&self, link: Link, work: impl FnOnce(&mut Shaper<Packet>, Duration) -> T) -> T {
+        let number = u64::from(link.from.number()) << 16 | u64::from(link.to.number());
+        let mut shapers = lock(&self.shapers);
+        let shaper = shapers.entry(link).or_insert_with(|| Shaper::new(self.seed, number));
+        work(shaper, self.opened.elapsed())
+    }
+
     /// Does all that is due, and returns the time of the next action.
     fn act(&self, queue: &Queue, copies: &Socket) -> io::Result<Option<Instant>> {
-        let mut shaper = lock(&self.shaper);
-        while let Some(action) = shaper.take_due(Instant::now()) {
-            match action {
-                Action::Pass(id) => queue.decide(id, true)?,
-                Action::Drop(id) => queue.decide(id, false)?,
-                Action::Copy(bytes) => {
-                    let receiver =
-                        SocketAddr::from((address_at(&bytes, 16).unwrap_or(Ipv4Addr::UNSPECIFIED), 0));
-                    match copies.send_to(&bytes, &receiver.into()) {
-                        // A full link may lose a copy.
-                        Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
-                        sent => drop(sent?),
-                    }
+        let mut shapers = lock(&self.shapers);
+        for shaper in shapers.values_mut() {
+            while let Some(release) = shaper.take_due(self.opened.elapsed()) {
+                match release {
+                    Release::Pass(packet) => queue.decide(packet.id, true)?,
+                    Release::Drop(packet) => queue.decide(packet.id, false)?,
+                    Release::Copy(packet) => send_copy(copies, &packet.bytes)?,
                 }
             }
         }
-        Ok(shaper.next_time())
+        let next_time = shapers.values().filter_map(Shaper::next_time).min();
+        Ok(next_time.map(|time| self.opened + time))
+    }
+}
+
+impl Shapeable for Packet {
+    fn size(&self) -> usize {
+        self.bytes.len()
+    }
+
+    /// A fragment has the flag "more fragments" or an offset in its IPv4 header.
+    fn is_fragment(&self) -> bool {
+        self.bytes.get(6..8).is_none_or(|field| field[0] & 0x3f != 0 || field[1] != 0)
+    }
+}
+
+fn send_copy(copies: &Socket, bytes: &[u8]) -> io::Result<()> {
+    let receiver = SocketAddr::from((address_at(bytes, 16).unwrap_or(Ipv4Addr::UNSPECIFIED), 0));
+    match copies.send_to(bytes, &receiver.into()) {
+        // A full link may lose a copy.
+        Err(error) if error.kind() == io::ErrorKind::WouldBlock => Ok(()),
+        sent => sent.map(drop),
     }
 }
 

@@ -1,0 +1,257 @@
+//! Decides when each packet of a link goes on, and whether a copy follows. It does no I/O and reads no clock.
+//!
+//! As with `tc netem`, each packet gets a delay of its own, so jitter also reorders packets. Times are given as the time since
+//! any fixed moment.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use rand::{RngExt, SeedableRng};
+use rand_chacha::ChaCha8Rng;
+use serde::{Deserialize, Serialize};
+
+use crate::LinkState;
+
+/// How long a packet that is to be reordered waits for the next one.
+const REORDER_TIMEOUT: Duration = Duration::from_millis(50);
+
+/// The most copies that a link keeps for a replay. So they are old ones.
+const REPLAYED: usize = 16;
+
+/// A packet, as far as a [`Shaper`] needs to know it.
+pub trait Shapeable: Clone {
+    /// Its length on the link, in bytes.
+    fn size(&self) -> usize;
+
+    /// Whether it is only a part of a packet. The receiver puts fragments together again, whatever their order and number.
+    fn is_fragment(&self) -> bool {
+        false
+    }
+}
+
+/// What is done with a packet when its time has come.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Release<P> {
+    /// The packet goes on.
+    Pass(P),
+    /// The packet is dropped, because its link has been cut since it arrived.
+    Drop(P),
+    /// The packet is sent a further time.
+    Copy(P),
+}
+
+/// The numbers of packets of a link that faults have affected.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Shaped {
+    /// Packets that had to wait.
+    pub delayed: u64,
+    /// Packets that the next packet has overtaken.
+    pub overtaken: u64,
+    /// Packets that a copy has followed at once.
+    pub duplicated: u64,
+    /// Packets that were sent again at the end of a fault.
+    pub replayed: u64,
+}
+
+/// The position of a packet among those that wait: its time, and its number.
+type Turn = (Duration, u64);
+
+/// The waiting packets of one directed link.
+#[derive(Debug)]
+pub struct Shaper<P> {
+    state: LinkState,
+    shaped: Shaped,
+    /// When a link of limited bandwidth has carried all its packets so far. `None` before the first one.
+    free_at: Option<Duration>,
+    /// The packet that waits to be overtaken.
+    postponed: Option<Turn>,
+    /// The packets that are kept for a replay.
+    kept: Vec<P>,
+    waiting: BTreeMap<Turn, Release<P>>,
+    turns: u64,
+    rng: ChaCha8Rng,
+}
+
+impl<P: Shapeable> Shaper<P> {
+    /// A link without faults. Links with the same seed and different numbers make independent random choices.
+    pub fn new(seed: u64, link_number: u64) -> Self {
+        let mut rng = ChaCha8Rng::seed_from_u64(seed);
+        rng.set_stream(link_number);
+        Self {
+            state: LinkState::default(),
+            shaped: Shaped::default(),
+            free_at: None,
+            postponed: None,
+            kept: Vec::new(),
+            waiting: BTreeMap::new(),
+            turns: 0,
+            rng,
+        }
+    }
+
+    /// Changes the faults of the link. If it has no limit of its bandwidth, no packet waits longer than the new delay.
+    pub fn set(&mut self, state: LinkState, now: Duration) {
+        self.state = state;
+        if state.bandwidth.is_none() {
+            self.free_at = None;
+            let latest = now + Duration::from_millis(state.delay_ms.saturating_add(state.jitter_ms));
+            for ((_, number), release) in self.waiting.split_off(&(latest, u64::MAX)) {
+                self.waiting.insert((latest, number), release);
+            }
+        }
+
+        // The end of a replay sends the packets that it has kept.
+        if state.replay == 0.0 {
+            for packet in std::mem::take(&mut self.kept) {
+                self.shaped.replayed += u64::from(state.cut.is_none());
+                self.put(now, Release::Copy(packet));
+            }
+        }
+    }
+
+    /// The packets that faults have affected so far.
+    pub fn shaped(&self) -> Shaped {
+        self.shaped
+    }
+
+    /// Takes a packet that has arrived.
+    pub fn offer(&mut self, packet: P, now: Duration) {
+        let jitter = Duration::from_millis(self.state.jitter_ms).mul_f64(self.rng.random());
+        let due = self.carry(packet.size(), now) + Duration::from_millis(self.state.delay_ms) + jitter;
+        self.shaped.delayed += u64::from(due > now);
+        let is_whole = !packet.is_fragment();
+
+        let overtaken = self.postponed.take().and_then(|turn| self.waiting.remove(&turn));
+        if overtaken.is_none() && self.happens(self.state.reorder) {
+            self.postponed = Some(self.put(due + REORDER_TIMEOUT, Release::Pass(packet.clone())));
+        } else {
+            self.put(due, Release::Pass(packet.clone()));
+        }
+        if let Some(release) = overtaken {
+            self.shaped.overtaken += u64::from(is_whole);
+            self.put(due, release);
+        }
+
+        if self.happens(self.state.duplicate) {
+            self.shaped.duplicated += u64::from(is_whole);
+            self.put(due, Release::Copy(packet.clone()));
+        }
+        if is_whole && self.kept.len() < REPLAYED && self.happens(self.state.replay) {
+            self.kept.push(packet);
+        }
+    }
+
+    /// When the next packet is due; `None` if no packet waits.
+    pub fn next_time(&self) -> Option<Duration> {
+        self.waiting.keys().next().map(|(due, _)| *due)
+    }
+
+    /// Takes the next packet that is due.
+    pub fn take_due(&mut self, now: Duration) -> Option<Release<P>> {
+        loop {
+            let release = self.waiting.first_entry().filter(|first| first.key().0 <= now)?.remove();
+            match (release, self.state.cut) {
+                (release, None) => return Some(release),
+                (Release::Pass(packet) | Release::Drop(packet), Some(_)) => {
+                    return Some(Release::Drop(packet));
+                }
+                (Release::Copy(_), Some(_)) => {}
+            }
+        }
+    }
+
+    /// When a packet of so many bytes has passed the limit of the bandwidth.
+    fn carry(&mut self, bytes: usize, now: Duration) -> Duration {
+        let Some(bytes_per_s) = self.state.bandwidth else { return now };
+        let start = match self.free_at {
+            Some(free_at) => free_at.max(now),
+            None => now + Duration::from_millis(self.state.jam_ms),
+        };
+        *self.free_at.insert(start + Duration::from_secs_f64(bytes as f64 / bytes_per_s.max(1) as f64))
+    }
+
+    fn put(&mut self, due: Duration, release: Release<P>) -> Turn {
+        self.turns += 1;
+        self.waiting.insert((due, self.turns), release);
+        (due, self.turns)
+    }
+
+    fn happens(&mut self, probability: f64) -> bool {
+        self.rng.random::<f64>() < probability
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Release::{Copy, Drop, Pass};
+    use super::*;
+    use crate::{CutMode, LinkChange, compose};
+
+    impl Shapeable for u8 {
+        fn size(&self) -> usize {
+            100
+        }
+    }
+
+    /// A link that has got packets 0, 1 and 2 of 100 bytes each at the start.
+    struct Test(Shaper<u8>);
+
+    impl Test {
+        fn under(change: LinkChange) -> Self {
+            let mut test = Self(Shaper::new(1, 0));
+            test.set(0, &[change]);
+            for packet in 0..3 {
+                test.0.offer(packet, Duration::ZERO);
+            }
+            test
+        }
+
+        fn set(&mut self, ms: u64, changes: &[LinkChange]) {
+            self.0.set(compose(changes), Duration::from_millis(ms));
+        }
+
+        fn until(&mut self, ms: u64) -> Vec<Release<u8>> {
+            std::iter::from_fn(|| self.0.take_due(Duration::from_millis(ms))).collect()
+        }
+    }
+
+    #[test]
+    fn a_delay_keeps_the_order_and_jitter_stays_within_its_bound() {
+        let mut test = Test::under(LinkChange::Delay { delay_ms: 10, jitter_ms: 0 });
+        assert_eq!([test.until(9), test.until(10)], [vec![], vec![Pass(0), Pass(1), Pass(2)]]);
+        assert_eq!(test.0.shaped(), Shaped { delayed: 3, ..Shaped::default() });
+        let mut test = Test::under(LinkChange::Delay { delay_ms: 10, jitter_ms: 20 });
+        assert_eq!([test.until(10).len(), test.until(30).len()], [0, 3]);
+    }
+
+    #[test]
+    fn a_narrow_link_carries_one_packet_after_the_other_and_its_heal_releases_the_rest() {
+        let mut test = Test::under(LinkChange::Jam { bytes_per_s: 1000, jam_ms: 500 });
+        assert_eq!([test.until(599), test.until(601)], [vec![], vec![Pass(0)]]);
+        test.set(610, &[]);
+        assert_eq!(test.until(610), [Pass(1), Pass(2)]);
+    }
+
+    #[test]
+    fn a_packet_is_overtaken_by_the_next_one_or_goes_on_without_it() {
+        let mut test = Test::under(LinkChange::Reorder(1.0));
+        assert_eq!([test.until(0), test.until(50)], [vec![Pass(1), Pass(0)], vec![Pass(2)]]);
+        assert_eq!(test.0.shaped().overtaken, 1);
+    }
+
+    #[test]
+    fn duplicates_follow_at_once_and_replays_at_the_end() {
+        assert_eq!(Test::under(LinkChange::Duplicate(1.0)).until(0)[..2], [Pass(0), Copy(0)]);
+        let mut test = Test::under(LinkChange::Replay(1.0));
+        assert_eq!(test.until(100), [Pass(0), Pass(1), Pass(2)]);
+        test.set(100, &[]);
+        assert_eq!(test.until(100), [Copy(0), Copy(1), Copy(2)]);
+    }
+
+    #[test]
+    fn a_cut_also_stops_the_packets_that_wait() {
+        let mut test = Test::under(LinkChange::Duplicate(1.0));
+        test.set(0, &[LinkChange::Cut(CutMode::Drop)]);
+        assert_eq!(test.until(0), [Drop(0), Drop(1), Drop(2)]);
+    }
+}
