@@ -40,7 +40,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
 
-pub use clock::Skew;
+pub use clock::{Skew, auxiliary_value, vdso_function};
 pub use damage::{Damage, Damaged, FilePatterns};
 pub use data::DataDirectory;
 use decision::State;

@@ -24,6 +24,7 @@ pub(crate) use stat::Stat;
 use true_time::BILLION;
 pub(crate) use true_time::true_time_ns;
 pub(crate) use vdso::Patch;
+pub use vdso::{auxiliary_value, vdso_function};
 
 use crate::call::Call;
 use crate::caller::Caller;

@@ -65,9 +65,25 @@ impl Patch {
 
 /// The address of the vDSO of a process; `None` if it has none.
 fn address(process: Caller) -> io::Result<Option<u64>> {
-    let vector = fs::read(process.entry("auxv"))?;
-    let is_wanted = |entry: &&[u8]| number(entry, 0, 8) == Some(libc::AT_SYSINFO_EHDR as usize);
-    Ok(vector.chunks(16).find(is_wanted).and_then(|entry| number(entry, 8, 8)).map(|address| address as u64))
+    auxiliary_value(process.0, libc::AT_SYSINFO_EHDR)
+}
+
+/// The entry of the auxiliary vector of a process that has this key; see `getauxval(3)`.
+///
+/// # Errors
+/// Fails if the process has ended, or may not be inspected.
+pub fn auxiliary_value(pid: i32, key: u64) -> io::Result<Option<u64>> {
+    let vector = fs::read(Caller(pid).entry("auxv"))?;
+    let is_wanted = |entry: &&[u8]| number(entry, 0, 8) == Some(key as usize);
+    Ok(vector.chunks(16).find(is_wanted).and_then(|entry| number(entry, 8, 8)).map(|value| value as u64))
+}
+
+/// The offset of a function in the vDSO of this kernel; `None` if it has no such function.
+///
+/// # Errors
+/// Fails if this kernel has no vDSO.
+pub fn vdso_function(name: &str) -> io::Result<Option<u64>> {
+    Ok(symbol(&own_image()?, name.as_bytes()).map(|offset| offset as u64))
 }
 
 /// Our own vDSO, which ends with the headers of its sections.
