@@ -147,6 +147,9 @@ fn no_code_prints_or_starts_threads_in_a_way_that_panics() {
     }
     files.retain(|file| {
         file.extension().is_some_and(|end| end == "rs")
+            // The standard output of the engine is a pipe to its controller, whose errors it handles.
+            && !file.ends_with("deterministic/src/protocol.rs")
+            && !file.ends_with("deterministic/src/main.rs")
             && !["cli/src/streams.rs", "view/terminal.rs", "view/screen.rs"]
                 .iter()
                 .any(|owner| file.ends_with(owner))

@@ -21,6 +21,7 @@ const ALLOWED: &[(&str, &str, &str)] = &[
     ("echo", "external/", "target files can name the requests of Maelstrom"),
     ("broadcast", "external/src/samples.rs", "the same"),
     ("broadcast", "external/src/file/check.rs", "the same"),
+    ("broadcast", "deterministic/src/network/options.rs", "an option of sockets"),
     ("echo", "runner/src/placement/hosts/bootstrap.rs", "a command of the shell"),
     ("gateway", "runner/src/placement/containers/", "a subnet has one"),
     ("ring", "external/src/access/tls.rs", "a library of cryptography"),

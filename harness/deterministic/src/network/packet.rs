@@ -1,0 +1,107 @@
+//! What travels between two sockets.
+
+use std::net::SocketAddrV4;
+
+use ordalia_nemesis::Shapeable;
+
+use crate::Host;
+
+/// The bytes that the headers of IP and TCP add to each packet.
+const HEADER_BYTES: usize = 52;
+
+/// A packet on its way from one host to another, or within a host.
+#[derive(Clone, Debug)]
+pub(super) struct Packet {
+    pub from: Host,
+    pub to: Host,
+    pub source: SocketAddrV4,
+    pub destination: SocketAddrV4,
+    pub sent_ns: u64,
+    pub payload: Payload,
+}
+
+#[derive(Clone, Debug)]
+pub(super) enum Payload {
+    /// A segment for one end of a TCP connection.
+    Segment(End, Segment),
+    Datagram(Vec<u8>),
+    /// The answer to a datagram that no socket has taken (ICMP "port unreachable").
+    Unreachable,
+}
+
+/// One end of a TCP connection. Each attempt to connect has a new number, so a late packet of an old connection is never taken
+/// for a part of a new one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct End {
+    pub connection: u64,
+    pub is_client: bool,
+}
+
+/// A TCP segment. The sequence number 0 is that of the SYN, and the bytes of the stream have the numbers from 1 on.
+#[derive(Clone, Debug)]
+pub(super) struct Segment {
+    pub sequence: u64,
+    pub content: Content,
+    /// The next sequence number that the sender expects.
+    pub acknowledged: u64,
+    /// The first sequence number for which the sender has no room.
+    pub window_end: u64,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Content {
+    Syn,
+    Data(Vec<u8>),
+    Fin,
+    /// Nothing but the acknowledgement and the window.
+    Ack,
+    /// A request for an acknowledgement, which keep-alive sends.
+    Probe,
+    Reset,
+}
+
+impl End {
+    pub fn other(self) -> Self {
+        Self { is_client: !self.is_client, ..self }
+    }
+}
+
+impl Packet {
+    /// The bytes that a program has sent in this packet.
+    pub fn data(&self) -> &[u8] {
+        match &self.payload {
+            Payload::Segment(_, Segment { content: Content::Data(bytes), .. }) | Payload::Datagram(bytes) => {
+                bytes
+            }
+            _ => &[],
+        }
+    }
+
+    /// The packet that tells the sender that this one was refused. A refusal is not refused in its turn.
+    pub fn refusal(&self, now_ns: u64) -> Option<Self> {
+        let payload = match &self.payload {
+            Payload::Segment(_, Segment { content: Content::Reset, .. }) | Payload::Unreachable => {
+                return None;
+            }
+            Payload::Segment(end, _) => {
+                let reset = Segment { sequence: 0, content: Content::Reset, acknowledged: 0, window_end: 0 };
+                Payload::Segment(end.other(), reset)
+            }
+            Payload::Datagram(_) => Payload::Unreachable,
+        };
+        Some(Self {
+            from: self.to,
+            to: self.from,
+            source: self.destination,
+            destination: self.source,
+            sent_ns: now_ns,
+            payload,
+        })
+    }
+}
+
+impl Shapeable for Packet {
+    fn size(&self) -> usize {
+        HEADER_BYTES + self.data().len()
+    }
+}

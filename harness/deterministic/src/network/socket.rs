@@ -1,0 +1,126 @@
+//! The state of one socket.
+
+use std::collections::VecDeque;
+use std::net::SocketAddrV4;
+
+use nix::errno::Errno;
+
+use super::options::Options;
+use super::stream::Stream;
+use crate::Host;
+use crate::time::NEVER;
+
+/// The number of a socket. No number is used twice.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct SocketId(pub(super) u64);
+
+/// What `poll` says about a descriptor.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Readiness {
+    pub is_readable: bool,
+    pub is_writable: bool,
+    /// Whether nothing more will arrive (`POLLRDHUP`).
+    pub has_ended: bool,
+    /// Whether it has failed for good (`POLLERR` and `POLLHUP`).
+    pub is_broken: bool,
+}
+
+#[derive(Debug)]
+pub(super) struct Socket {
+    pub host: Host,
+    /// The address to which it is bound. An accepted socket has only the address of its connection.
+    pub bound: Option<SocketAddrV4>,
+    pub options: Options,
+    pub role: Role,
+    /// The listener that has made it, until its handshake is complete.
+    pub listener: Option<SocketId>,
+    /// Whether no call of `connect` has reported the success of its handshake yet.
+    pub is_connecting: bool,
+    /// Its time among the timers of the network.
+    pub timer_ns: u64,
+}
+
+#[derive(Debug)]
+pub(super) enum Role {
+    /// A TCP socket that neither listens nor connects.
+    Idle,
+    /// A listener that was shut down. That wakes the threads that wait for a connection.
+    Stopped,
+    Listener(Listener),
+    Stream(Box<Stream>),
+    Datagrams(Datagrams),
+}
+
+#[derive(Debug)]
+pub(super) struct Listener {
+    /// The established connections that the program has not accepted yet.
+    pub queue: VecDeque<SocketId>,
+    pub backlog: usize,
+}
+
+/// A UDP socket.
+#[derive(Debug, Default)]
+pub(super) struct Datagrams {
+    /// The address to which it is connected.
+    pub peer: Option<SocketAddrV4>,
+    /// The unread datagrams, with their senders.
+    pub queue: VecDeque<(SocketAddrV4, Vec<u8>)>,
+    pub error: Option<Errno>,
+    /// Whether the program has shut down reading.
+    pub is_closed: bool,
+}
+
+impl Role {
+    /// The number of its state in Linux.
+    pub fn tcp_state(&self) -> u8 {
+        const ESTABLISHED: u8 = 1;
+        const SYN_SENT: u8 = 2;
+        const CLOSE: u8 = 7;
+        const CLOSE_WAIT: u8 = 8;
+        const LISTEN: u8 = 10;
+        match self {
+            Self::Listener(_) => LISTEN,
+            Self::Stream(stream) if stream.is_over() => CLOSE,
+            Self::Stream(stream) if !stream.was_established() => SYN_SENT,
+            Self::Stream(stream) if stream.readiness().has_ended => CLOSE_WAIT,
+            Self::Stream(_) => ESTABLISHED,
+            _ => CLOSE,
+        }
+    }
+}
+
+impl Socket {
+    pub fn new(host: Host, role: Role) -> Self {
+        Self {
+            host,
+            bound: None,
+            options: Options::default(),
+            role,
+            listener: None,
+            is_connecting: false,
+            timer_ns: NEVER,
+        }
+    }
+
+    pub fn is_udp(&self) -> bool {
+        matches!(self.role, Role::Datagrams(_))
+    }
+
+    pub fn is_listening(&self) -> bool {
+        matches!(self.role, Role::Listener(_))
+    }
+
+    pub fn readiness(&self) -> Readiness {
+        let none = Readiness::default();
+        match &self.role {
+            Role::Idle => Readiness { is_writable: true, ..none },
+            Role::Stopped => Readiness { has_ended: true, ..none },
+            Role::Listener(listener) => Readiness { is_readable: !listener.queue.is_empty(), ..none },
+            Role::Stream(stream) => stream.readiness(),
+            Role::Datagrams(udp) => {
+                let is_readable = !udp.queue.is_empty() || udp.error.is_some();
+                Readiness { is_readable, is_writable: true, has_ended: udp.is_closed, ..none }
+            }
+        }
+    }
+}

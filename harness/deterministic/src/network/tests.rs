@@ -1,0 +1,187 @@
+use ordalia_nemesis::{CutMode, LinkChange, compose};
+
+use super::*;
+use crate::time::{MILLISECOND, SECOND};
+
+const CLIENT: Host = Host(1);
+const SERVER: Host = Host(2);
+const ADDRESS: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::new(10, 0, 2, 2), 80);
+
+/// Two hosts.
+struct Test(Network);
+
+impl Test {
+    fn new() -> Self {
+        let mut network = Network::new(1);
+        network.add_address(CLIENT, Ipv4Addr::new(10, 0, 1, 2));
+        network.add_address(SERVER, *ADDRESS.ip());
+        Self(network)
+    }
+
+    fn wait(&mut self, duration_ns: u64) {
+        let end_ns = self.0.now_ns + duration_ns;
+        while self.0.next_time_ns() <= end_ns {
+            self.0.advance(self.0.next_time_ns().max(self.0.now_ns));
+        }
+        self.0.advance(end_ns);
+    }
+
+    fn disturb(&mut self, changes: &[LinkChange]) {
+        self.0.set_link(CLIENT, SERVER, compose(changes));
+        self.0.set_link(SERVER, CLIENT, compose(changes));
+    }
+
+    fn listen(&mut self) -> SocketId {
+        let listener = self.0.open(SERVER, Protocol::Tcp);
+        self.0.bind(listener, ADDRESS).unwrap();
+        self.0.listen(listener, 1).unwrap();
+        listener
+    }
+
+    fn dial(&mut self) -> SocketId {
+        let client = self.0.open(CLIENT, Protocol::Tcp);
+        assert_eq!(self.0.connect(client, ADDRESS), Err(Errno::EINPROGRESS));
+        self.wait(MILLISECOND);
+        client
+    }
+
+    /// The sockets of the client and of the server.
+    fn connect(&mut self) -> (SocketId, SocketId) {
+        let listener = self.listen();
+        let client = self.dial();
+        let (server, _) = self.0.next_connection(listener).unwrap();
+        self.0.accept(listener);
+        (client, server)
+    }
+
+    fn read(&mut self, id: SocketId) -> Result<Vec<u8>, Errno> {
+        self.0.receive(id, usize::MAX, false).map(|received| received.bytes)
+    }
+
+    fn set(&mut self, id: SocketId, name: OptionName, value: i32) {
+        self.0.set_option(id, name, value.to_ne_bytes().to_vec()).unwrap();
+    }
+}
+
+#[test]
+fn a_stream_arrives_whole_and_in_order_under_all_faults_of_packets() {
+    let mut test = Test::new();
+    let (client, server) = test.connect();
+    let delay = LinkChange::Delay { delay_ms: 5, jitter_ms: 20 };
+    test.disturb(&[LinkChange::Loss(0.2), LinkChange::Duplicate(0.2), LinkChange::Reorder(0.2), delay]);
+    let sent = Vec::from_iter((0..3_000_000_u32).map(|number| (number % 251) as u8));
+    let mut written = 0;
+    let mut received = Vec::new();
+    for _ in 0..20_000 {
+        written += test.0.send(client, &sent[written..], None).unwrap_or(0);
+        test.wait(50 * MILLISECOND);
+        received.extend(test.read(server).unwrap_or_default());
+    }
+    assert!(received == sent, "{} of {} bytes", received.len(), sent.len());
+}
+
+#[test]
+fn a_reader_that_does_not_read_stops_the_writer_without_breaking_the_connection() {
+    let mut test = Test::new();
+    let (client, server) = test.connect();
+    while test.0.send(client, &[7; 100_000], None).is_ok() {
+        test.wait(MILLISECOND);
+    }
+    test.wait(3600 * SECOND);
+    assert_eq!(test.0.readiness(client), Readiness::default());
+    while test.read(server).is_ok() {
+        test.wait(MILLISECOND);
+    }
+    assert_eq!(test.0.queued_bytes(client), (0, 0));
+}
+
+#[test]
+fn data_sent_during_a_cut_arrives_with_the_next_retransmission() {
+    let mut test = Test::new();
+    let (client, server) = test.connect();
+    test.disturb(&[LinkChange::Cut(CutMode::Drop)]);
+    test.0.send(client, b"late", None).unwrap();
+    test.wait(2 * SECOND);
+    test.disturb(&[]);
+    // The retransmissions are at 0.2, 0.6, 1.4 and 3 s.
+    test.wait(900 * MILLISECOND);
+    assert_eq!(test.read(server), Err(Errno::EAGAIN));
+    test.wait(200 * MILLISECOND);
+    assert_eq!(test.read(server).unwrap(), b"late");
+}
+
+#[test]
+fn a_rejecting_cut_resets_the_end_that_sends() {
+    let mut test = Test::new();
+    let (client, server) = test.connect();
+    test.disturb(&[LinkChange::Cut(CutMode::Reject)]);
+    test.0.send(client, b"x", None).unwrap();
+    test.wait(MILLISECOND);
+    assert_eq!([test.read(client), test.read(server)], [Err(Errno::ECONNRESET), Err(Errno::EAGAIN)]);
+}
+
+#[test]
+fn a_connection_is_refused_without_a_listener_and_times_out_behind_a_cut() {
+    let mut test = Test::new();
+    let refused = test.dial();
+    assert_eq!(test.0.connection_result(refused), Err(Errno::ECONNREFUSED));
+
+    test.disturb(&[LinkChange::Cut(CutMode::Drop)]);
+    let silent = test.dial();
+    test.wait(126 * SECOND);
+    assert_eq!(test.0.connection_result(silent), Err(Errno::EINPROGRESS));
+    test.wait(2 * SECOND);
+    assert_eq!(test.0.connection_result(silent), Err(Errno::ETIMEDOUT));
+}
+
+#[test]
+fn keep_alive_finds_a_cut_and_leaves_a_working_connection_alone() {
+    let mut test = Test::new();
+    let (client, _) = test.connect();
+    test.set(client, (SOL_SOCKET, libc::SO_KEEPALIVE), 1);
+    for name in [libc::TCP_KEEPIDLE, libc::TCP_KEEPINTVL, libc::TCP_KEEPCNT] {
+        test.set(client, (libc::IPPROTO_TCP, name), 2);
+    }
+    test.wait(60 * SECOND);
+    assert_eq!(test.read(client), Err(Errno::EAGAIN));
+    test.disturb(&[LinkChange::Cut(CutMode::Drop)]);
+    test.wait(7 * SECOND);
+    assert_eq!(test.read(client), Err(Errno::ETIMEDOUT));
+}
+
+#[test]
+fn a_closed_connection_leaves_no_state_behind() {
+    let mut test = Test::new();
+    let (client, server) = test.connect();
+    test.0.close(client);
+    test.wait(MILLISECOND);
+    assert_eq!(test.read(server).unwrap(), b"");
+    test.0.close(server);
+    test.wait(MILLISECOND);
+    // Only the listener remains.
+    assert_eq!([test.0.sockets.len(), test.0.connections.len(), test.0.timers.len()], [1, 0, 0]);
+}
+
+#[test]
+fn each_host_has_its_own_ports() {
+    let mut test = Test::new();
+    let anywhere = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 80);
+    let results = [CLIENT, SERVER, SERVER].map(|host| {
+        let socket = test.0.open(host, Protocol::Tcp);
+        test.0.bind(socket, anywhere)
+    });
+    assert_eq!(results, [Ok(()), Ok(()), Err(Errno::EADDRINUSE)]);
+}
+
+#[test]
+fn a_datagram_is_duplicated_by_its_link() {
+    let mut test = Test::new();
+    let server = test.0.open(SERVER, Protocol::Udp);
+    test.0.bind(server, ADDRESS).unwrap();
+    let client = test.0.open(CLIENT, Protocol::Udp);
+    test.disturb(&[LinkChange::Duplicate(1.0)]);
+    test.0.send(client, b"x", Some(ADDRESS)).unwrap();
+    test.wait(MILLISECOND);
+    let reads = [test.read(server), test.read(server), test.read(server)];
+    assert_eq!(reads, [Ok(b"x".to_vec()), Ok(b"x".to_vec()), Err(Errno::EAGAIN)]);
+}

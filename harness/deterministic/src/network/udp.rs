@@ -1,0 +1,110 @@
+//! UDP sockets. A datagram reaches only one host, as between the network namespaces of ordinary tests.
+
+use std::net::SocketAddrV4;
+
+use nix::errno::Errno;
+
+use super::packet::{Packet, Payload};
+use super::socket::{Datagrams, Role};
+use super::{Network, Received, SocketId};
+
+const MAX_DATAGRAM_BYTES: usize = 65_507;
+
+/// What each waiting datagram takes of the receive buffer beside its bytes, about as in Linux.
+const OVERHEAD_BYTES: usize = 768;
+
+impl Datagrams {
+    pub(super) fn read(&mut self, is_peek: bool) -> Result<Received, Errno> {
+        if let Some(error) = self.error.take() {
+            return Err(error);
+        }
+        let next = if is_peek { self.queue.front().cloned() } else { self.queue.pop_front() };
+        match next {
+            Some((sender, bytes)) => Ok(Received { bytes, sender: Some(sender) }),
+            None if self.is_closed => Ok(Received { bytes: Vec::new(), sender: None }),
+            None => Err(Errno::EAGAIN),
+        }
+    }
+}
+
+impl Network {
+    pub(super) fn connect_datagrams(&mut self, id: SocketId, to: SocketAddrV4) -> Result<(), Errno> {
+        let way = self.way(id, to)?;
+        let port = self.ensure_bound(id)?.port();
+        self.socket_mut(id)?.bound = Some(SocketAddrV4::new(way.source, port));
+        self.datagrams(id)?.peer = Some(way.destination);
+        Ok(())
+    }
+
+    /// Lets a connected UDP socket take datagrams from all senders again.
+    pub fn disconnect(&mut self, id: SocketId) -> Result<(), Errno> {
+        self.datagrams(id)?.peer = None;
+        Ok(())
+    }
+
+    pub(super) fn send_datagram(
+        &mut self,
+        id: SocketId,
+        bytes: &[u8],
+        to: Option<SocketAddrV4>,
+    ) -> Result<usize, Errno> {
+        let udp = self.datagrams(id)?;
+        let to = to.or(udp.peer).ok_or(Errno::EDESTADDRREQ)?;
+        if bytes.len() > MAX_DATAGRAM_BYTES {
+            return Err(Errno::EMSGSIZE);
+        }
+        if let Some(error) = udp.error.take() {
+            return Err(error);
+        }
+
+        let way = self.way(id, to)?;
+        let source = SocketAddrV4::new(way.source, self.ensure_bound(id)?.port());
+        if let Some(to) = way.host {
+            let from = self.socket(id)?.host;
+            let payload = Payload::Datagram(bytes.to_vec());
+            let packet =
+                Packet { from, to, source, destination: way.destination, sent_ns: self.now_ns, payload };
+            self.wire.send(packet, self.now_ns);
+        }
+        Ok(bytes.len())
+    }
+
+    pub(super) fn deliver_datagram(&mut self, packet: &Packet, bytes: Vec<u8>) {
+        let Some(id) = self.receiver_of(packet) else { return self.refuse(packet) };
+        let capacity = self.socket(id).map_or(0, |socket| socket.options.tuning().receive_buffer);
+        let Ok(udp) = self.datagrams(id) else { return };
+        let used: usize = udp.queue.iter().map(|(_, bytes)| bytes.len() + OVERHEAD_BYTES).sum();
+        if used < capacity {
+            udp.queue.push_back((packet.source, bytes));
+            self.note_change(id, true);
+        }
+    }
+
+    /// Only a connected socket learns that its datagram was refused.
+    pub(super) fn deliver_unreachable(&mut self, packet: &Packet) {
+        if let Some(id) = self.receiver_of(packet)
+            && let Ok(udp) = self.datagrams(id)
+            && udp.peer.is_some()
+        {
+            udp.error = Some(Errno::ECONNREFUSED);
+            self.note_change(id, true);
+        }
+    }
+
+    fn receiver_of(&self, packet: &Packet) -> Option<SocketId> {
+        for (id, socket) in self.bound_to(packet.to, packet.destination) {
+            if matches!(&socket.role, Role::Datagrams(udp) if udp.peer.is_none_or(|peer| peer == packet.source))
+            {
+                return Some(id);
+            }
+        }
+        None
+    }
+
+    fn datagrams(&mut self, id: SocketId) -> Result<&mut Datagrams, Errno> {
+        match &mut self.socket_mut(id)?.role {
+            Role::Datagrams(udp) => Ok(udp),
+            _ => Err(Errno::EOPNOTSUPP),
+        }
+    }
+}

@@ -1,0 +1,193 @@
+//! Seccomp filters with a listener; see `seccomp_unotify(2)`.
+//!
+//! A guest can watch the calls of other guests in this way, and so inject faults into their disks and clocks. The kernel's own
+//! mechanism would hide these calls from the engine, and let the caller sleep. So the engine installs the guest's filter with
+//! another action, which stops the caller for the engine, and plays the listener itself.
+
+use std::collections::BTreeMap;
+
+use nix::errno::Errno;
+use nix::libc;
+
+use crate::network::Readiness;
+use crate::tracer::Tracer;
+use crate::tracer::call::{Action, Call, CallError, Handled};
+use crate::tracer::descriptors::{Key, Kind, OpenFile};
+use crate::tracer::sys::SharedPage;
+
+/// The size of an instruction of a filter, and that of a `struct sock_fprog`.
+const INSTRUCTION_BYTES: usize = 8;
+const PROGRAM_BYTES: usize = 16;
+
+/// `AUDIT_ARCH_X86_64`.
+const ARCHITECTURE: u64 = 0xC000_003E;
+
+/// The calls that wait for the answer of a guest.
+#[derive(Debug, Default)]
+pub(in crate::tracer) struct Listener {
+    /// By their ids, which are consecutive.
+    calls: BTreeMap<u64, Notification>,
+    last_id: u64,
+    /// Whether all processes with its filter have ended.
+    is_deserted: bool,
+}
+
+#[derive(Debug)]
+struct Notification {
+    tid: i32,
+    number: i64,
+    arguments: [u64; 6],
+    is_received: bool,
+    answer: Option<Answer>,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Answer {
+    Continue,
+    Return(i64),
+}
+
+impl Listener {
+    pub fn readiness(&self) -> Readiness {
+        let is_readable = self.calls.values().any(|call| !call.is_received);
+        Readiness { is_readable, is_writable: true, has_ended: false, is_broken: self.is_deserted }
+    }
+
+    pub fn callers(&self) -> Vec<i32> {
+        self.calls.values().map(|call| call.tid).collect()
+    }
+}
+
+impl Tracer {
+    pub(super) fn install_filter(&mut self, call: &mut Call) -> Handled {
+        let [operation, flags, program_address, ..] = call.arguments;
+        if operation != u64::from(libc::SECCOMP_SET_MODE_FILTER)
+            || flags & libc::SECCOMP_FILTER_FLAG_NEW_LISTENER == 0
+        {
+            return Ok(Action::Kernel);
+        }
+        if self.process_of(call.tid)?.1.listener.is_some() {
+            return Err(Errno::EBUSY.into());
+        }
+
+        let [count, instructions_address] = call.memory.read_words(program_address)?;
+        let count = count as u16;
+        let mut instructions =
+            call.memory.read(instructions_address, usize::from(count) * INSTRUCTION_BYTES)?;
+        if PROGRAM_BYTES + instructions.len() > SharedPage::SCRATCH_BYTES {
+            return Err(self.unsupported(call, "a seccomp filter of this length"));
+        }
+        // The engine's own filter stops a call with the data 0. The filter that was installed last decides the data.
+        let returning = |action: u32| (u64::from(action) << 32 | u64::from(libc::BPF_RET)).to_ne_bytes();
+        for instruction in instructions.as_chunks_mut::<INSTRUCTION_BYTES>().0 {
+            if *instruction == returning(libc::SECCOMP_RET_USER_NOTIF) {
+                *instruction = returning(libc::SECCOMP_RET_TRACE | 1);
+            }
+        }
+
+        let scratch = self.scratch(call);
+        call.memory.write_words(scratch, &[count.into(), scratch + PROGRAM_BYTES as u64])?;
+        call.memory.write(scratch + PROGRAM_BYTES as u64, &instructions)?;
+        call.perform_ok(
+            libc::SYS_seccomp,
+            [operation, flags & libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW, scratch, 0, 0, 0],
+        )?;
+        let (number, key) =
+            self.create_descriptor(call, libc::O_CLOEXEC as u64, |_| Kind::Listener(Listener::default()))?;
+        self.process_of(call.tid)?.1.listener = Some(key);
+        Ok(Action::Return(number))
+    }
+
+    /// Holds a watched call until its listener has answered. Returns `None` if the call is then to be made.
+    pub(super) fn ask_listener(&mut self, call: &mut Call) -> Result<Option<Action>, CallError> {
+        let key = self.process_of(call.tid)?.1.listener.ok_or(Errno::ENOSYS)?;
+        let listener = self.listener(key).ok_or(Errno::ENOSYS)?;
+        let Some((&id, known)) = listener.calls.iter().find(|(_, known)| known.tid == call.tid) else {
+            listener.last_id += 1;
+            let new = Notification {
+                tid: call.tid,
+                number: call.number,
+                arguments: call.arguments,
+                is_received: false,
+                answer: None,
+            };
+            listener.calls.insert(listener.last_id, new);
+            self.show(key, None, true)?;
+            return Ok(Some(Action::Block));
+        };
+
+        let Some(answer) = known.answer else { return Ok(Some(Action::Block)) };
+        listener.calls.remove(&id);
+        call.is_watched = false;
+        Ok(match answer {
+            Answer::Continue => None,
+            Answer::Return(result) => Some(Action::Return(result)),
+        })
+    }
+
+    /// An `ioctl` on a stand-in that is no socket.
+    pub(super) fn use_listener(&mut self, call: &Call, key: Key, file: &OpenFile) -> Handled {
+        let [_, request, address, ..] = call.arguments;
+        let listener = self.listener(key).ok_or(Errno::ENOTTY)?;
+        match u64::from(request as u32) {
+            libc::SECCOMP_IOCTL_NOTIF_RECV => {
+                let received = receive(listener, call, address);
+                self.show_file(file)?;
+                received?;
+            }
+            libc::SECCOMP_IOCTL_NOTIF_SEND => {
+                // A `struct seccomp_notif_resp` has the id, the value, the negative error, and the flags.
+                let [id, value, error_and_flags] = call.memory.read_words(address)?;
+                let notification = listener.calls.get_mut(&id).ok_or(Errno::ENOENT)?;
+                notification.answer = Some(match error_and_flags as i32 {
+                    _ if error_and_flags >> 32 & libc::SECCOMP_USER_NOTIF_FLAG_CONTINUE != 0 => {
+                        Answer::Continue
+                    }
+                    0 => Answer::Return(value as i64),
+                    error => Answer::Return(error.into()),
+                });
+                let tid = notification.tid;
+                self.wake(tid);
+            }
+            libc::SECCOMP_IOCTL_NOTIF_ID_VALID => {
+                let [id] = call.memory.read_words(address)?;
+                listener.calls.get(&id).filter(|known| known.answer.is_none()).ok_or(Errno::ENOENT)?;
+            }
+            _ => return Err(self.unsupported(call, "this request to a seccomp listener")),
+        }
+        Ok(Action::Return(0))
+    }
+
+    /// A thread has ended, so its call needs no answer.
+    pub(in crate::tracer) fn withdraw_notification(&mut self, key: Key, tid: i32) {
+        if let Some(listener) = self.listener(key) {
+            listener.calls.retain(|_, call| call.tid != tid);
+        }
+    }
+
+    /// A process has ended. If it was the last one with its filter, the listener hangs up.
+    pub(in crate::tracer) fn leave_listener(&mut self, key: Key) {
+        let is_deserted = self.processes.values().all(|process| process.listener != Some(key));
+        if let Some(listener) = self.listener(key).filter(|_| is_deserted) {
+            listener.is_deserted = true;
+            // Breaking a stand-in cannot fail.
+            let _ = self.show(key, None, false);
+        }
+    }
+
+    fn listener(&mut self, key: Key) -> Option<&mut Listener> {
+        match self.descriptors.kind(key)? {
+            Kind::Listener(listener) => Some(listener),
+            _ => None,
+        }
+    }
+}
+
+/// Writes the oldest call that was not received yet as a `struct seccomp_notif`.
+fn receive(listener: &mut Listener, call: &Call, address: u64) -> Result<(), Errno> {
+    let (id, next) = listener.calls.iter_mut().find(|(_, next)| !next.is_received).ok_or(Errno::ENOENT)?;
+    next.is_received = true;
+    // The id, the thread, the call with its architecture, and the address of the instruction, which is left out.
+    let header = [*id, next.tid as u64, ARCHITECTURE << 32 | next.number as u64, 0];
+    call.memory.write_words(address, &[&header[..], &next.arguments].concat())
+}

@@ -1,0 +1,153 @@
+//! `poll`, `select` and `epoll_wait`. The engine polls its own copies of the descriptors, and blocks the thread while none is ready.
+
+use std::os::fd::{AsFd, OwnedFd};
+
+use nix::errno::Errno;
+use nix::libc::{self, POLLERR, POLLHUP, POLLIN, POLLNVAL, POLLOUT, POLLPRI};
+
+use crate::tracer::call::{Action, Call, CallError, Handled};
+use crate::tracer::{Tracer, sys};
+
+/// The size of a `struct pollfd`, and the offset of its result.
+const ENTRY_BYTES: usize = 8;
+const RESULT_OFFSET: usize = 6;
+
+/// No guest has more descriptors.
+const MAX_DESCRIPTORS: u64 = 1 << 20;
+
+/// For each of the three sets of `select`: the events that it asks for, and those that count.
+const SELECTED: [(i16, i16); 3] =
+    [(POLLIN, POLLIN | POLLHUP | POLLERR), (POLLOUT, POLLOUT | POLLERR), (POLLPRI, POLLPRI)];
+
+/// A descriptor of the guest, and the events for which it waits.
+type Wanted = (i32, i16);
+
+/// The events that a file has now, of those that are asked for.
+pub(super) fn events_of(file: &OwnedFd, events: i16) -> i16 {
+    sys::poll_now(file.as_fd(), events)
+}
+
+impl Tracer {
+    pub(super) fn epoll_wait(&mut self, call: &mut Call, timeout_ns: u64, mask_address: u64) -> Handled {
+        let [descriptor, _, most_events, ..] = call.arguments;
+        if timeout_ns == 0 || most_events as i32 <= 0 {
+            return Ok(Action::Kernel);
+        }
+        let copy = self.copy_descriptor(call, descriptor as i32)?;
+        if events_of(&copy, POLLIN) != 0 {
+            return Ok(Action::Kernel);
+        }
+        if self.has_timed_out(call, timeout_ns) {
+            return Ok(Action::Return(0));
+        }
+        self.wait_for_any(call, vec![(copy, POLLIN)], mask_address)
+    }
+
+    pub(super) fn poll_files(&mut self, call: &mut Call, timeout_ns: u64, mask_address: u64) -> Handled {
+        let [address, count, ..] = call.arguments;
+        if timeout_ns == 0 || count > MAX_DESCRIPTORS {
+            return Ok(Action::Kernel);
+        }
+        let mut entries = call.memory.read(address, count as usize * ENTRY_BYTES)?;
+        let mut ready = 0;
+        let mut waiting = Vec::new();
+        for entry in entries.as_chunks_mut::<ENTRY_BYTES>().0 {
+            let [a, b, c, d, low, high, ..] = *entry;
+            let events = self.look_at(
+                call,
+                (i32::from_ne_bytes([a, b, c, d]), i16::from_ne_bytes([low, high])),
+                &mut waiting,
+            )?;
+            entry[RESULT_OFFSET..].copy_from_slice(&events.to_ne_bytes());
+            ready += i64::from(events != 0);
+        }
+
+        let has_timed_out = self.has_timed_out(call, timeout_ns);
+        if ready == 0 && !has_timed_out {
+            return self.wait_for_any(call, waiting, mask_address);
+        }
+        call.memory.write(address, &entries)?;
+        if call.number == libc::SYS_ppoll {
+            // The kernel ignores a timeout that cannot be written.
+            let _ = call.memory.write_time(call.arguments[2], self.time_left_ns(call).min(timeout_ns), 1);
+        }
+        Ok(Action::Return(ready))
+    }
+
+    /// `unit_ns` is that of the fraction in the timeout.
+    pub(super) fn select(&mut self, call: &mut Call, unit_ns: u64, mask_address: u64) -> Handled {
+        let [count, reading, writing, exceptional, timeout_address, _] = call.arguments;
+        let count = u64::try_from(count as i32).map_err(|_| Errno::EINVAL)?.min(MAX_DESCRIPTORS) as usize;
+        let timeout_ns = call.memory.read_time(timeout_address, unit_ns)?;
+        if timeout_ns == 0 {
+            return Ok(Action::Kernel);
+        }
+
+        let mut ready = 0;
+        let mut waiting = Vec::new();
+        let mut results = Vec::new();
+        for (address, (asked, counted)) in [reading, writing, exceptional].into_iter().zip(SELECTED) {
+            if address == 0 {
+                continue;
+            }
+            let set = call.memory.read(address, count.div_ceil(64) * 8)?;
+            let mut result = vec![0_u8; set.len()];
+            for descriptor in (0..count).filter(|descriptor| set[descriptor / 8] >> (descriptor % 8) & 1 != 0)
+            {
+                let events = self.look_at(call, (descriptor as i32, asked), &mut waiting)?;
+                if events == POLLNVAL {
+                    return Err(Errno::EBADF.into());
+                }
+                if events & counted != 0 {
+                    result[descriptor / 8] |= 1 << (descriptor % 8);
+                    ready += 1;
+                }
+            }
+            results.push((address, result));
+        }
+
+        let has_timed_out = self.has_timed_out(call, timeout_ns);
+        if ready == 0 && !has_timed_out {
+            return self.wait_for_any(call, waiting, mask_address);
+        }
+        for (address, result) in results {
+            call.memory.write(address, &result)?;
+        }
+        let _ = call.memory.write_time(timeout_address, self.time_left_ns(call).min(timeout_ns), unit_ns);
+        Ok(Action::Return(ready))
+    }
+
+    /// Returns the events of a descriptor. If it has none, its copy is added to `waiting`.
+    fn look_at(
+        &self,
+        call: &Call,
+        (descriptor, asked): Wanted,
+        waiting: &mut Vec<(OwnedFd, i16)>,
+    ) -> Result<i16, CallError> {
+        if descriptor < 0 {
+            return Ok(0);
+        }
+        let copy = match self.copy_descriptor(call, descriptor) {
+            Err(CallError::Guest(_)) => return Ok(POLLNVAL),
+            copy => copy?,
+        };
+        let events = events_of(&copy, asked);
+        if events == 0 {
+            waiting.push((copy, asked));
+        }
+        Ok(events)
+    }
+
+    /// Blocks until a file is ready, unless a signal interrupts the call. The call may have a mask of signals of its own.
+    fn wait_for_any(&mut self, call: &Call, files: Vec<(OwnedFd, i16)>, mask_address: u64) -> Handled {
+        let mask = if mask_address == 0 { None } else { Some(call.memory.read_words::<1>(mask_address)?[0]) };
+        if self.masks(call.tid).interrupting(mask) != 0 {
+            // Only the kernel can deliver a signal under that mask. It does so at once.
+            return if mask.is_some() { Ok(Action::Kernel) } else { Err(Errno::EINTR.into()) };
+        }
+        for (file, events) in files {
+            self.watch(call.tid, file, events)?;
+        }
+        Ok(Action::Block)
+    }
+}

@@ -1,0 +1,211 @@
+//! The results of `stat`, without the numbers and times that differ between runs.
+//!
+//! The kernel stamps a changed file with the real time. When a guest looks at such a file, the engine replaces that stamp, in the
+//! file itself, by the virtual time of the last write. Calls that change names or times are stamped at once, and
+//! other changes get the time of that look. Any later change brings a
+//! real stamp again, so no change is missed, however coarse the kernel's clock is.
+
+use std::collections::HashMap;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
+use std::{fs, io};
+
+use nix::fcntl::AT_FDCWD;
+use nix::libc;
+use nix::sys::stat::{FileStat, UtimensatFlags, utimensat};
+use nix::sys::time::TimeSpec;
+
+use super::open::path_for_engine;
+use crate::time::{SECOND, START_NS, WALL_OFFSET_NS, in_ns};
+use crate::tracer::Tracer;
+use crate::tracer::call::{Action, Call, Handled};
+
+/// The words of a `struct stat`. Each time has two: seconds and nanoseconds.
+const WORDS: usize = 18;
+const DEVICE: usize = 0;
+const INODE: usize = 1;
+const LINKS: usize = 2;
+const MODE: usize = 3;
+const SIZE: usize = 6;
+const BLOCKS: usize = 8;
+const ACCESSED: usize = 9;
+const MODIFIED: usize = 11;
+const CHANGED: usize = 13;
+
+/// What is needed to give each file the same identity and times in each run. No map is iterated.
+#[derive(Debug)]
+pub(in crate::tracer) struct FileIdentities {
+    /// The devices of the file systems in memory that belong to this run.
+    own_devices: Vec<u64>,
+    proc_device: u64,
+    /// The real time at which these were made, in nanoseconds since 1970.
+    mounted_ns: u64,
+    /// The devices in the order in which guests have seen them.
+    devices: Vec<u64>,
+    /// The numbers that pipes, sockets and the like were given, by device and inode.
+    numbers: HashMap<(u64, u64), u64>,
+    /// When each file was last written, unless it was stamped since.
+    written_ns: HashMap<(u64, u64), u64>,
+}
+
+impl FileIdentities {
+    pub fn new() -> io::Result<Self> {
+        let root_device = fs::metadata("/")?.dev();
+        let mut own_devices = Vec::new();
+        let mut mounted_ns = u64::MAX;
+        for directory in ["/tmp", "/run", "/dev", "/sys"] {
+            let metadata = fs::metadata(directory)?;
+            let is_writable = nix::unistd::access(directory, nix::unistd::AccessFlags::W_OK).is_ok();
+            if is_writable && metadata.dev() != root_device {
+                own_devices.push(metadata.dev());
+                // These file systems never change the time of access.
+                mounted_ns = mounted_ns.min(metadata.atime() as u64 * SECOND + metadata.atime_nsec() as u64);
+            }
+        }
+        let proc_device = fs::metadata("/proc")?.dev();
+        Ok(Self {
+            own_devices,
+            proc_device,
+            mounted_ns,
+            devices: Vec::new(),
+            numbers: HashMap::new(),
+            written_ns: HashMap::new(),
+        })
+    }
+
+    /// Whether a path names a regular file that the guests have not made.
+    pub fn is_of_machine(&self, path: &Path) -> bool {
+        let is_special = path.starts_with("/dev") || path.starts_with("/proc");
+        !is_special
+            && fs::metadata(path)
+                .is_ok_and(|metadata| metadata.is_file() && !self.own_devices.contains(&metadata.dev()))
+    }
+
+    /// Whether the guests have made a file.
+    pub fn is_own(&self, metadata: &fs::Metadata) -> bool {
+        self.own_devices.contains(&metadata.dev())
+    }
+
+    pub fn is_in_proc(&self, metadata: &fs::Metadata) -> bool {
+        metadata.dev() == self.proc_device
+    }
+
+    pub fn note_write(&mut self, stat: &FileStat, now_ns: u64) {
+        self.written_ns.insert((stat.st_dev, stat.st_ino), now_ns);
+    }
+
+    /// Whether a time is one that the kernel has set during this run.
+    fn is_real(&self, time_ns: u64) -> bool {
+        let now_ns = in_ns(SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default());
+        (self.mounted_ns..now_ns + SECOND).contains(&time_ns)
+    }
+
+    fn device_number(&mut self, device: u64) -> u64 {
+        let known = self.devices.iter().position(|known| *known == device);
+        1 + known.unwrap_or_else(|| {
+            self.devices.push(device);
+            self.devices.len() - 1
+        }) as u64
+    }
+
+    fn inode_number(&mut self, identity: (u64, u64)) -> u64 {
+        let next = 1 + self.numbers.len() as u64;
+        *self.numbers.entry(identity).or_insert(next)
+    }
+}
+
+impl Tracer {
+    /// Makes a call that changes some files or their directories, and stamps these. Each file is given by the descriptor at which
+    /// its path starts, and by the address of that path.
+    pub(super) fn change_files(&mut self, call: &mut Call, files: &[(i32, u64)]) -> Handled {
+        let result = call.perform_ok(call.number, call.arguments)?;
+        // A rename or a link does not change the time of the file itself, whose last write may not be stamped yet.
+        let is_moved = files.len() > 1;
+        for &(directory, path_address) in files {
+            let name =
+                if path_address == 0 { PathBuf::new() } else { call.memory.read_path(path_address)? };
+            let path = path_for_engine(call, directory, &name);
+            for changed in [Some(path.as_path()).filter(|_| !is_moved), path.parent()].into_iter().flatten() {
+                let Ok(metadata) = fs::metadata(changed) else { continue };
+                let modified_ns =
+                    (metadata.mtime() as u64).wrapping_mul(SECOND).wrapping_add(metadata.mtime_nsec() as u64);
+                if self.identities.is_own(&metadata) && self.identities.is_real(modified_ns) {
+                    stamp(changed, (metadata.dev(), metadata.ino()), self.now_ns + WALL_OFFSET_NS);
+                }
+            }
+        }
+        Ok(Action::Return(result))
+    }
+
+    /// `path_address` is null for `fstat`.
+    pub(super) fn stat(
+        &mut self,
+        call: &mut Call,
+        directory: i32,
+        path_address: u64,
+        result_address: u64,
+    ) -> Handled {
+        call.perform_ok(call.number, call.arguments)?;
+        let mut stat = call.memory.read_words::<WORDS>(result_address)?;
+        let identity = (stat[DEVICE], stat[INODE]);
+        let file_type = stat[MODE] as u32 & libc::S_IFMT;
+        let time_at = |index: usize| stat[index].wrapping_mul(SECOND).wrapping_add(stat[index + 1]);
+        let mut accessed_ns = time_at(ACCESSED);
+        let mut modified_ns = time_at(MODIFIED);
+
+        let identities = &mut self.identities;
+        if identities.own_devices.contains(&stat[DEVICE]) {
+            let written_ns = identities.written_ns.remove(&identity);
+            if identities.is_real(modified_ns) {
+                modified_ns = written_ns.unwrap_or(self.now_ns) + WALL_OFFSET_NS;
+                let path = if path_address == 0 {
+                    Default::default()
+                } else {
+                    call.memory.read_path(path_address)?
+                };
+                stamp(&path_for_engine(call, directory, &path), identity, modified_ns);
+            }
+            if identities.is_real(accessed_ns) {
+                accessed_ns = modified_ns;
+            }
+        } else {
+            // Only the regular files of the machine keep their times. Its directories change, for example with each stored run.
+            let is_stored = stat[DEVICE] != identities.proc_device && stat[LINKS] > 0;
+            if file_type != libc::S_IFREG || !is_stored {
+                modified_ns = START_NS + WALL_OFFSET_NS;
+            }
+            accessed_ns = modified_ns;
+            if stat[DEVICE] == identities.proc_device {
+                // The kernel numbers these anew whenever it has dropped them from its cache.
+                stat[INODE] = 1;
+            } else if !is_stored || [libc::S_IFIFO, libc::S_IFSOCK].contains(&file_type) {
+                stat[INODE] = identities.inode_number(identity);
+            }
+            if file_type == libc::S_IFDIR {
+                [stat[LINKS], stat[SIZE], stat[BLOCKS]] = [1, 4096, 8];
+            }
+        }
+
+        stat[DEVICE] = identities.device_number(stat[DEVICE]);
+        for (index, time_ns) in [(ACCESSED, accessed_ns), (MODIFIED, modified_ns), (CHANGED, modified_ns)] {
+            [stat[index], stat[index + 1]] = [time_ns / SECOND, time_ns % SECOND];
+        }
+        call.memory.write_words(result_address, &stat)?;
+        Ok(Action::Return(0))
+    }
+}
+
+/// Sets the time of modification of the file with this device and inode. If that fails, the next look stamps it again.
+fn stamp(path: &Path, identity: (u64, u64), time_ns: u64) {
+    let is_it = |metadata: fs::Metadata| (metadata.dev(), metadata.ino()) == identity;
+    let flags = if fs::metadata(path).is_ok_and(is_it) {
+        UtimensatFlags::FollowSymlink
+    } else if fs::symlink_metadata(path).is_ok_and(is_it) {
+        UtimensatFlags::NoFollowSymlink
+    } else {
+        return;
+    };
+    let time = TimeSpec::new((time_ns / SECOND) as i64, (time_ns % SECOND) as i64);
+    let _ = utimensat(AT_FDCWD, path, &TimeSpec::UTIME_OMIT, &time, flags);
+}

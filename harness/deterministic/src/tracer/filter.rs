@@ -1,0 +1,120 @@
+//! The seccomp filter of the guests. A call that it does not name stops its thread.
+
+use nix::libc::{self, BPF_ABS, BPF_JEQ, BPF_JMP, BPF_LD, BPF_RET, BPF_W, sock_filter};
+
+/// `AUDIT_ARCH_X86_64`.
+const ARCHITECTURE: u32 = 0xC000_003E;
+
+/// Offsets in `seccomp_data`.
+const NUMBER: u32 = 0;
+const ARCH: u32 = 4;
+const SECOND_ARGUMENT: u32 = 24;
+
+/// The calls that never block, and whose results depend only on what the guests have done before.
+#[rustfmt::skip]
+pub(super) const PASSING: &[i64] = {
+    use libc::*;
+    &[
+        // Memory.
+        SYS_mmap, SYS_munmap, SYS_mprotect, SYS_madvise, SYS_mremap, SYS_brk, SYS_msync, SYS_mlock, SYS_mlock2, SYS_munlock,
+        SYS_mlockall, SYS_munlockall, SYS_mincore, SYS_membarrier, SYS_pkey_alloc, SYS_pkey_free, SYS_pkey_mprotect,
+        SYS_shmget, SYS_shmat, SYS_shmdt, SYS_shmctl, SYS_memfd_create, SYS_process_vm_readv, SYS_process_vm_writev,
+        // The state of a thread or a process.
+        SYS_rt_sigprocmask, SYS_rt_sigaction, SYS_rt_sigreturn, SYS_rt_sigpending, SYS_sigaltstack, SYS_set_tid_address,
+        SYS_set_robust_list, SYS_get_robust_list, SYS_arch_prctl, SYS_prctl, SYS_personality, SYS_uname, SYS_umask,
+        SYS_getpid, SYS_gettid, SYS_getppid, SYS_getpgrp, SYS_getpgid, SYS_setpgid, SYS_getsid, SYS_setsid,
+        SYS_getuid, SYS_geteuid, SYS_getgid, SYS_getegid, SYS_getgroups, SYS_getresuid, SYS_getresgid, SYS_capget, SYS_capset,
+        SYS_setuid, SYS_setgid, SYS_setreuid, SYS_setregid, SYS_setresuid, SYS_setresgid, SYS_setfsuid, SYS_setfsgid,
+        SYS_setgroups, SYS_prlimit64, SYS_getrlimit, SYS_setrlimit, SYS_clock_getres, SYS_sched_getparam,
+        SYS_sched_getscheduler, SYS_sched_get_priority_min, SYS_sched_get_priority_max,
+        // Descriptors.
+        SYS_close, SYS_close_range, SYS_dup, SYS_dup2, SYS_dup3, SYS_pipe, SYS_pipe2, SYS_socketpair, SYS_eventfd, SYS_eventfd2,
+        SYS_epoll_create, SYS_epoll_create1, SYS_epoll_ctl, SYS_inotify_init, SYS_inotify_init1, SYS_inotify_add_watch,
+        SYS_inotify_rm_watch,
+        // Files and directories.
+        SYS_lseek, SYS_fallocate, SYS_fadvise64, SYS_readahead, SYS_sync_file_range, SYS_getdents, SYS_getdents64, SYS_getcwd,
+        SYS_chdir, SYS_fchdir, SYS_access, SYS_faccessat, SYS_faccessat2, SYS_readlink, SYS_readlinkat, SYS_symlink,
+        SYS_symlinkat, SYS_mknod, SYS_mknodat, SYS_chmod, SYS_fchmod, SYS_fchmodat, SYS_chown, SYS_fchown, SYS_lchown,
+        SYS_fchownat, SYS_getxattr, SYS_lgetxattr, SYS_fgetxattr, SYS_setxattr, SYS_lsetxattr, SYS_fsetxattr, SYS_listxattr,
+        SYS_llistxattr, SYS_flistxattr, SYS_removexattr, SYS_lremovexattr, SYS_fremovexattr,
+    ]
+};
+
+/// The calls that fail with `ENOSYS`, as on an older kernel. Programs are written to do without them.
+#[rustfmt::skip]
+const ABSENT: &[i64] = {
+    use libc::*;
+    /// `cachestat`, `statmount` and `listmount`, for which the C library has no names yet.
+    const UNNAMED: [i64; 3] = [451, 457, 458];
+    &[
+        SYS_rseq, SYS_statx, SYS_clone3, SYS_copy_file_range, SYS_io_uring_setup, SYS_io_setup, SYS_pidfd_open,
+        SYS_pidfd_send_signal, SYS_pidfd_getfd, SYS_futex_waitv, SYS_get_mempolicy, SYS_set_mempolicy, SYS_mbind,
+        SYS_move_pages, SYS_migrate_pages, SYS_sched_getattr, SYS_sched_setattr, SYS_name_to_handle_at, SYS_userfaultfd,
+        SYS_perf_event_open, SYS_landlock_create_ruleset, SYS_fchmodat2, SYS_mseal, SYS_kcmp, SYS_keyctl, SYS_add_key,
+        SYS_request_key, UNNAMED[0], UNNAMED[1], UNNAMED[2],
+    ]
+};
+
+/// The calls that fail with `EPERM`, as they do for an ordinary user in a container.
+#[rustfmt::skip]
+const FORBIDDEN: &[i64] = {
+    use libc::*;
+    &[
+        SYS_unshare, SYS_setns, SYS_mount, SYS_umount2, SYS_chroot, SYS_pivot_root, SYS_ptrace, SYS_bpf, SYS_settimeofday,
+        SYS_clock_settime, SYS_sethostname, SYS_setdomainname, SYS_reboot, SYS_syslog, SYS_sched_setscheduler,
+    ]
+};
+
+/// The commands of `fcntl` that wait for a lock. All others pass.
+pub(super) const WAITING_LOCKS: [i32; 2] = [libc::F_SETLKW, libc::F_OFD_SETLKW];
+
+/// The requests of `ioctl` that pass, because they are frequent and mean the same for every descriptor.
+const PASSING_REQUESTS: [u32; 4] =
+    [libc::FIONBIO as u32, libc::FIOCLEX as u32, libc::FIONCLEX as u32, libc::TCGETS as u32];
+
+pub(super) fn compile() -> Vec<sock_filter> {
+    const PASS: u32 = libc::SECCOMP_RET_ALLOW;
+    const STOP: u32 = libc::SECCOMP_RET_TRACE;
+
+    let fail = |errno: i32| libc::SECCOMP_RET_ERRNO | errno as u32;
+
+    // The calls of 32-bit programs have other numbers.
+    let refuse = statement(BPF_RET, fail(libc::ENOSYS));
+    let mut program =
+        vec![load(ARCH), sock_filter { jt: 1, ..skip_unless(ARCHITECTURE, 0) }, refuse, load(NUMBER)];
+
+    let by_argument = [
+        (libc::SYS_fcntl, WAITING_LOCKS.map(|command| command as u32).to_vec(), STOP, PASS),
+        (libc::SYS_ioctl, PASSING_REQUESTS.to_vec(), PASS, STOP),
+    ];
+    for (number, values, for_these, for_others) in by_argument {
+        let mut body = vec![load(SECOND_ARGUMENT)];
+        for value in values {
+            body.extend([skip_unless(value, 1), statement(BPF_RET, for_these)]);
+        }
+        body.push(statement(BPF_RET, for_others));
+        program.push(skip_unless(number as u32, body.len() as u8));
+        program.extend(body);
+    }
+
+    for (numbers, action) in [(PASSING, PASS), (ABSENT, fail(libc::ENOSYS)), (FORBIDDEN, fail(libc::EPERM))] {
+        for number in numbers {
+            program.extend([skip_unless(*number as u32, 1), statement(BPF_RET, action)]);
+        }
+    }
+    program.push(statement(BPF_RET, STOP));
+    program
+}
+
+fn statement(code: u32, k: u32) -> sock_filter {
+    sock_filter { code: code as u16, jt: 0, jf: 0, k }
+}
+
+fn load(offset: u32) -> sock_filter {
+    statement(BPF_LD | BPF_W | BPF_ABS, offset)
+}
+
+/// Skips so many instructions unless the loaded word has this value.
+fn skip_unless(value: u32, instructions: u8) -> sock_filter {
+    sock_filter { jf: instructions, ..statement(BPF_JMP | BPF_JEQ, value) }
+}

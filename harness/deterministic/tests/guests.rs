@@ -1,0 +1,210 @@
+//! Runs programs in the engine. Each program in `guests/` must print the same with and without it.
+
+#![cfg(target_arch = "x86_64")]
+#![allow(clippy::unwrap_used)]
+
+use std::net::TcpListener;
+use std::os::unix::net::UnixListener;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::time::Duration;
+use std::{env, fs};
+
+use ordalia_deterministic::{Ending, Engine, Event, Failure, GUEST_OUTPUT, Records, Settings, Summary};
+use ordalia_tiers::needs;
+use tempfile::TempDir;
+
+const ENGINE: &str = env!("CARGO_BIN_EXE_ordalia-deterministic");
+
+/// A run that has not begun, with a directory for its records.
+struct Run {
+    settings: Settings,
+    records: TempDir,
+}
+
+impl Run {
+    fn new(command: &[&str]) -> Self {
+        let records = tempfile::tempdir().unwrap();
+        let settings = Settings {
+            command: command.iter().map(|word| (*word).to_owned()).collect(),
+            environment: env::vars().filter(|(name, _)| name == "PATH").collect(),
+            working_directory: guests(),
+            records: records.path().to_owned(),
+            ..Settings::default()
+        };
+        Self { settings, records }
+    }
+
+    fn start(&self) -> Engine {
+        let mut command = Command::new(ENGINE);
+        command.arg("--serve");
+        Engine::start(command, &self.settings).unwrap()
+    }
+
+    /// Returns the summary and the output.
+    fn finish(&self) -> (Summary, String) {
+        let mut engine = self.start();
+        loop {
+            if let Event::Ended(summary) = engine.next_event(Duration::from_secs(1)) {
+                return (summary, fs::read_to_string(engine.directory().join(GUEST_OUTPUT)).unwrap());
+            }
+        }
+    }
+
+    fn failure(&self) -> Failure {
+        match self.finish() {
+            (Summary { ending: Ending::Failed(failure), .. }, _) => failure,
+            (summary, output) => panic!("{:?}: {output}", summary.ending),
+        }
+    }
+}
+
+fn guests() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/guests")
+}
+
+fn assert_conforms(program: &str) {
+    let native = Command::new("python3").args(["-B", program]).current_dir(guests()).output().unwrap();
+    assert!(native.status.success(), "{}", String::from_utf8_lossy(&native.stderr));
+    // These seeds have no stalls, and the most.
+    for seed in [1, 3] {
+        let mut run = Run::new(&["python3", program]);
+        run.settings.seed = seed;
+        let (summary, output) = run.finish();
+        assert_eq!(output, String::from_utf8_lossy(&native.stdout), "{:?}", summary.ending);
+        assert_eq!(summary.ending, Ending::Exited(0));
+    }
+}
+
+macro_rules! conforming {
+    ($($name:ident),+) => {
+        mod is_the_same_as_in_the_kernel {
+            use super::*;
+            $(
+                #[needs("python3 namespaces")]
+                #[test]
+                fn $name() {
+                    assert_conforms(concat!(stringify!($name), ".py"));
+                }
+            )+
+        }
+    };
+}
+
+conforming!(clocks, files, futexes, polling, processes, signals, tcp, timers, udp);
+
+#[needs("python3 namespaces")]
+#[test]
+fn a_seed_repeats_its_run_and_another_seed_does_not() {
+    let mut run = Run::new(&["python3", "race.py"]);
+    let first = run.finish();
+    assert_eq!(first.0.ending, Ending::Exited(0), "{}", first.1);
+    assert_eq!(run.finish(), first);
+    run.settings.seed += 1;
+    assert_ne!(run.finish().1, first.1);
+}
+
+#[needs("namespaces")]
+#[test]
+fn a_day_of_sleep_takes_no_time() {
+    let (_, output) = Run::new(&["sh", "-c", "sleep 86400; date -u +%F"]).finish();
+    assert_eq!(output, "2025-01-02\n");
+}
+
+#[needs("namespaces")]
+#[test]
+fn a_changed_input_is_named_with_the_first_call_that_differs() {
+    let inputs = tempfile::tempdir().unwrap();
+    let input = inputs.path().join("input");
+    fs::write(&input, "first\n").unwrap();
+    let mut first = Run::new(&["sh", "-c", &format!("read word <{}; echo $word", input.display())]);
+    first.settings.visible.push(input.clone());
+    let (summary, _) = first.finish();
+
+    let mut second = Run::new(&[]);
+    let expected_trace = Some(Records(first.records.path()).trace());
+    second.settings = Settings { expected_trace, records: second.settings.records, ..first.settings.clone() };
+    assert_eq!(second.finish().0.ending, Ending::Exited(0));
+
+    fs::write(&input, "other\n").unwrap();
+    assert_eq!(summary.inputs.changes(), [format!("{} has changed", input.display())]);
+    let failure = second.failure().to_string();
+    assert!(failure.contains("sh (thread 2) calls write in both runs"), "{failure}");
+}
+
+#[needs("python3 namespaces")]
+#[test]
+fn an_unsupported_call_ends_the_run_with_its_name() {
+    let failure = Run::new(&["python3", "-c", "import ctypes; ctypes.CDLL(None).msgget(0, 0)"]).failure();
+    assert!(
+        matches!(&failure, Failure::Unsupported { guest, call } if call == "msgget" && guest.program.contains("python"))
+    );
+}
+
+#[needs("namespaces")]
+#[test]
+fn a_thread_that_spins_ends_the_run() {
+    let failure = Run::new(&["sh", "-c", "while :; do :; done"]).failure();
+    assert!(matches!(failure, Failure::Spins { .. }), "{failure}");
+}
+
+#[needs("namespaces")]
+#[test]
+fn a_thread_that_sleeps_in_the_kernel_ends_the_run() {
+    let failure = Run::new(&["sh", "-c", "mkfifo /tmp/pipe; cat /tmp/pipe"]).failure();
+    assert!(matches!(&failure, Failure::Blocked { call, .. } if call == "openat"), "{failure}");
+}
+
+#[needs("python3 namespaces")]
+#[test]
+fn guests_reach_neither_the_files_nor_the_sockets_of_the_machine() {
+    let outside = tempfile::tempdir().unwrap();
+    let port = TcpListener::bind("127.0.0.1:0").unwrap();
+    let _socket = UnixListener::bind(outside.path().join("socket")).unwrap();
+    let script = "import sys; from probe import *; from socket import *
+print(attempt(open, sys.argv[1] + '/file', 'w'), attempt(open, '/etc/../proc/sys/vm/swappiness', 'w'))
+print(attempt(socket(AF_UNIX).connect, sys.argv[1] + '/socket'), attempt(socket().connect, ('127.0.0.1', int(sys.argv[2]))))";
+    let number = port.local_addr().unwrap().port().to_string();
+    let mut run = Run::new(&["python3", "-c", script, outside.path().to_str().unwrap(), &number]);
+    run.settings.visible.push(outside.path().to_owned());
+    // The error for the setting depends on whether the user is root.
+    assert_eq!(run.finish().1.replace("EACCES", "EROFS"), "EROFS EROFS\nECONNREFUSED ECONNREFUSED\n");
+}
+
+#[needs("namespaces")]
+#[test]
+fn no_guest_survives_the_death_of_the_controller() {
+    // The name is unique, so that the process can be found from outside.
+    let name = format!("guest-of-{}", std::process::id());
+    let has_guest = || {
+        let processes = fs::read_dir("/proc").unwrap().flatten();
+        let mut commands =
+            processes.filter_map(|process| fs::read_to_string(process.path().join("cmdline")).ok());
+        commands.any(|command| command.starts_with("sh\0") && command.contains(&name))
+    };
+    let mut controller = Command::new(ENGINE);
+    controller.args(["1", "sh", "-c", "while :; do sleep 1; done", &name]).stdin(Stdio::null());
+    let scratch = tempfile::tempdir().unwrap();
+    let mut controller = controller.env("TMPDIR", scratch.path()).spawn().unwrap();
+    while !has_guest() {
+        std::thread::yield_now();
+    }
+    controller.kill().unwrap();
+    controller.wait().unwrap();
+    while has_guest() {
+        std::thread::yield_now();
+    }
+}
+
+#[needs("gdb namespaces")]
+#[test]
+fn a_stopped_run_leaves_a_core_file_that_a_debugger_reads() {
+    let mut run = Run::new(&["sh", "-c", "ORDALIA_GUEST_HOST=2 sleep 600"]);
+    run.settings.stop_at_ns = Some(1_100_000_000_000);
+    assert_eq!(run.finish().0.ending, Ending::Stopped);
+    let core = fs::read_dir(Records(run.records.path()).cores()).unwrap().next().unwrap().unwrap().path();
+    let debugger =
+        Command::new("gdb").args(["-batch", "-ex", "backtrace", "/bin/sleep"]).arg(core).output().unwrap();
+    let backtrace = String::from_utf8_lossy(&debugger.stdout);
+    assert!(backtrace.contains("nanosleep"), "{backtrace}");
+}

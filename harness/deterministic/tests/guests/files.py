@@ -1,0 +1,59 @@
+"""The locks, times and identities of files."""
+
+import fcntl
+import os
+import tempfile
+import time
+
+from probe import *
+
+directory = tempfile.TemporaryDirectory()
+path = os.path.join(directory.name, "file")
+reader, writer = os.pipe()
+
+for lock in (fcntl.flock, fcntl.lockf):
+
+    def contend():
+        with open(path, "w") as own:
+            os.write(writer, attempt(lock, own, fcntl.LOCK_EX | fcntl.LOCK_NB).encode())
+            lock(own, fcntl.LOCK_EX)
+
+    with open(path, "w") as held:
+        lock(held, fcntl.LOCK_EX)
+        child = in_child(contend)
+        show(f"{lock.__name__} is held", os.read(reader, 20))
+        time.sleep(0.02)
+        show("the other process waits", os.waitpid(child, os.WNOHANG))
+        lock(held, fcntl.LOCK_UN)
+    show("and gets the lock", os.waitpid(child, 0)[1])
+
+with open(path, "wb", buffering=0) as file:
+    file.write(b"x")
+    written = time.time()
+    time.sleep(0.1)
+    first = os.stat(path)
+    show("the time of the write", written - 60 < first.st_mtime <= written)
+    time.sleep(0.02)
+    show("it stays", os.fstat(file.fileno()).st_mtime_ns == first.st_mtime_ns == os.lstat(path).st_mtime_ns)
+    os.pwrite(file.fileno(), b"y", 0)
+    show("it advances", os.stat(path).st_mtime_ns > first.st_mtime_ns, os.path.samestat(first, os.fstat(file.fileno())))
+    show("syncs", os.fsync(file), os.fdatasync(file), attempt(os.fsync, reader))
+
+with open(path, "a") as file:
+    file.write("z")
+for name, change in {"touch": lambda: os.utime(path), "mkdir": lambda: os.mkdir(path + "d")}.items():
+    time.sleep(0.2)
+    before = time.time()
+    change()
+    after = time.time()
+    time.sleep(0.2)
+    # The kernel's clock for files is coarse.
+    show(f"the time of {name}", before - 0.1 <= os.stat(path if name == "touch" else path + "d").st_mtime <= after)
+
+os.utime(path, (1000, 2000))
+show("given times", os.stat(path).st_atime, os.stat(path).st_mtime)
+before = os.stat(directory.name).st_mtime_ns
+time.sleep(0.02)
+os.rename(path, path + "2")
+show("the time of a directory", os.stat(directory.name).st_mtime_ns > before, attempt(os.stat, path))
+show("pipes", os.fstat(reader).st_ino == os.fstat(writer).st_ino != os.fstat(os.pipe()[0]).st_ino)

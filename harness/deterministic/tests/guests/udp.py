@@ -1,0 +1,32 @@
+"""UDP within one machine."""
+
+import ctypes
+from socket import *
+
+from probe import *
+
+
+def bound():
+    sock = socket(AF_INET, SOCK_DGRAM)
+    sock.bind(("127.0.0.1", 0))
+    return sock
+
+
+server, client = bound(), bound()
+address = server.getsockname()
+show("no receiver", attempt(client.send, b"x"), attempt(client.sendto, bytes(70_000), address))
+for datagram in (b"first", b"", b"too long"):
+    client.sendto(datagram, address)
+show("peek", server.recv(10, MSG_PEEK), server.recvfrom(10) == (b"first", client.getsockname()))
+show("boundaries", server.recv(10), server.recvmsg(3)[:3], attempt(server.recv, 1, MSG_DONTWAIT))
+
+client.connect(address)
+buffer = ctypes.create_string_buffer(b"batch", 5)
+vector = words(ctypes.addressof(buffer), 5)
+message = words(0, 0, ctypes.addressof(vector), 1, 0, 0, 0, 0)
+show("sendmmsg", call(307, client.fileno(), message, 1), read_words(message)[7])
+buffer.raw = bytes(5)
+show("recvmmsg", call(299, server.fileno(), message, 1), buffer.raw)
+
+server.close()
+show("refused", client.send(b"x"), attempt(client.recv, 1))
