@@ -123,6 +123,12 @@ pub enum Command {
     /// Filter the packets of a node on a host or in a container; `run` starts it
     #[command(hide = true)]
     Filter,
+    /// Be the deterministic engine; `run --deterministic` starts it
+    #[command(hide = true, name = ordalia::deterministic::ENGINE_COMMAND)]
+    Engine,
+    /// Run a test inside of the deterministic engine, which starts it
+    #[command(hide = true, name = ordalia::deterministic::GUEST_COMMAND)]
+    Guest,
 }
 
 impl Command {

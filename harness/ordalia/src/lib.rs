@@ -45,6 +45,8 @@ pub mod check;
 pub mod claims;
 #[cfg(feature = "real")]
 pub mod comparison;
+#[cfg(feature = "real")]
+pub mod deterministic;
 mod failure;
 pub mod planted_bugs;
 pub mod requests;

@@ -7,7 +7,7 @@ use ordalia_judge::WriteCounts;
 use ordalia_judge::{
     CLIENTS, DOUBTFUL_LEADER, EXCEPTIONS, LEFT_OUT, NEVER_FIRED, NOT_COMPARED, SPARED, STATUS,
 };
-use ordalia_store::record::{ConfinedPath, RunInfo, UNOPTIMISED_NOTE};
+use ordalia_store::record::{ConfinedPath, Determinism, RunInfo, UNOPTIMISED_NOTE};
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -26,6 +26,10 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Con
     let claim = crate::claim::chosen(loaded).map(|claim| format!("claim       {}", one_line(&claim)));
     lines.extend(isolation(loaded).or(claim));
     lines.extend(loaded.verdict.as_ref().map(tested).unwrap_or_default());
+    if let Some(determinism) = loaded.info.as_ref().and_then(|info| info.determinism.as_ref()) {
+        lines.push(format!("engine      {}", one_line(&determinism.to_string())));
+        lines.push(format!("            it cannot see {}", Determinism::LIMITS));
+    }
     lines.extend(loaded.info.as_ref().and_then(groups));
     // What a workload measures says more than its operations, of which it may have only a few.
     for (at, metric) in loaded.verdict.iter().flat_map(|verdict| &verdict.metrics).enumerate() {

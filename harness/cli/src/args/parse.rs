@@ -71,6 +71,7 @@ pub fn parse_without_targets(catalog: &Catalog, words: &[OsString]) -> Option<Re
         }
         // A container that has been restarted has no faults until its filter runs.
         "filter" if words.len() == 2 => Some(Ok(Command::Filter)),
+        ordalia::deterministic::ENGINE_COMMAND if words.len() == 2 => Some(Ok(Command::Engine)),
         "--version" | "-V" => {
             let parser = clap::Command::new(catalog.program().to_owned()).version(env!("CARGO_PKG_VERSION"));
             parser.try_get_matches_from(words).err().map(Err)

@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::path::PathBuf;
 
 use clap::Args;
+use ordalia::deterministic::StopAt;
 use ordalia_store::plan::{Mode, Seeds, TestPlan};
 
 use super::{HostArgs, OutputArgs, TargetArgs, TestArgs};
@@ -24,6 +25,9 @@ pub struct RunArgs {
     /// Repeat a stored run with its settings and its faults; --seeds then draw only its operations
     #[arg(long, value_name = "RUN", conflicts_with = "seed", help_heading = "Test")]
     pub repeat: Option<PathBuf>,
+    /// Stop the repeat of a deterministic run at this time of the load, or at the finding, and leave core files and the nodes' files
+    #[arg(long, value_name = "TIME|finding", requires = "repeat", conflicts_with_all = ["seeds", "dry_run"], help_heading = "Test")]
+    pub stop_at: Option<StopAt>,
     /// Do not ask before repeating a run that was not made here, or before a test that can change your own data
     #[arg(long, help_heading = "Test")]
     pub yes: bool,

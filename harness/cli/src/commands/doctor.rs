@@ -41,6 +41,11 @@ pub fn doctor(catalog: &Catalog) -> Outcome {
         ),
         ("--network userns", of(Injector::PacketFilter), runtime()?.block_on(doctor::namespaces())),
         ("packet queue of userns", of(Injector::PacketQueue), runtime()?.block_on(doctor::packet_queue())),
+        (
+            "--deterministic",
+            "all faults of nodes on this machine".to_owned(),
+            ordalia::deterministic::probe().map_err(|failure| failure.to_string().into()),
+        ),
     ];
     let row =
         |is_there, name: &str, text| [if is_there { "yes" } else { "NO" }.to_owned(), name.to_owned(), text];

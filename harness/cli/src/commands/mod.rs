@@ -78,6 +78,8 @@ pub fn execute(catalog: &Catalog, command: Command) -> Outcome {
         Command::Node(args) => node::node(catalog, args),
         Command::Agent { directory } => Ok(serve_agent(&directory, raw_stdout()?).map(|()| None)?),
         Command::Filter => Ok(filter::serve(raw_stdout()?).map(|()| None)?),
+        Command::Engine => Ok(ordalia::deterministic::serve_engine().map(|()| None)?),
+        Command::Guest => ordalia::deterministic::serve_guest(catalog).map(|()| None),
     }
 }
 

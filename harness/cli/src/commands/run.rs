@@ -5,8 +5,10 @@ use std::path::Path;
 
 use ordalia::Catalog;
 use ordalia::Failure;
+use ordalia::deterministic::{Original, StopAt};
 use ordalia::run::{RealTest, as_usage, block_on, repeated};
 use ordalia_history::verdict::Verdict;
+use ordalia_history::verdict::text::many;
 use ordalia_nemesis::Schedule;
 use ordalia_runner::{Section, dry_run};
 use ordalia_store::plan::{Command, TestPlan};
@@ -40,7 +42,14 @@ pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
 
     // Only now may there be a second thread: the target may have had to enter a user namespace.
     let interrupted = interrupt::flag("stopping the test")?;
-    let first = first.calibrated(catalog, &Notes, &interrupted)?;
+    let original = open_original(args, &plan)?;
+    if let Some(at) = args.stop_at {
+        return stop(original, at, args.output.display.plain, &interrupted);
+    }
+    let mut first = first.calibrated(catalog, &Notes, &interrupted)?;
+    if let Some(original) = original.filter(|original| original.changes().is_empty()) {
+        first = first.repeating(original);
+    }
     let mut verdict = run_one(catalog, args, &first, &interrupted)?;
 
     // Run the remaining seeds until a test is not valid or the user interrupts.
@@ -58,8 +67,8 @@ pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
 
 /// Returns the plan of the stored run that `--repeat` names.
 ///
-/// Flags may move the test to another executable or other hosts, and may add `--fail-fast`, `--leaders-in-turn` or
-/// `--aimed-reads`. They may also change the limits of the checkers.
+/// Flags may move the test to another executable or other hosts, and may add `--fail-fast`, `--leaders-in-turn`,
+/// `--aimed-reads` or `--deterministic`. They may also change the limits of the checkers.
 fn repeated_plan(catalog: &Catalog, directory: &Path, args: &RunArgs) -> Result<TestPlan, Failure> {
     let given = args.plan();
 
@@ -70,6 +79,7 @@ fn repeated_plan(catalog: &Catalog, directory: &Path, args: &RunArgs) -> Result<
         fail_fast: false,
         leaders_in_turn: false,
         aimed_reads: false,
+        deterministic: false,
         ..given.clone()
     })?;
 
@@ -84,6 +94,53 @@ fn repeated_plan(catalog: &Catalog, directory: &Path, args: &RunArgs) -> Result<
     args.target.check_is(&plan.target, catalog.default_target())?;
     consent::ask_unless_made_here(catalog, directory, &plan, args.yes || args.dry_run)?;
     Ok(plan)
+}
+
+/// Opens the deterministic run that `--repeat` names, if it does, and says what has changed since that run.
+fn open_original(args: &RunArgs, plan: &TestPlan) -> Result<Option<Original>, Failure> {
+    const MAX_SHOWN: usize = 10;
+    let Some(directory) = &args.repeat else { return Ok(None) };
+    let Some(original) = Original::open(directory, plan)? else { return Ok(None) };
+    let changes = original.changes();
+    if changes.is_empty() {
+        note!("the programs, the libraries and the processor are those of the stored run");
+        return Ok(Some(original));
+    }
+    note!("this may not repeat the stored run exactly, because of {}:", many(changes.len(), "change"));
+    for change in changes.iter().take(MAX_SHOWN) {
+        note!("  {change}");
+    }
+    if changes.len() > MAX_SHOWN {
+        note!("  …");
+    }
+    Ok(Some(original))
+}
+
+/// Repeats a deterministic run up to a time, and prints what the nodes have left.
+fn stop(
+    original: Option<Original>,
+    at: StopAt,
+    is_plain: bool,
+    interrupted: &watch::Receiver<bool>,
+) -> Outcome {
+    let original = original
+        .ok_or_else(|| Failure::usage("--stop-at: expected a run that was made with --deterministic"))?;
+    let view = View::new("the repeat", is_plain);
+    let stopped = original.stop(at, &view, interrupted)?;
+    drop(view);
+    let mut out = stdout();
+    writeln!(
+        out,
+        "stopped     {:.6} s after the start of the load; the run has repeated exactly until then",
+        stopped.at.as_secs_f64()
+    )?;
+    writeln!(out, "files       {}", stopped.directory.join("nodes").display())?;
+    for (position, (program, core)) in stopped.cores.iter().enumerate() {
+        let program = program.as_ref().map_or("--core".to_owned(), |path| path.display().to_string());
+        let command = Command::new(["gdb", &program, &core.display().to_string()]);
+        writeln!(out, "{:12}{command}", if position == 0 { "debug" } else { "" })?;
+    }
+    Ok(None)
 }
 
 /// Prints what the test would do, without running it.
@@ -121,9 +178,11 @@ fn run_one(
         note!("{note}");
     }
 
-    let view = View::new(&test.settings().plan.target_words(), args.output.display.plain)
-        .with_keys()
-        .with_live_check();
+    let mut view = View::new(&test.settings().plan.target_words(), args.output.display.plain);
+    // A fault by hand would come at a moment that no seed repeats.
+    if !test.settings().plan.deterministic {
+        view = view.with_keys().with_live_check();
+    }
     let (directory, verdict) = test.run(&view, interrupted.clone())?;
     drop(view);
 
@@ -138,7 +197,7 @@ fn run_one(
     }
 
     waiting("writing the report", || show(catalog, &directory, &verdict, args.output.display.json))?;
-    if verdict.valid == Verdict::Invalid && planned_faults > 1 {
+    if verdict.valid == Verdict::Invalid && (planned_faults > 1 || test.settings().plan.deterministic) {
         note_shrink(catalog, directory.root());
     }
     Ok(verdict.valid)

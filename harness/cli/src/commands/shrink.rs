@@ -71,6 +71,7 @@ fn show(progress: Progress<'_>) {
             note!("test {count}: {size}{origin}, try {tries}: {outcome}")
         }
         Progress::Blaming(size) => note!("repeating the smallest test, {size}, and then without each fault"),
+        Progress::Confirming => note!("trying the smallest test with ordinary processes"),
     }
 }
 

@@ -11,6 +11,7 @@ mod compare;
 mod convert;
 mod corpus;
 mod damaged;
+mod deterministic;
 mod effects;
 mod elsewhere;
 mod end_to_end;

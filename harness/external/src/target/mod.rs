@@ -100,7 +100,8 @@ impl External {
         let site = site::from_description(&file, &common, plan)?;
         let has_restart_policy = matches!(&site, Site::Containers(project) if project.restarts_nodes());
         let has_watchdog = file.watchdog.unwrap_or(has_restart_policy);
-        let (transport, note) = match network::choose(&file, &site, NETWORK.text(given))? {
+        let (transport, note) = match network::choose(&file, &site, NETWORK.text(given), plan.deterministic)?
+        {
             network::Links::Controlled(transport) => (Some(transport), None),
             network::Links::Direct(why) => (None, Some(format!("no link faults, because {why}"))),
         };

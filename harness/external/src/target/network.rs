@@ -14,12 +14,21 @@ pub(super) enum Links {
 }
 
 /// The links for this value of `--network`. The error says why that value is not possible.
-pub(super) fn choose(file: &Description, site: &Site, option: &str) -> Result<Links, String> {
+pub(super) fn choose(
+    file: &Description,
+    site: &Site,
+    option: &str,
+    is_deterministic: bool,
+) -> Result<Links, String> {
     let is_told = file.lists_any(&["peer_addr", "peer_port"]);
     let needs_userns =
         file.network == Network::Userns || !is_told && file.lists_any(&["peer_host", "peer_client"]);
-    let userns =
-        || ordalia_runner::network::namespaces::acquire().map(|()| Links::Controlled(Transport::Packets));
+    // The deterministic engine has a network of its own. The right to make namespaces is acquired anyway, while this process has
+    // no threads, because a finding is later tried with ordinary processes.
+    let userns = || match ordalia_runner::network::namespaces::acquire() {
+        Err(why) if !is_deterministic => Err(why),
+        _ => Ok(Links::Controlled(Transport::Packets)),
+    };
     match option {
         "auto" if !site.is_here() => Ok(Links::Controlled(Transport::Packets)),
         _ if !site.is_here() => Err(format!("--network {option}: nodes on hosts use the network of the hosts")),

@@ -1,4 +1,4 @@
-//! A node that its supervisor has treated as no real machine does is not blamed for what follows.
+//! A node that its supervisor or the deterministic engine has treated as no real machine does is not blamed for what follows.
 //!
 //! # What a supervisor cannot avoid, it reports
 //! A signal can end a call with `EINTR` before the supervisor has received it, and some timers follow only the true clock.
@@ -6,9 +6,24 @@
 //! includes safety, because a failed write can be a lost one.
 
 use ordalia_history::verdict::wording::node;
-use ordalia_history::verdict::{TestVerdict, Verdict, message};
+use ordalia_history::verdict::{Judgement, TestVerdict, Verdict, message};
 
-use ordalia_store::record::RunInfo;
+use ordalia_store::record::{Repetition, RunInfo};
+
+/// The only judgement of a run that the deterministic engine could not finish, or could not repeat. `None` for all other runs.
+pub(super) fn judge_engine(info: &RunInfo) -> Option<Judgement> {
+    let determinism = info.determinism.as_ref()?;
+    let mut judgement = Judgement::new(Verdict::Valid);
+    let advice = "this says nothing about the system; test it without --deterministic";
+    match (&determinism.failure, &determinism.repetition) {
+        (Some(why), _) => judgement.unknown("engine-failed", format!("{why}; {advice}")),
+        (None, Some(Repetition::Differs(why))) => {
+            judgement.unknown("not-repeated", format!("the run did not repeat: {why}; {advice}"));
+        }
+        _ => return None,
+    }
+    Some(judgement)
+}
 
 /// Turns each violation into an unknown finding that names the interference. Any of them may be its consequence: a node can
 /// end, hang, or lose a write. A run without violations keeps its verdict.

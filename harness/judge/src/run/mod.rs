@@ -61,6 +61,9 @@ fn conclude(
     checkers: &[Box<dyn Checker>],
     judgements: BTreeMap<String, Judgement>,
 ) -> TestVerdict {
+    if let Some(judgement) = interference::judge_engine(run.info) {
+        return TestVerdict::compose([("run".to_owned(), judgement.with_property("run"))].into());
+    }
     if run.info.phases.is_empty() && !run.info.unresponsive.is_empty() {
         // There was no load, so all other judgements could only say that they have nothing to judge.
         let judgement = completion::judge_start(run.info).with_property("run");

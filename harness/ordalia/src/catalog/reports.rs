@@ -36,6 +36,7 @@ impl Catalog {
         // Collect the commands that the report offers for this run.
         let mut commands = Vec::new();
         let interactive = info.as_ref().is_some_and(|info| info.workload == crate::run::INTERACTIVE);
+        let is_deterministic = info.as_ref().is_some_and(|info| info.determinism.is_some());
         if info.is_some_and(|info| info.simulated) {
             let repeat = repeat_command(self, run.root());
             commands.extend([("repeat", repeat.clone()), ("shrink", repeat + " --shrink")]);
@@ -43,6 +44,10 @@ impl Catalog {
             let path = run.root().display().to_string();
             let verb = if interactive { "repeat the faults under a load" } else { "repeat" };
             commands.push((verb, Command::new([self.program(), "run", "--repeat", &path]).to_string()));
+            if is_deterministic {
+                let stop = Command::new([self.program(), "run", "--repeat", &path, "--stop-at", "finding"]);
+                commands.push(("debug", stop.to_string()));
+            }
 
             // Offer the smallest test if shrinking has found one, and offer to shrink if that has not been tried.
             let experiment = read_json::<Experiment>(&run.file(Experiment::FILE), "an experiment").ok();

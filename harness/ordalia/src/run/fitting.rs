@@ -17,6 +17,11 @@ pub(crate) const PRESET_ELECTION_TIMEOUTS: u32 = 20;
 const OPERATIONS: f64 = 40_000.0;
 /// The rate below which the length of a test does not lower it.
 const MIN_LONG_RATE: f64 = 50.0;
+/// The highest default rate in the deterministic engine, and the same two limits for its long tests. There waiting costs nothing,
+/// and each operation costs several times as much.
+const DETERMINISTIC_RATE: f64 = 100.0;
+const DETERMINISTIC_OPERATIONS: f64 = 5_000.0;
+const MIN_DETERMINISTIC_RATE: f64 = 20.0;
 /// The lowest rate. A slower system is not flooded, because each client waits for its answer. It needs spare requests, since many
 /// go to nodes that refuse them.
 const MIN_RATE: f64 = 10.0;
@@ -128,6 +133,11 @@ pub(crate) fn fit_script(plan: &TestPlan, schedule: &mut Schedule) -> Duration {
 pub(crate) fn fit_load(plan: &mut TestPlan, given: &TestPlan, has_own_judges: bool) {
     if plan.preload.is_some_and(|preload| preload.0 > 0) && !has_own_judges {
         plan.value_size.get_or_insert(VALUE_SIZE);
+    }
+    if plan.deterministic && given.rate.is_none() {
+        let affordable = DETERMINISTIC_OPERATIONS / plan.time_limit().as_secs_f64();
+        let limit = affordable.clamp(MIN_DETERMINISTIC_RATE, DETERMINISTIC_RATE).floor();
+        plan.rate = Some(Rate(Some(plan.real_rate().0.unwrap_or(f64::MAX).min(limit))));
     }
     let Some(pace) = plan.pace() else { return };
     let failover = Duration::from_millis(pace.failover_ms.unwrap_or(0));

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use ordalia_checker::{Budget, Criteria, TestVerdict};
+use ordalia_checker::{Budget, Criteria, TestVerdict, Verdict};
 use ordalia_external::programs::judged_by;
 use ordalia_generator::Workload;
 use ordalia_judge::judge_directory;
@@ -24,6 +24,7 @@ use super::{
 use crate::Catalog;
 use crate::Failure;
 use crate::catalog::Startable;
+use crate::deterministic::{self, Original};
 use crate::script::Script;
 
 /// The async runtime of clients, proxies and faults. It has a single thread, because the nodes need the other
@@ -55,6 +56,10 @@ pub struct RealTest {
     given: TestPlan,
     /// The directory of results that its command names.
     results: PathBuf,
+    /// Whether its workload and its nodes are those of the catalog, so that the deterministic engine can start them by name.
+    is_in_catalog: bool,
+    /// The run that it repeats exactly.
+    original: Option<Original>,
 }
 
 impl RealTest {
@@ -171,6 +176,8 @@ impl RealTest {
             profile,
             given: given.clone(),
             results: results.to_owned(),
+            is_in_catalog: true,
+            original: None,
         })
     }
 
@@ -199,7 +206,13 @@ impl RealTest {
     pub fn with_workload(mut self, name: &str, workload: Box<dyn Workload>) -> Self {
         self.settings.plan.workload = Some(name.to_owned());
         self.settings.plan.claim.take_if(|name| !claim::fits(workload.as_ref(), name));
-        Self { workload, ..self }
+        Self { workload, is_in_catalog: false, ..self }
+    }
+
+    /// Lets a deterministic test repeat a stored run exactly, and compare itself with that run.
+    #[must_use]
+    pub fn repeating(self, original: Original) -> Self {
+        Self { original: Some(original), ..self }
     }
 
     /// Stores the run in `results`, without changing the command that repeats the test.
@@ -221,6 +234,7 @@ impl RealTest {
             self.target = Box::new(BuiltIn { test_function: Some(name.to_owned()), ..own.built_in(plan)? });
         }
         self.settings.command = command;
+        self.is_in_catalog = false;
         Ok(self)
     }
 
@@ -262,6 +276,10 @@ impl RealTest {
     /// Fails if `given` asks for parallel tests, but they would disturb each other.
     pub fn jobs(&self, given: Option<usize>) -> Result<usize, Failure> {
         let info = self.target.info();
+        // A deterministic test never waits, and it shares nothing with another one.
+        if self.settings.plan.deterministic {
+            return Ok(given.unwrap_or(crate::sweep::processors()));
+        }
         let must_run_alone = info.is_exclusive || !info.site.is_here();
         if !must_run_alone {
             return Ok(given.unwrap_or(2 * crate::sweep::processors()));
@@ -283,28 +301,44 @@ impl RealTest {
     pub(crate) fn record(
         &self,
         observer: &dyn Observer,
-        interrupted: watch::Receiver<bool>,
+        interrupted: &watch::Receiver<bool>,
     ) -> Result<RunDirectory, Failure> {
         let target = self.target.as_ref();
         let workload = self.workload.as_ref();
-        let test = async || run_test(target, workload, &self.settings, observer, interrupted).await;
+        if self.settings.plan.deterministic {
+            if !self.is_in_catalog {
+                let why = "this kind of test cannot run in the deterministic engine; use `run` or another command of the program";
+                return Err(Failure::wrong("deterministic", why));
+            }
+            let original = self.original.as_ref();
+            return deterministic::record(target, workload, &self.settings, original, observer, interrupted);
+        }
+        let test = async || run_test(target, workload, &self.settings, observer, interrupted.clone()).await;
         block_on(target, test)?.map_err(as_usage)
     }
 
-    /// Runs and checks the test. It stops cleanly when `interrupted` becomes true.
+    /// Runs and checks the test. A deterministic test with a violation is run a second time. It stops cleanly when `interrupted` becomes true.
     ///
     /// # Errors
     /// Fails if the test cannot be completed.
+    #[expect(
+        clippy::needless_pass_by_value,
+        reason = "callers move their receiver to the thread of the test"
+    )]
     pub fn run(
         &self,
         observer: &dyn Observer,
         interrupted: watch::Receiver<bool>,
     ) -> Result<(RunDirectory, TestVerdict), Failure> {
-        let directory = self.record(observer, interrupted)?;
+        let directory = self.record(observer, &interrupted)?;
         observer.phase("checking the history");
         let criteria =
             self.workload.criteria(self.settings.plan.claim.as_deref(), &self.target.info().settings.options);
-        let verdict = judge_run(&directory, &criteria, &self.settings.plan.budget())?;
+        let budget = self.settings.plan.budget();
+        let mut verdict = judge_run(&directory, &criteria, &budget)?;
+        if verdict.valid == Verdict::Invalid && deterministic::prove(&directory, observer, &interrupted)? {
+            verdict = judge_run(&directory, &criteria, &budget)?;
+        }
         Ok((directory, verdict))
     }
 }

@@ -67,12 +67,12 @@ pub fn store(catalog: &Catalog, run: &RunDirectory) -> Result<Option<(Script, Co
     let file = run.file(FILE);
     file.write(script.to_string()).map_err(RecordError::at(&file))?;
 
-    // A script ends a real load by itself. Only a simulated test depends on its seed.
+    // A script ends a real load by itself. Only a simulated or a deterministic test depends on its seed.
     let mut plan = TestPlan { schedule: Some(file.path().to_owned()), ..plan_of(&info) };
     if !info.simulated {
         plan = TestPlan {
             time_limit: None,
-            seeds: Seeds::default(),
+            seeds: if plan.deterministic { plan.seeds.clone() } else { Seeds::default() },
             check_time: None,
             check_memory: None,
             ..plan

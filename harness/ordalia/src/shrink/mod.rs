@@ -22,7 +22,7 @@ use ordalia_history::verdict::text::many;
 use ordalia_report::Story;
 use ordalia_store::plan::{TestPlan, span};
 use ordalia_store::record::{
-    Control, DirectoryLock, Experiment, RecordError, RunDirectory, inside, read_json, write_json,
+    Control, DirectoryLock, Experiment, RecordError, Repeats, RunDirectory, inside, read_json, write_json,
 };
 use serde::Serialize;
 use strategy::{Stop, Strategy};
@@ -76,6 +76,8 @@ pub enum Progress<'a> {
     },
     /// The smallest test is repeated from now on.
     Blaming(Size),
+    /// The smallest test of a deterministic run is tried with ordinary processes from now on.
+    Confirming,
 }
 
 /// Why shrinking has ended.
@@ -220,6 +222,14 @@ impl<'a> Shrink<'a> {
             trials.deadline = begun.checked_add(time);
             stop = strategy.blame(&mut trials).err().or(stop);
         }
+        let mut ordinary = None;
+        if self.plan.deterministic && matches!(stop, None | Some(Stop::OutOfTime)) {
+            on_progress(Progress::Confirming);
+            match trials.confirm(&strategy.smallest.test) {
+                Ok(repeats) => ordinary = Some(repeats),
+                Err(reason) => stop = Some(reason),
+            }
+        }
         trials.clean_up(&strategy.smallest)?;
         let end = match stop {
             None => End::Complete,
@@ -227,7 +237,7 @@ impl<'a> Shrink<'a> {
             Some(Stop::Interrupted) => End::Interrupted,
             Some(Stop::Broken(failure)) => return Err(failure),
         };
-        let (run, experiment) = self.store(&strategy, directory.path())?;
+        let (run, experiment) = self.store(&strategy, ordinary, directory.path())?;
         let before = (&self.original.test).into();
         let after = (&strategy.test).into();
         let faults = self.original.test.faults.iter();
@@ -236,7 +246,12 @@ impl<'a> Shrink<'a> {
     }
 
     /// Writes the experiment to the run and to the smallest one, and returns the latter's directory with the former's experiment.
-    fn store(&self, strategy: &Strategy, directory: &Path) -> Result<(PathBuf, Experiment), Failure> {
+    fn store(
+        &self,
+        strategy: &Strategy,
+        ordinary: Option<Repeats>,
+        directory: &Path,
+    ) -> Result<(PathBuf, Experiment), Failure> {
         let Strategy { smallest, test, repeats, controls, .. } = strategy;
         let control = |(at, Traced { timed, .. }): (usize, &Traced)| Control {
             fault: at as u64,
@@ -253,6 +268,7 @@ impl<'a> Shrink<'a> {
             faults: smallest.test.faults.iter().enumerate().map(control).collect(),
             leaders_in_turn: self.plan.leaders_in_turn,
             repeats: *repeats,
+            ordinary,
             smallest: None,
         };
         let mut root = self.run.root().to_owned();

@@ -14,7 +14,7 @@ use ordalia_nemesis::{ClusterView, Schedule};
 use ordalia_runner::Silent;
 use ordalia_store::plan::{Concurrency, TestPlan};
 use ordalia_store::record::{
-    ConfinedPath, Journal, RecordError, RunDirectory, StatusSample, each_json_line, inside,
+    ConfinedPath, Journal, RecordError, Repeats, RunDirectory, StatusSample, each_json_line, inside,
     read_fault_records, read_json, read_json_lines,
 };
 use serde::{Deserialize, Serialize};
@@ -28,6 +28,10 @@ use crate::resume::fingerprint;
 use crate::run::RealTest;
 
 const JOURNAL: &str = "trials.jsonl";
+
+/// The most runs with ordinary processes that try to confirm a finding of the deterministic engine, and their mark in the journal.
+const ORDINARY_TRIES: u8 = 5;
+const ORDINARY: &str = "ordinary-";
 
 /// A line of the journal.
 #[derive(Serialize, Deserialize)]
@@ -48,6 +52,8 @@ pub(super) struct RealTrials<'a> {
     known: BTreeMap<(String, u8), Outcome>,
     /// No trial begins after this time.
     pub deadline: Option<Instant>,
+    /// Whether the trials of a deterministic run are now made with ordinary processes.
+    is_ordinary: bool,
     interrupted: watch::Receiver<bool>,
     on_progress: &'a dyn Fn(Progress<'_>),
 }
@@ -69,14 +75,25 @@ impl<'a> RealTrials<'a> {
             on_progress(Progress::Resumed(lines.len()));
         }
         let known = lines.into_iter().map(|line| ((line.test, line.number), line.outcome)).collect();
-        Ok(Self { shrink, directory, journal, system, known, deadline: None, interrupted, on_progress })
+        Ok(Self {
+            shrink,
+            directory,
+            journal,
+            system,
+            known,
+            deadline: None,
+            is_ordinary: false,
+            interrupted,
+            on_progress,
+        })
     }
 
     /// Removes the failing runs of all calls, except for the smallest, and repairs the link to the latest run.
     ///
     /// They stay until now, because the strategy may go back to any of them, also when a later call replays the journal.
     pub(super) fn clean_up(&self, smallest: &Failing) -> Result<(), Failure> {
-        for outcome in self.known.values() {
+        // A failing run with ordinary processes is the evidence of the confirmation.
+        for (_, outcome) in self.known.iter().filter(|((key, _), _)| !key.starts_with(ORDINARY)) {
             let Outcome::Failed(failing) = outcome else { continue };
             let Some(name) = &failing.run else { continue };
             let is_there = inside(&self.directory, name).is_ok_and(|run| RunDirectory::open(&run).is_ok());
@@ -88,27 +105,53 @@ impl<'a> RealTrials<'a> {
         crate::results::repair_links(&self.directory)
     }
 
+    /// Runs a test of the deterministic engine with ordinary processes, until it fails.
+    pub(super) fn confirm(&mut self, test: &Candidate) -> Result<Repeats, Stop> {
+        self.is_ordinary = true;
+        // The confirmation is the most important part, so it is made even if the time is over.
+        self.deadline = None;
+        let mut repeats = Repeats::default();
+        for number in 0..ORDINARY_TRIES {
+            match self.run(&[(test, number)])?.pop() {
+                Some(Outcome::Failed(_)) => return Ok(Repeats { failed: 1, ..repeats }),
+                Some(Outcome::Passed) => repeats.passed += 1,
+                _ => repeats.undecided += 1,
+            }
+        }
+        Ok(repeats)
+    }
+
+    fn key(&self, test: &Candidate) -> String {
+        let prefix = if self.is_ordinary { ORDINARY } else { "" };
+        format!("{prefix}{}", checksum(&serde_json::to_vec(test).unwrap_or_default()))
+    }
+
     /// The number of trials so far.
     pub(super) fn count(&self) -> usize {
         self.known.len()
     }
 
     /// The plan of a test. Its schedule is written to a file, so that the command of each run repeats it.
-    fn plan(&self, test: &Candidate) -> Result<TestPlan, Failure> {
+    fn plan(&self, (test, number): Trial<'_>) -> Result<TestPlan, Failure> {
         let text = test.schedule(self.shrink.nodes).to_json();
         let schedules = ConfinedPath::new(&self.directory).join("schedules");
         let file = schedules.join(format!("{}.json", checksum(text.as_bytes())));
         schedules.create_dir_all().and_then(|()| file.write(text)).map_err(RecordError::at(&file))?;
+        // A deterministic test would do the same again, so each further try has another seed.
+        let original = &self.shrink.plan;
+        let seed = original.seeds.get(0).unwrap_or_default();
+        let seed = if original.deterministic { seed.wrapping_add(number.into()) } else { seed };
         Ok(TestPlan {
+            deterministic: original.deterministic && !self.is_ordinary,
             schedule: Some(file.path().to_owned()),
             time_limit: Some(Duration::from_millis(test.time_limit_ms)),
             concurrency: Some(Concurrency::Total(test.concurrency)),
-            ..self.shrink.plan.clone()
+            ..original.with_seed(seed)
         })
     }
 
     fn run_new(&mut self, trials: &[Trial<'_>]) -> Result<(), Failure> {
-        let plans = trials.iter().map(|(test, _)| self.plan(test)).collect::<Result<Vec<_>, _>>()?;
+        let plans = trials.iter().map(|trial| self.plan(*trial)).collect::<Result<Vec<_>, _>>()?;
         let shrink = self.shrink;
         let directory = self.directory.clone();
         let interrupted = self.interrupted.clone();
@@ -135,7 +178,7 @@ impl<'a> RealTrials<'a> {
 
         let faults: Vec<u64> = test.faults.iter().map(|fault| fault.origin).collect();
         let fault_ms = test.faults.iter().map(|fault| fault.timed.for_ms).fold(0, u64::saturating_add);
-        let earlier_tries = self.known.range((key(test), 0)..=(key(test), u8::MAX)).count();
+        let earlier_tries = self.known.range((self.key(test), 0)..=(self.key(test), u8::MAX)).count();
         (self.on_progress)(Progress::Tried {
             count: self.count() + 1,
             size: test.into(),
@@ -146,7 +189,7 @@ impl<'a> RealTrials<'a> {
             undecided: if let Outcome::Undecided(why) = &outcome { Some(why) } else { None },
         });
 
-        let line = Line { system: self.system.clone(), test: key(test), number, outcome };
+        let line = Line { system: self.system.clone(), test: self.key(test), number, outcome };
         self.journal.add(&line)?;
         self.known.insert((line.test, number), line.outcome);
         Ok(())
@@ -198,7 +241,10 @@ impl Trials for RealTrials<'_> {
 
     fn run(&mut self, trials: &[Trial<'_>]) -> Result<Vec<Outcome>, Stop> {
         let new = Vec::from_iter(
-            trials.iter().copied().filter(|(test, number)| !self.known.contains_key(&(key(test), *number))),
+            trials
+                .iter()
+                .copied()
+                .filter(|(test, number)| !self.known.contains_key(&(self.key(test), *number))),
         );
         if !new.is_empty() && !*self.interrupted.borrow() {
             if self.deadline.is_some_and(|deadline| Instant::now() >= deadline) {
@@ -206,7 +252,7 @@ impl Trials for RealTrials<'_> {
             }
             self.run_new(&new).map_err(Stop::Broken)?;
         }
-        let known = |&(test, number): &Trial<'_>| match self.known.get(&(key(test), number)) {
+        let known = |&(test, number): &Trial<'_>| match self.known.get(&(self.key(test), number)) {
             // With such a line, tests would not become smaller, and there would be no end.
             Some(Outcome::Failed(failing)) if failing.test.size() != test.size() => {
                 Err(Stop::Broken(Failure::usage(format!(
@@ -218,10 +264,6 @@ impl Trials for RealTrials<'_> {
         };
         trials.iter().map(known).collect()
     }
-}
-
-fn key(test: &Candidate) -> String {
-    checksum(&serde_json::to_vec(test).unwrap_or_default())
 }
 
 /// `None` if the test was interrupted. Its run is removed then.

@@ -6,6 +6,7 @@ mod details;
 mod faults;
 mod history;
 mod links;
+pub(crate) mod merged_log;
 mod metrics;
 mod nodes;
 mod settings;
@@ -60,6 +61,7 @@ pub(crate) fn render(
             p.absent { "Latency and throughput were " (UNOPTIMISED_NOTE) "." }
         }
         @if let Some(finding) = &finding { (finding::page::details(finding, reporter)) }
+        (merged_log::section(&merged_log::lines(loaded), finding.as_ref()))
         (violation::section(loaded))
         (verdict::section(loaded, finding.as_ref()))
         (metrics::section(loaded))
@@ -120,6 +122,7 @@ fn contents(loaded: &Loaded, has_finding: bool, sections: &[Shown]) -> Markup {
             a href="#verdict" { "Verdict" }
             @for section in sections { (section.link()) }
             @if has_finding { a href="#next" { "Repeat" } }
+            @if loaded.space_time && loaded.info.as_ref().is_some_and(|info| info.determinism.is_some()) { a href="#order" { "Merged log" } }
             @if violated { a href="#violation" { "Violation" } }
             a href="#why" { "Checkers" }
             @if loaded.space_time { a href=(crate::spacetime::PAGE) { "Space–time diagram ↗" } }

@@ -106,6 +106,7 @@ fn nodes(info: &RunInfo) -> String {
 fn network(info: &RunInfo) -> &'static str {
     match (info.simulated, info.proxied) {
         (true, _) => "simulated; all times are virtual",
+        _ if info.namespaces && info.determinism.is_some() => "emulated, with an address for each node",
         _ if info.namespaces => "network namespaces, with a router between them",
         (false, true) => "through proxies of the harness",
         _ if info.placed.is_some() => "that of their places",

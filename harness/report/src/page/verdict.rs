@@ -46,6 +46,12 @@ pub(super) fn banner(loaded: &Loaded, finding: Option<crate::Story>) -> Markup {
                 (tested(loaded))
                 dl.metrics { (metrics(loaded)) }
             }
+            @if let Some(determinism) = loaded.info.as_ref().and_then(|info| info.determinism.as_ref()) {
+                p.because #engine {
+                    strong { "Deterministic engine, " (determinism) "." }
+                    " It cannot see " (ordalia_store::record::Determinism::LIMITS) "."
+                }
+            }
         }
         @for hint in hints(loaded) { aside.warning { (format::sentence(hint)) } }
         @if !loaded.missing.is_empty() || ended_early(loaded).is_some() {

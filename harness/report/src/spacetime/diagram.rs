@@ -74,6 +74,7 @@ fn node_of(what: &Happened) -> Option<NodeId> {
         | Happened::Timer { node, .. }
         | Happened::Synced { node }
         | Happened::Traced { node, .. }
+        | Happened::Logged { node, .. }
         | Happened::NodeEvent { node, .. }
         | Happened::HttpCall { node, .. }
         | Happened::Heard { node, .. }
@@ -257,7 +258,9 @@ impl Builder {
                     last.became = event.strip_prefix("become-").map(|role| (role.to_owned(), *term));
                 }
             }
-            Happened::NodeEvent { node, text, .. } => self.alone(*node, at, Mark::Traced, text),
+            Happened::NodeEvent { node, text, .. } | Happened::Logged { node, line: text } => {
+                self.alone(*node, at, Mark::Traced, text)
+            }
             Happened::HttpCall { node, url, .. } => {
                 self.alone(*node, at, Mark::Traced, &format!("HTTP call to {url}"))
             }

@@ -1,4 +1,4 @@
-//! The space–time diagram of a simulated run: the events of each process, and the causal past of each event.
+//! The space–time diagram of a simulated or a deterministic run: the events of each process, and the causal past of each event.
 //!
 //! The trace of a run (`trace.jsonl`) becomes events on the lanes of nodes and clients, arrows between them and
 //! operations ([`diagram`]), the states of nodes ([`states`]), and clocks ([`causality`]). The page is one file that
@@ -25,6 +25,7 @@ use window::{cut, focus};
 use crate::format::many;
 use crate::load::Loaded;
 use crate::packing::packed;
+use crate::page::merged_log;
 use crate::{ReportError, write};
 
 /// The most events on a page, and the most numbers in their vector clocks.
@@ -55,6 +56,10 @@ pub(crate) fn render_run(
     crate::debug_text::simplify(&mut loaded.trace);
     if loaded.trace.is_empty() {
         return Ok(false);
+    }
+    let merged = merged_log::lines(loaded);
+    if !merged.is_empty() {
+        write(&run.report().join(merged_log::FILE), &merged_log::text(&merged))?;
     }
     let diagram = Diagram::new(&loaded.trace, &loaded.nodes(), loaded.load_start());
     let events = diagram.events.len();

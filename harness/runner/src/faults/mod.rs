@@ -177,7 +177,10 @@ impl<'a> Driver<'a> {
         let planned = self.nemesis.borrow().planned();
         let faults = join_all(planned.map(|fault| self.run_fault(fault, stop.clone())));
         let is_disturbed = || self.is_disturbed();
+        // An unbiased select draws a random number at each poll. In the deterministic engine, the other selects of this thread would
+        // then depend on whether a later fault keeps this one alive.
         tokio::select! {
+            biased;
             ended = faults => ended.into_iter().collect(),
             never = self.membership.administrate(&is_disturbed) => match never {},
         }

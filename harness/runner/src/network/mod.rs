@@ -1,13 +1,14 @@
 //! The links between real nodes, and between them and the clients. A [`Network`] injects faults into them.
 //!
 //! On this machine, [`ProxyNetwork`] has a TCP proxy on each link, and [`NamespaceNetwork`] a packet filter between network
-//! namespaces. Nodes on hosts and in containers each get a [`filter`].
+//! namespaces. Nodes on hosts and in containers each get a [`filter`]. The deterministic engine emulates the namespaces.
 //!
 //! # Link faults go through a `Network`
 //! It changes links, cuts off clients, heals, and gives the evidence. Only `world/wires.rs` chooses between proxies,
 //! namespaces and the network of a placement. A test without link faults has a network of proxies that has no proxy.
 
 mod client_cuts;
+mod emulated;
 pub mod filter;
 pub mod namespaces;
 mod packets;
@@ -16,6 +17,7 @@ pub mod proxy;
 use std::io;
 
 pub(crate) use client_cuts::ClientCuts;
+pub(crate) use emulated::EmulatedNetwork;
 pub use namespaces::faults::NamespaceNetwork;
 use ordalia_nemesis::{FaultKind, Link, LinkChange, Outcome};
 use ordalia_node::NodeId;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::io;
 
 use ordalia_nemesis::{Link, LinkChange, LinkState, Outcome, compose};
+use ordalia_node::NodeId;
 use serde_json::{Value, json};
 use tokio::sync::Mutex;
 
@@ -119,6 +120,12 @@ impl Change {
 
 pub(super) fn path(link: &Link) -> Path {
     Path(End::Node(link.from), End::Node(link.to))
+}
+
+/// The paths between the clients and these nodes, in both directions.
+pub(super) fn paths_of_clients(nodes: &[NodeId]) -> Vec<Path> {
+    let both_ways = |node| [Path(End::Clients, node), Path(node, End::Clients)];
+    nodes.iter().copied().map(End::Node).flat_map(both_ways).collect()
 }
 
 pub(super) fn link(path: &Path) -> Option<Link> {

@@ -25,6 +25,10 @@ pub fn check_test(target: &dyn Target, settings: &TestSettings) -> Result<(), Ru
     }
 
     let info = target.info();
+    if settings.plan.deterministic && !info.site.is_here() {
+        let why = "--deterministic: expected nodes that this machine starts, not hosts, containers or a running system";
+        return Err(RunError::Settings(why.to_owned()));
+    }
     let stores_values = ["write", "read"].iter().all(|request| NodeInfo::includes(&info.supports, request));
     if settings.plan.preload.is_some_and(|preload| preload.0 > 0) && !stores_values {
         let why =

@@ -21,8 +21,8 @@ use ordalia_history::verdict::text::many;
 use ordalia_nemesis::{FaultKind, Schedule};
 use ordalia_store::plan::{Mode, TestPlan};
 use ordalia_store::record::{
-    NodeEventsInfo, NodeLog, PlacementKind, RunDirectory, RunInfo, binary_checksum, is_optimised,
-    merge_node_events, read_assertions, time_stamp, time_text, write_json,
+    Determinism, NodeEventsInfo, NodeLog, PlacementKind, RunDirectory, RunInfo, binary_checksum,
+    is_optimised, merge_node_events, read_assertions, time_stamp, time_text, write_json,
 };
 use tokio::sync::watch;
 
@@ -84,18 +84,9 @@ pub async fn run_test(
     observer: &dyn Observer,
     interrupt: watch::Receiver<bool>,
 ) -> Result<RunDirectory, RunError> {
-    // Reject an impossible test before its directory is created.
-    check::check_test(target, settings)?;
-    let info = describe(target, settings);
-    checking::check_fail_fast(
-        &workload.criteria(info.plan.claim.as_deref(), &info.target.options).checkers,
-        settings,
-    )?;
-    workload.prepare().map_err(RunError::Target)?;
+    let (directory, info) = create_run(target, workload, settings)?;
 
-    // Create the directory, and tell the user where the test runs and what it leaves out.
-    let name = format!("{}.{}", info.target.name, info.workload);
-    let directory = RunDirectory::create(&settings.results, &name, &time_stamp(), settings.seed())?;
+    // Tell the user where the test runs and what it leaves out.
     observer.directory(directory.root());
     if let Some(placed) = &info.placed {
         observer.note(&placed.to_string());
@@ -111,10 +102,6 @@ pub async fn run_test(
             "not tested, because the target file turns it off: the loss of unsynced names in directories",
         );
     }
-
-    // Write the record now, so that it exists even if this process is killed during the test.
-    directory.write_info(&info)?;
-    write_json(&directory.schedule(), &settings.schedule)?;
 
     let mut test = Test {
         target,
@@ -139,6 +126,29 @@ pub async fn run_test(
     outcome?;
     written.and(compacted)?;
     Ok(test.directory)
+}
+
+/// Checks a test, and creates the directory of its run with the record that is known before the run. So the record exists even if
+/// this process is killed during the test.
+///
+/// # Errors
+/// Fails if the test is impossible, and then creates nothing. Also fails if the directory cannot be written.
+pub fn create_run(
+    target: &dyn Target,
+    workload: &dyn Workload,
+    settings: &TestSettings,
+) -> Result<(RunDirectory, RunInfo), RunError> {
+    check::check_test(target, settings)?;
+    let info = describe(target, settings);
+    let checkers = workload.criteria(info.plan.claim.as_deref(), &info.target.options).checkers;
+    checking::check_fail_fast(&checkers, settings)?;
+    workload.prepare().map_err(RunError::Target)?;
+
+    let name = format!("{}.{}", info.target.name, info.workload);
+    let directory = RunDirectory::create(&settings.results, &name, &time_stamp(), settings.seed())?;
+    directory.write_info(&info)?;
+    write_json(&directory.schedule(), &settings.schedule)?;
+    Ok((directory, info))
 }
 
 impl Test<'_> {
@@ -193,6 +203,12 @@ impl Test<'_> {
         let stalls = StallMeter::start(&recorder);
         self.node_events.load_start_ns = ordalia_host::monotonic_ns().saturating_sub(recorder.now_ns());
         write_json(&self.directory.node_events_json(), &self.node_events)?;
+        if self.settings.plan.deterministic {
+            // The controller of the engine needs this time even if the engine fails.
+            let load_start_ns = Some(self.node_events.load_start_ns);
+            self.info.determinism = Some(Determinism { load_start_ns, ..Determinism::default() });
+            self.directory.write_info(&self.info)?;
+        }
         events.begin(&recorder);
         self.start_live_check(&path)?;
 

@@ -2,9 +2,10 @@
 
 use ordalia_nemesis::Injection;
 use ordalia_node::{NodeId, Status};
+use serde::{Deserialize, Serialize};
 
 /// Whether a node works. Of several faults, the first in this order is shown.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Health {
     /// The node answers.
     Up,
@@ -19,7 +20,7 @@ pub enum Health {
 }
 
 /// The state of a node.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct NodeState {
     /// The node that is described.
     pub node: NodeId,

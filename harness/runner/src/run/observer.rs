@@ -6,11 +6,12 @@ use std::time::Duration;
 use ordalia_history::verdict::Verdict;
 use ordalia_nemesis::{Injection, Schedule};
 use ordalia_node::NodeId;
+use serde::{Deserialize, Serialize};
 
 use crate::{LiveCheck, NodeState, Orders};
 
 /// The progress of a test.
-#[derive(Clone, Debug, Default, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Progress {
     /// The time since the start of the load.
     pub elapsed: Duration,
@@ -37,6 +38,7 @@ pub struct Progress {
     /// The leader with its term, if one is known.
     pub leader: Option<(NodeId, Option<u64>)>,
     /// How far the history is checked; `None` if it is checked only at the end.
+    #[serde(skip)]
     pub check: Option<LiveCheck>,
 }
 

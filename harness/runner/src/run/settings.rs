@@ -6,9 +6,10 @@ use std::time::Duration;
 use ordalia_generator::WorkloadSettings;
 use ordalia_nemesis::Schedule;
 use ordalia_store::plan::TestPlan;
+use serde::{Deserialize, Serialize};
 
 /// All settings of one test.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct TestSettings {
     /// The plan of the test. Unset values take the defaults of real tests. Only the first seed is used.
     pub plan: TestPlan,

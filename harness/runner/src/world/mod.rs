@@ -22,6 +22,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
+use ordalia_deterministic::Host;
 use ordalia_nemesis::{ClusterView, Version};
 use ordalia_node::{Group, NodeId};
 use ordalia_store::record::{DiskTotals, RunDirectory};
@@ -76,6 +77,8 @@ pub(crate) struct World<'t> {
     seed: u64,
     /// Whether the plan connects the nodes without proxies or a router.
     is_direct: bool,
+    /// Whether this process is the first guest of the deterministic engine.
+    is_guest: bool,
     /// The absolute path of each node's directory on its machine.
     pub(crate) directories: BTreeMap<NodeId, PathBuf>,
     /// What the next launch of each node depends on.
@@ -107,7 +110,10 @@ impl<'t> World<'t> {
             );
             return Err(RunError::Settings(why));
         }
-        target.setup().build(directory.root()).await.map_err(RunError::Target)?;
+        // Guests cannot write outside of their run, so the controller of the engine has built the target.
+        if !settings.plan.deterministic {
+            target.setup().build(directory.root()).await.map_err(RunError::Target)?;
+        }
         // Only now does the target know all files that its hosts need.
         let mut info = target.info();
         let records = records(&nodes, directory)?;
@@ -144,6 +150,7 @@ impl<'t> World<'t> {
             new_version_works: AtomicBool::new(false),
             seed: settings.seed(),
             is_direct: settings.plan.direct,
+            is_guest: settings.plan.deterministic,
             directories: places.iter().map(|place| (place.node, place.log.with_file_name(""))).collect(),
             launches,
             places: Mutex::new(places.into_iter().map(|place| (place.node, place)).collect()),
@@ -247,6 +254,9 @@ impl<'t> World<'t> {
             amend(node, &mut launch);
         }
         self.network.amend(node, &mut launch);
+        if self.is_guest {
+            launch.env.insert(Host::VARIABLE.to_owned(), node.number().to_string());
+        }
         let (evidence, pipes) = self.placement.start(node, &launch).await?;
         self.deaths.note_start(node);
         // A node that has ended again has no network that could need its faults.

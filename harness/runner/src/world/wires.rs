@@ -9,7 +9,7 @@ use ordalia_nemesis::Injector;
 use ordalia_node::NodeId;
 
 use crate::network::proxy::Proxies;
-use crate::network::{NamespaceNetwork, Network, ProxyNetwork, namespaces};
+use crate::network::{EmulatedNetwork, NamespaceNetwork, Network, ProxyNetwork, namespaces};
 use crate::placement::{Placement, allow_many_files};
 use crate::target::{Ports, Target, Transport};
 use crate::{RunError, TestSettings};
@@ -51,6 +51,12 @@ impl Wires {
             && let Some(network) = placement.network(&listening, settings.seed())
         {
             return Ok(Self { addresses, peers, network });
+        }
+
+        if has_router && settings.plan.deterministic {
+            let network =
+                EmulatedNetwork::open(&nodes).map_err(RunError::system("the engine cannot be reached"))?;
+            return Ok(Self { addresses, peers, network: Arc::new(network) });
         }
 
         // Otherwise, packets pass a router between network namespaces.

@@ -186,6 +186,10 @@ settings! {
     draw: bool = values::switch,
         Spec::switch("draw", Section::Test).only(Mode::Real);
 
+    /// Run all programs one thread at a time in virtual time, so that the seed repeats the run exactly.
+    deterministic: bool = values::switch,
+        Spec::switch("deterministic", Section::Test).only(Mode::Real);
+
     /// Stop at the first violation.
     fail_fast: bool = values::switch,
         Spec::switch("fail-fast", Section::Test).only(Mode::Real);

@@ -53,6 +53,10 @@ pub struct Experiment {
     pub leaders_in_turn: bool,
     /// Its repetitions with all of these faults. The run by which it was chosen is not among them.
     pub repeats: Repeats,
+    /// Its runs with ordinary processes, if the other runs were made in the deterministic engine. A wrong emulation would
+    /// repeat perfectly too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ordinary: Option<Repeats>,
     /// A failing run of the smallest test, relative to the run that has this file. Absent if that is this run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub smallest: Option<String>,
@@ -145,9 +149,23 @@ impl fmt::Display for Experiment {
         }
         let series = self.faults.iter().map(|fault| fault.without).chain([self.repeats]);
         match series.map(|repeats| u64::from(repeats.undecided)).sum() {
-            0 => f.write_str("."),
+            0 => f.write_str(".")?,
             more => {
-                write!(f, ". Not counted: {} with an unknown verdict or another finding.", many(more, "run"))
+                write!(f, ". Not counted: {} with an unknown verdict or another finding.", many(more, "run"))?
+            }
+        }
+        match self.ordinary {
+            None => Ok(()),
+            Some(Repeats { failed: 0, passed: 0, .. }) => {
+                f.write_str(" With ordinary processes, no run had a verdict.")
+            }
+            Some(Repeats { failed: 0, passed, .. }) => write!(
+                f,
+                " NOT confirmed with ordinary processes: it did not fail in {}, so it is rare there, or an artefact of the engine.",
+                many(passed, "run")
+            ),
+            Some(repeats) => {
+                write!(f, " Confirmed with ordinary processes: it has failed in {repeats} runs there.")
             }
         }
     }
@@ -196,6 +214,7 @@ mod tests {
                 faults,
                 leaders_in_turn: false,
                 repeats,
+                ordinary: None,
                 smallest: None,
             }
         };

@@ -169,6 +169,9 @@ pub struct RunInfo {
     /// Whether the run was simulated, with virtual time.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub simulated: bool,
+    /// Present if the run was made in the deterministic engine.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub determinism: Option<crate::record::Determinism>,
     /// The time from the start of the first node until the cluster worked, in milliseconds. Absent in the simulator.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub start_ms: Option<u64>,

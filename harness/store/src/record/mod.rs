@@ -34,6 +34,7 @@
 mod assertions;
 mod compress;
 mod confined;
+mod determinism;
 mod directory;
 mod error;
 mod executable;
@@ -60,6 +61,7 @@ mod traffic;
 pub use assertions::{ASSERTIONS, read_assertions};
 pub use compress::{Saved, append_line, plain_or_compressed};
 pub use confined::ConfinedPath;
+pub use determinism::{Determinism, Repetition};
 pub use directory::{
     RunDirectory, create_directory, directories, inside, write_history, write_json, write_json_lines,
     write_whole,

@@ -1,4 +1,4 @@
-//! The format of `trace.jsonl`, the events of a simulated run.
+//! The format of `trace.jsonl`, the events of a simulated or a deterministic run.
 
 use ordalia_history::EventType;
 use ordalia_node::NodeId;
@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use ordalia_history::numbers::bounded;
 
-/// An event of a simulated run.
+/// An event of a simulated or a deterministic run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct TraceEvent {
     /// Nanoseconds of virtual time since the start of the simulation.
@@ -95,6 +95,13 @@ pub enum Happened {
         /// The term of the node at that time, if it has terms.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         term: Option<u64>,
+    },
+    /// A program of the node wrote a line to its log.
+    Logged {
+        /// The node whose log has the line.
+        node: NodeId,
+        /// The line, without its end.
+        line: String,
     },
     /// The node added an event to the history.
     NodeEvent {

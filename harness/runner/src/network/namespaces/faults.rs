@@ -8,9 +8,9 @@ use ordalia_node::NodeId;
 use super::queue::{PacketQueue, refused};
 use super::rules::QUEUED;
 use super::tools::run;
-use super::{End, Packets, Path, Router, Rule, Shaped, address};
+use super::{Packets, Path, Router, Rule, Shaped, address};
 use crate::network::Network;
-use crate::network::packets::{PacketFaults, PacketRules, link, outcome, path};
+use crate::network::packets::{PacketFaults, PacketRules, link, outcome, path, paths_of_clients};
 use crate::placement::LaunchSpec;
 use crate::target::Async;
 
@@ -89,9 +89,7 @@ impl Network for NamespaceNetwork {
     }
 
     fn cut_clients<'a>(&'a self, fault: u64, nodes: &'a [NodeId]) -> Async<'a, Outcome> {
-        let both_ways = |node| [Path(End::Clients, node), Path(node, End::Clients)];
-        let paths = nodes.iter().copied().map(End::Node).flat_map(both_ways).collect();
-        outcome(self.faults.begin(self, fault, paths, LinkChange::Cut(CutMode::Drop)))
+        outcome(self.faults.begin(self, fault, paths_of_clients(nodes), LinkChange::Cut(CutMode::Drop)))
     }
 
     fn end(&self, fault: u64) -> Async<'_, Outcome> {

@@ -30,6 +30,7 @@ pub(crate) use ordalia_nemesis::Shaped;
 pub use privileges::acquire;
 pub(super) use queue::PacketQueue;
 pub(super) use queue_rule::QueueRule;
+pub(super) use router::router_address;
 pub use router::{Router, address};
 pub(super) use rules::table_of_node;
 pub use rules::{End, Packets, Path, Rule};

@@ -24,7 +24,7 @@ pub fn address(node: NodeId) -> Ipv4Addr {
     Ipv4Addr::new(10, 77, node.number() as u8, 2)
 }
 
-pub(super) fn router_address(node: NodeId) -> Ipv4Addr {
+pub(in crate::network) fn router_address(node: NodeId) -> Ipv4Addr {
     Ipv4Addr::new(10, 77, node.number() as u8, 1)
 }
 

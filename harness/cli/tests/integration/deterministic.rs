@@ -1,0 +1,135 @@
+//! `--deterministic`: the commands in the deterministic engine.
+
+#![cfg(target_arch = "x86_64")]
+
+use std::fs;
+use std::path::Path;
+
+use ordalia_tiers::needs;
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use crate::support::{ROOT, expect_in, json, results};
+
+const STALE_READ: &str = "run raft-kv -n 3 --bug stale-read --faults partition:leader --fault-duration 1s --client-timeout 200ms \
+                          -t 3s --seed 1 --deterministic --plain";
+
+/// A directory with a copy of the example whose single node answers before it has synced its log.
+fn log_kv() -> TempDir {
+    let directory = results();
+    for name in ["log-kv.toml", "server.py"] {
+        fs::copy(format!("{ROOT}/harness/examples/pull-the-plug/{name}"), directory.path().join(name))
+            .unwrap();
+    }
+    directory
+}
+
+/// Adds a line at the start of the example's server.
+fn prepend(directory: &Path, line: &str) {
+    let server = directory.join("server.py");
+    fs::write(&server, format!("{line}\n{}", fs::read_to_string(&server).unwrap())).unwrap();
+}
+
+fn latest(directory: &Path, file: &str) -> String {
+    fs::read_to_string(directory.join("results/latest").join(file)).unwrap()
+}
+
+#[needs("namespaces")]
+#[test]
+fn a_finding_is_proven_and_its_repeat_has_the_same_history_and_logs() {
+    let directory = results();
+    let here = directory.path();
+    expect_in(here, STALE_READ, 1, "repeated exactly");
+    let records = || ["history.jsonl", "nodes/n1/log"].map(|file| latest(here, file));
+    let first = records();
+    let merged = latest(here, "report/merged.log");
+    assert!([" n1 ", " c0 ", " fault "].iter().all(|source| merged.contains(source)), "{merged}");
+    assert!(latest(here, "report/index.html").contains("repeated exactly"));
+
+    expect_in(here, "run --repeat results/latest --plain", 1, "repeated exactly");
+    assert_eq!(records(), first);
+}
+
+#[needs("namespaces")]
+#[test]
+fn a_repeat_stops_at_the_finding_with_a_core_file_of_each_node() {
+    let directory = results();
+    let here = directory.path();
+    expect_in(here, STALE_READ, 1, "INVALID");
+    let output = expect_in(
+        here,
+        "run --repeat results/latest --stop-at finding",
+        0,
+        "has repeated exactly until then",
+    );
+    assert_eq!(output.matches(".core").count(), 3, "{output}");
+}
+
+#[needs("python3 namespaces")]
+#[test]
+fn a_power_loss_takes_unsynced_writes_inside_of_the_engine() {
+    let directory = log_kv();
+    let command = "run log-kv.toml --faults power-loss --fault-duration 200ms --failover-time none -t 3s -r 30 --seed 1 --deterministic";
+    let output = expect_in(directory.path(), command, 1, "lost-writes");
+    assert!(output.contains("repeated exactly"), "{output}");
+}
+
+#[needs("python3 namespaces")]
+#[test]
+fn a_repeat_names_the_program_that_has_changed() {
+    let directory = log_kv();
+    let here = directory.path();
+    expect_in(here, "run log-kv.toml --faults none -t 2s -r 30 --seed 1 --deterministic", 0, "run once");
+    prepend(here, "# changed");
+    expect_in(here, "run --repeat results/latest", 0, "server.py has changed");
+}
+
+#[needs("python3 namespaces")]
+#[test]
+fn a_run_that_does_not_repeat_is_unknown_and_names_the_first_difference() {
+    let directory = log_kv();
+    let here = directory.path();
+    // The existence of a file is an input that has no checksum.
+    prepend(here, "import os; print(os.access('marker', os.F_OK), flush=True)");
+    expect_in(here, "run log-kv.toml --faults none -t 2s -r 30 --seed 1 --deterministic", 0, "VALID");
+    fs::write(here.join("marker"), "").unwrap();
+    let output = expect_in(here, "run --repeat results/latest", 2, "the run did not repeat");
+    assert!(output.contains("(n1, thread") && output.contains("calls write"), "{output}");
+}
+
+#[needs("python3 namespaces")]
+#[test]
+fn an_unsupported_call_gives_unknown_and_keeps_the_history() {
+    let directory = log_kv();
+    let here = directory.path();
+    prepend(
+        here,
+        "import ctypes, threading; threading.Timer(2, lambda: ctypes.CDLL(None).msgget(0, 0)).start()",
+    );
+    expect_in(here, "run log-kv.toml --faults none -t 5s -r 30 --seed 1 --deterministic", 2, "uses msgget");
+    assert!(latest(here, "history.jsonl").lines().count() > 20);
+    let verdict = json(&here.join("results/latest/verdict.json"));
+    assert_eq!(verdict["checkers"].as_object().unwrap().len(), 1, "{verdict}");
+}
+
+#[needs("namespaces")]
+#[test]
+fn removing_a_late_fault_does_not_change_what_came_before() {
+    let directory = results();
+    let here = directory.path();
+    let kill = |id: u64, at_ms: u64| json!({"id": id, "at_ms": at_ms, "for_ms": 400, "kind": "kill", "targets": {"nodes": ["n1"]}});
+    let before_the_late_fault = |faults: &[Value]| {
+        fs::write(here.join("faults.json"), json!({"version": 1, "nodes": 3, "faults": faults}).to_string())
+            .unwrap();
+        expect_in(
+            here,
+            "run raft-kv --schedule faults.json -t 4s -r 50 --seed 1 --deterministic",
+            0,
+            "VALID",
+        );
+        let history = latest(here, "history.jsonl");
+        let events = history.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
+        Vec::from_iter(events.take_while(|event| event["time"].as_u64().unwrap() < 2_900_000_000))
+    };
+    assert_eq!(before_the_late_fault(&[kill(0, 500), kill(1, 3000)]), before_the_late_fault(&[kill(0, 500)]));
+}

@@ -1,0 +1,101 @@
+//! The first guest: it runs the test, and tells the controller what an [`Observer`] would hear.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::Mutex;
+
+use anyhow::Context;
+use ordalia_deterministic::{Control, GUEST_DIRECTORY};
+use ordalia_nemesis::Schedule;
+use ordalia_runner::{Observer, Progress, TestSettings, lock, run_test};
+use serde::{Deserialize, Serialize};
+use tokio::sync::watch;
+
+use super::job::TEST_FILE;
+use crate::run::{as_usage, runtime};
+use crate::{Catalog, Failure};
+
+/// A message from the guest to the controller.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) enum Told {
+    /// The directory of the run, as the guest sees it.
+    Directory(PathBuf),
+    Phase(String),
+    PreloadFailed,
+    Progress(Box<Progress>),
+    Note(String),
+    Schedule(Box<Schedule>),
+    /// The test could not be completed.
+    Failed {
+        text: String,
+        is_usage: bool,
+    },
+}
+
+struct Relay {
+    control: Mutex<Control>,
+    interrupt: watch::Sender<bool>,
+}
+
+/// Runs the test that the controller has put into the directory of the guests.
+///
+/// # Errors
+/// Fails outside of the engine. A failure of the test is told to the controller instead.
+pub fn serve_guest(catalog: &Catalog) -> Result<(), Failure> {
+    let control = Control::open().context("this command runs only inside of the deterministic engine")?;
+    let relay = Relay { control: Mutex::new(control), interrupt: watch::Sender::new(false) };
+    if let Err(failure) = run(catalog, &relay) {
+        relay.tell(&Told::Failed {
+            text: failure.to_string(),
+            is_usage: matches!(failure, Failure::Usage(_)),
+        });
+    }
+    Ok(())
+}
+
+fn run(catalog: &Catalog, relay: &Relay) -> Result<(), Failure> {
+    let settings: TestSettings =
+        serde_json::from_slice(&fs::read(Path::new(GUEST_DIRECTORY).join(TEST_FILE))?)?;
+    let plan = &settings.plan;
+    let target = catalog.startable_with(&plan.target, &plan.options)?.make(plan)?;
+    let entry = catalog.find_workload(plan.workload.as_deref().unwrap_or_default())?;
+    let workload = entry.with_programs(&target.info().programs, &settings.workload());
+    let test = run_test(target.as_ref(), workload.as_ref(), &settings, relay, relay.interrupt.subscribe());
+    runtime()?.block_on(Box::pin(test)).map(drop).map_err(as_usage)
+}
+
+impl Relay {
+    fn tell(&self, told: &Told) {
+        // A message that is lost only leaves a gap in the progress that the user sees.
+        let Ok(text) = serde_json::to_string(told) else { return };
+        if lock(&self.control).tell(text).unwrap_or(false) {
+            self.interrupt.send_replace(true);
+        }
+    }
+}
+
+impl Observer for Relay {
+    fn directory(&self, root: &Path) {
+        self.tell(&Told::Directory(root.to_owned()));
+    }
+
+    fn phase(&self, name: &str) {
+        self.tell(&Told::Phase(name.to_owned()));
+    }
+
+    fn preload_failed(&self) {
+        self.tell(&Told::PreloadFailed);
+    }
+
+    fn progress(&self, progress: &Progress) {
+        self.tell(&Told::Progress(Box::new(progress.clone())));
+    }
+
+    fn note(&self, text: &str) {
+        self.tell(&Told::Note(text.to_owned()));
+    }
+
+    fn schedule(&self, schedule: &Schedule) {
+        self.tell(&Told::Schedule(Box::new(schedule.clone())));
+    }
+}

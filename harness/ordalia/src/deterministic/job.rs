@@ -1,0 +1,113 @@
+//! What the first guest is given. A run depends on each byte of it, so it has nothing that differs between two runs of a test.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::{env, fs};
+
+use ordalia_deterministic::{GUEST_DIRECTORY, Settings};
+use ordalia_runner::TestSettings;
+use ordalia_store::record::{ConfinedPath, RunDirectory};
+use serde::{Deserialize, Serialize};
+
+use super::GUEST_COMMAND;
+use crate::Failure;
+
+/// The file in the directory of the guests that has the settings of the test.
+pub(super) const TEST_FILE: &str = "test.json";
+
+/// The variables of the environment that guests get, besides those whose names end like [`KEPT_ENDINGS`]. Others, such as `OLDPWD`,
+/// would change from one shell to the next, and might be secrets.
+const KEPT_NAMES: [&str; 7] =
+    ["HOME", "LANG", "LC_ALL", "TZ", "VIRTUAL_ENV", "CONDA_PREFIX", "PYENV_VERSION"];
+const KEPT_ENDINGS: [&str; 3] = ["PATH", "_HOME", "_ROOT"];
+
+/// The directories that guests do not share with the machine, except for the entries that a test names.
+const PRIVATE_DIRECTORIES: [&str; 2] = ["/tmp/", "/run/"];
+
+/// A test with its surroundings.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Job {
+    pub test: TestSettings,
+    environment: BTreeMap<String, String>,
+    pub working_directory: PathBuf,
+}
+
+/// The directory of a run that has the files of the engine.
+pub(super) fn engine_directory(run: &RunDirectory) -> ConfinedPath {
+    run.file("engine")
+}
+
+impl Job {
+    pub const FILE: &str = "job.json";
+
+    pub fn new(test: &TestSettings) -> Result<Self, Failure> {
+        let mut environment = BTreeMap::new();
+        for (name, value) in env::vars_os() {
+            let Some((name, value)) = name.to_str().zip(value.to_str()) else { continue };
+            if KEPT_NAMES.contains(&name) || KEPT_ENDINGS.iter().any(|ending| name.ends_with(ending)) {
+                environment.insert(name.to_owned(), value.to_owned());
+            }
+        }
+        // Otherwise the guest would read the key that seals runs, which does not exist before the user's first run.
+        environment.insert("XDG_STATE_HOME".to_owned(), "/run/state".to_owned());
+
+        let results = Path::new(GUEST_DIRECTORY).join("results");
+        let test = TestSettings { results, command: String::new(), ..test.clone() };
+        Ok(Self { test, environment, working_directory: env::current_dir()? })
+    }
+
+    /// The settings of an engine that runs this job, and puts its records into a directory.
+    pub fn settings(&self, records: &Path) -> Result<Settings, Failure> {
+        let program = env::current_exe()?;
+        let test = serde_json::to_string(&self.test)?;
+        let mut visible = vec![program.clone()];
+        let plan = &self.test.plan;
+        let description = fs::read_to_string(&plan.target).unwrap_or_default();
+        for text in self.environment.values().chain([&test, &description]) {
+            visible.extend(private_paths(text));
+        }
+        for name in plan.options.values().chain([&plan.target]) {
+            visible.extend(fs::canonicalize(name));
+        }
+        visible.retain(|path| !path.starts_with(GUEST_DIRECTORY));
+
+        Ok(Settings {
+            seed: self.test.seed(),
+            command: vec![program.display().to_string(), GUEST_COMMAND.to_owned()],
+            environment: self.environment.clone(),
+            working_directory: self.working_directory.clone(),
+            visible,
+            files: [(TEST_FILE.to_owned(), test)].into(),
+            records: std::path::absolute(records)?,
+            ..Settings::default()
+        })
+    }
+}
+
+/// The entries of the private directories that a text mentions.
+fn private_paths(text: &str) -> Vec<PathBuf> {
+    let is_in_name = |character: char| character.is_alphanumeric() || "._-+@=".contains(character);
+    let mut paths = Vec::new();
+    for directory in PRIVATE_DIRECTORIES {
+        for rest in text.split(directory).skip(1) {
+            let name = String::from_iter(rest.chars().take_while(|character| is_in_name(*character)));
+            if !name.is_empty() {
+                paths.push(Path::new(directory).join(name));
+            }
+        }
+    }
+    paths
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_entries_that_a_text_names_are_visible() {
+        let paths = private_paths(
+            r#"command = "/tmp/my-db/server --socket /tmp/{id}" /usr/bin:/run/current-system/bin"#,
+        );
+        assert_eq!(paths, [Path::new("/tmp/my-db"), Path::new("/run/current-system")]);
+    }
+}

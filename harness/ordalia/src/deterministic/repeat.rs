@@ -1,0 +1,187 @@
+//! Repeats a stored run exactly, to its end or up to a time.
+
+use std::path::{Path, PathBuf};
+use std::str::FromStr;
+use std::time::Duration;
+use std::{env, fs};
+
+use anyhow::Context;
+use ordalia_checker::TestVerdict;
+use ordalia_deterministic::{Ending, Inputs, Records, Settings, copy_directory};
+use ordalia_report::Story;
+use ordalia_runner::Observer;
+use ordalia_store::plan::{TestPlan, span};
+use ordalia_store::record::{RecordError, Repetition, RunDirectory, create_directory, read_json};
+use tokio::sync::watch;
+
+use super::job::{Job, engine_directory};
+use super::record::INPUTS;
+use super::session::Session;
+use crate::Failure;
+use crate::run::info_of;
+
+/// A stored run of the deterministic engine.
+#[derive(Debug)]
+pub struct Original {
+    run: RunDirectory,
+    pub(super) job: Job,
+    changes: Vec<String>,
+}
+
+/// Where a repeat stops.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StopAt {
+    /// This time after the start of the load.
+    Time(Duration),
+    /// The end of the violation that the report shows, such as the completion of a stale read.
+    Finding,
+}
+
+/// What a stopped repeat has left.
+#[derive(Debug)]
+pub struct Stopped {
+    /// The time since the start of the load.
+    pub at: Duration,
+    /// The directory with the history so far, and with the files of each node in `nodes`.
+    pub directory: PathBuf,
+    /// The core file of each process of the nodes, after the path of its program if that is known.
+    pub cores: Vec<(Option<PathBuf>, PathBuf)>,
+}
+
+impl FromStr for StopAt {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        if text == "finding" {
+            return Ok(Self::Finding);
+        }
+        span::parse(text)
+            .map(Self::Time)
+            .map_err(|_| format!("expected a time such as 3.2s, or finding, found {text:?}"))
+    }
+}
+
+impl Original {
+    /// Reads a run, and compares its inputs with this machine. `plan` is the plan that [repeats](crate::run::repeated) it.
+    /// Returns `None` if the run was not made in the engine, or if the plan has another seed.
+    ///
+    /// # Errors
+    /// Fails if the files of the run cannot be read.
+    pub fn open(directory: &Path, plan: &TestPlan) -> Result<Option<Self>, Failure> {
+        let run = RunDirectory::open(directory)?;
+        let info = info_of(&run)?;
+        let Some(determinism) = info.determinism.filter(|_| plan.seeds == info.seed.into()) else {
+            return Ok(None);
+        };
+        let records = engine_directory(&run);
+        let mut job: Job = read_json(&records.join(Job::FILE), "the job of the engine")?;
+        let inputs: Inputs = read_json(&records.join(INPUTS), "the inputs of the run")?;
+
+        // The user has agreed to the programs of the plan, and so must get no others.
+        let stored = &job.test.plan;
+        if stored.target != plan.target || stored.options != plan.options {
+            let file = records.join(Job::FILE);
+            return Err(Failure::usage(format!(
+                "{}: expected the target and the options of run.json",
+                file.display()
+            )));
+        }
+
+        let mut changes = inputs.changes();
+        let program = env::current_exe()?;
+        if !inputs.files.contains_key(&program) && determinism.failure.is_none() {
+            changes.push(format!("the run was made by another program than {}", program.display()));
+        }
+        let here = env::current_dir()?;
+        if job.working_directory != here {
+            changes.push(format!("the working directory was {}", job.working_directory.display()));
+            job.working_directory = here;
+        }
+        let asked = plan.executable.as_ref().map(fs::canonicalize).transpose()?;
+        if asked != stored.executable.as_ref().and_then(|path| fs::canonicalize(path).ok()) {
+            changes.push("the nodes have another --executable".to_owned());
+        }
+        if (stored.fail_fast, stored.leaders_in_turn, stored.aimed_reads)
+            != (plan.fail_fast, plan.leaders_in_turn, plan.aimed_reads)
+        {
+            changes.push("the settings of the test have changed".to_owned());
+        }
+        if determinism.failure.is_some()
+            || determinism.repetition.is_some_and(|repetition| repetition != Repetition::Exact)
+        {
+            changes.push("the stored run was interrupted, or the engine has failed in it".to_owned());
+        }
+        Ok(Some(Self { run, job, changes }))
+    }
+
+    /// What has changed since the run, one line each. If this is not empty, the run may not repeat exactly.
+    pub fn changes(&self) -> &[String] {
+        &self.changes
+    }
+
+    pub(super) fn expected_trace(&self) -> Option<PathBuf> {
+        std::path::absolute(Records(engine_directory(&self.run).path()).trace()).ok()
+    }
+
+    /// Repeats the run up to a time, and leaves what the nodes had then in a new directory below `stopped` in the run.
+    ///
+    /// # Errors
+    /// Fails if the run does not repeat exactly until then, or has ended before.
+    pub fn stop(
+        &self,
+        at: StopAt,
+        observer: &dyn Observer,
+        interrupted: &watch::Receiver<bool>,
+    ) -> Result<Stopped, Failure> {
+        let at = match at {
+            StopAt::Time(time) => time,
+            StopAt::Finding => self.time_of_finding()?,
+        };
+        let load_start_ns = info_of(&self.run)?.determinism.and_then(|determinism| determinism.load_start_ns);
+        let load_start_ns =
+            load_start_ns.ok_or_else(|| Failure::usage("--stop-at: the load of this run has never begun"))?;
+        let stop_at_ns = Some(load_start_ns.saturating_add(u64::try_from(at.as_nanos()).unwrap_or(u64::MAX)));
+
+        let scratch = tempfile::tempdir_in(self.run.root())?;
+        let settings = Settings {
+            stop_at_ns,
+            expected_trace: self.expected_trace(),
+            ..self.job.settings(scratch.path())?
+        };
+        let session = Session::run(&settings, None, observer, interrupted)?;
+        if let Some(why) = session.engine_failure() {
+            return Err(anyhow::anyhow!("the run cannot be stopped at {}: {why}", span::text(at)).into());
+        }
+        let inside = session.run_directory().filter(|_| session.summary.ending == Ending::Stopped);
+        let inside = inside.ok_or_else(|| {
+            Failure::usage(format!("--stop-at: the run has ended before {}", span::text(at)))
+        })?;
+
+        let parent = self.run.file("stopped");
+        let directory = parent.join(create_directory(&parent, &format!("{}ms", at.as_millis()))?);
+        copy_directory(&inside, directory.path()).context("cannot copy the files of the nodes")?;
+        let cores = Records(directory.path()).cores();
+        fs::rename(Records(scratch.path()).cores(), &cores).map_err(RecordError::at(&directory))?;
+        let mut cores = Vec::from_iter(fs::read_dir(cores)?.flatten().map(|entry| entry.path()));
+        cores.sort();
+
+        // A core file is named like `n2-PROGRAM-57.core`, and its program is among the inputs.
+        let program_of = |core: &Path| {
+            let (_, rest) = core.file_name()?.to_str()?.split_once('-')?;
+            let (name, _) = rest.rsplit_once('-')?;
+            session.summary.inputs.files.keys().find(|path| path.ends_with(name)).cloned()
+        };
+        let cores = cores.into_iter().map(|core| (program_of(&core), core)).collect();
+        Ok(Stopped { at, directory: directory.path().to_owned(), cores })
+    }
+
+    fn time_of_finding(&self) -> Result<Duration, Failure> {
+        let verdict: TestVerdict = read_json(&self.run.verdict(), "a verdict")?;
+        // The finding is the one with which the report begins.
+        let story = read_json::<Story>(&self.run.file(Story::FILE), "a finding").ok();
+        let finding = story.and_then(|story| verdict.checkers.get(&story.checker)?.main_finding());
+        let end_ns = finding.and_then(|finding| finding.facts.interval).map(|interval| interval.end_ns);
+        let why = "--stop-at finding: the run has no violation with a time; give a time such as 3.2s";
+        end_ns.map(Duration::from_nanos).ok_or_else(|| Failure::usage(why))
+    }
+}

@@ -1,0 +1,162 @@
+//! Follows one engine from outside, from its start to its end.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::{Duration, Instant};
+use std::{env, fs};
+
+use ordalia_deterministic::{
+    self as engine, Ending, Engine, Event, GUEST_DIRECTORY, GUEST_OUTPUT, Settings, Summary, copy_new_lines,
+};
+use ordalia_history::verdict::text::{many, one_line};
+use ordalia_runner::Observer;
+use tokio::sync::watch;
+
+use super::ENGINE_COMMAND;
+use super::guest::Told;
+use crate::Failure;
+
+/// The real time between two looks at the user's interruption.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// The real time between two copies of the growing history. A kill of this process loses at most so much of it.
+const COPY_INTERVAL: Duration = Duration::from_secs(1);
+
+/// An engine that has ended. The files of its guests exist as long as this does.
+pub(super) struct Session {
+    engine: Engine,
+    pub summary: Summary,
+    /// The directory of the run as the guest has seen it; `None` if the guest has not created it.
+    guest_run: Option<PathBuf>,
+    /// Why the guest could not complete the test.
+    pub failure: Option<Failure>,
+    pub was_interrupted: bool,
+}
+
+fn start(settings: &Settings) -> Result<Engine, engine::Failure> {
+    let program = env::current_exe().map_err(|error| engine::Failure::Internal(error.to_string()))?;
+    let mut command = Command::new(program);
+    command.arg(ENGINE_COMMAND);
+    Engine::start(command, settings)
+}
+
+impl Session {
+    /// Runs an engine to its end. `copy` is a directory that gets the history while it grows.
+    ///
+    /// # Errors
+    /// Fails if this machine cannot run the engine.
+    pub fn run(
+        settings: &Settings,
+        copy: Option<&Path>,
+        observer: &dyn Observer,
+        interrupted: &watch::Receiver<bool>,
+    ) -> Result<Self, Failure> {
+        let unavailable = |why| {
+            Failure::wrong("deterministic", format!("{why}; `ordalia doctor` says what this machine allows"))
+        };
+        let mut engine = start(settings).map_err(unavailable)?;
+        let mut guest_run = None;
+        let mut failure = None;
+        let mut was_interrupted = false;
+        let mut last_copy = Instant::now();
+        loop {
+            match engine.next_event(POLL_INTERVAL) {
+                Event::Ended(summary) => {
+                    return Ok(Self { engine, summary, guest_run, failure, was_interrupted });
+                }
+                Event::Nothing => {}
+                Event::Told(text) => {
+                    // Paths in messages must lead to the stored run.
+                    let shown = |text: String| match guest_run.as_deref().zip(copy) {
+                        Some((inside, outside)) => {
+                            text.replace(&*Path::to_string_lossy(inside), &outside.to_string_lossy())
+                        }
+                        None => text,
+                    };
+                    match serde_json::from_str(&text)? {
+                        Told::Directory(root) => guest_run = Some(root),
+                        Told::Phase(name) => observer.phase(&name),
+                        Told::PreloadFailed => observer.preload_failed(),
+                        Told::Progress(progress) => observer.progress(&progress),
+                        Told::Note(text) => observer.note(&shown(text)),
+                        Told::Schedule(schedule) => observer.schedule(&schedule),
+                        Told::Failed { text, is_usage: true } => failure = Some(Failure::usage(shown(text))),
+                        Told::Failed { text, .. } => failure = Some(anyhow::Error::msg(shown(text)).into()),
+                    }
+                }
+            }
+
+            if *interrupted.borrow() && !std::mem::replace(&mut was_interrupted, true) {
+                engine.interrupt();
+            }
+            if let Some((inside, copy)) = guest_run.as_deref().zip(copy)
+                && last_copy.elapsed() >= COPY_INTERVAL
+            {
+                // A file may be replaced meanwhile. The copy at the end reports errors.
+                let _ = copy_new_lines(&from_outside(&engine, inside), copy);
+                last_copy = Instant::now();
+            }
+        }
+    }
+
+    /// The path at which this process can read the guest's run.
+    pub fn run_directory(&self) -> Option<PathBuf> {
+        Some(from_outside(&self.engine, self.guest_run.as_deref()?))
+    }
+
+    /// Why the engine has not brought the first guest to its regular end.
+    pub fn engine_failure(&self) -> Option<String> {
+        match &self.summary.ending {
+            Ending::Exited(0) | Ending::Stopped => None,
+            Ending::Exited(status) => {
+                Some(format!("the runner has ended with status {status}: {}", one_line(&self.output())))
+            }
+            Ending::Failed(failure) => Some(failure.to_string()),
+        }
+    }
+
+    fn output(&self) -> String {
+        fs::read_to_string(self.engine.directory().join(GUEST_OUTPUT)).unwrap_or_default()
+    }
+}
+
+fn from_outside(engine: &Engine, inside: &Path) -> PathBuf {
+    engine.directory().join(inside.strip_prefix(GUEST_DIRECTORY).unwrap_or(Path::new("")))
+}
+
+/// Tries the engine on this machine. Returns what it has shown.
+///
+/// # Errors
+/// Fails with the reason if the engine does not work here.
+pub fn probe() -> Result<String, Failure> {
+    let records = tempfile::tempdir()?;
+    let script = "sleep 86400; date; head -c 8 /dev/urandom | od";
+    let settings = Settings {
+        command: ["/bin/sh", "-c", script].map(str::to_owned).into(),
+        environment: env::var("PATH").map(|path| ("PATH".to_owned(), path)).into_iter().collect(),
+        working_directory: "/".into(),
+        records: records.path().to_owned(),
+        ..Settings::default()
+    };
+    let run = || {
+        let mut engine = start(&settings)?;
+        loop {
+            if let Event::Ended(summary) = engine.next_event(POLL_INTERVAL) {
+                return Ok::<_, Failure>(summary);
+            }
+        }
+    };
+    let first = run()?;
+    match first.ending {
+        Ending::Failed(failure) => Err(failure.into()),
+        Ending::Exited(0) if run()?.digest == first.digest => {
+            let caveat = if first.inputs.hides_random_instructions {
+                ""
+            } else {
+                "; but this processor cannot hide rdrand"
+            };
+            Ok(format!("a day of sleep and {} repeated exactly{caveat}", many(first.calls, "system call")))
+        }
+        _ => Err(anyhow::anyhow!("a script has failed in the engine, or has not repeated").into()),
+    }
+}

@@ -1,0 +1,174 @@
+//! Merges what the engine and the runner have recorded into `trace.jsonl`, from which the report draws.
+//!
+//! All of them read the same virtual clock, and only one thread runs at a time. So the order of the times is the exact order.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use ordalia_deterministic::{Host, Output, Records, Transmission};
+use ordalia_history::verdict::text::{many, shorten};
+use ordalia_history::{Event, EventType, FaultPhase, Process};
+use ordalia_nemesis::Injection;
+use ordalia_node::NodeId;
+use ordalia_store::record::{
+    ConfinedPath, Happened, RecordError, RunDirectory, RunInfo, StatusSample, TraceEvent, each_json_line,
+    read_fault_records, write_json_lines,
+};
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+
+use super::job::engine_directory;
+
+/// The longest text of an event, in characters. The logs and the history have the rest.
+const MAX_TEXT: usize = 400;
+
+struct Timeline {
+    events: Vec<TraceEvent>,
+    /// The start of the load on the clock of the engine. The times of the runner count from there.
+    load_start_ns: u64,
+}
+
+/// Writes the trace of a run, and removes the records of the engine that it replaces.
+pub(super) fn write(run: &RunDirectory, info: &RunInfo) -> Result<(), RecordError> {
+    let directory = engine_directory(run);
+    let file_of = |path: PathBuf| directory.join(path.file_name().unwrap_or_default());
+    let output = file_of(Records(directory.path()).output());
+    let traffic = file_of(Records(directory.path()).traffic());
+
+    // Without a load there is nothing to relate the logs to.
+    if let Some(load_start_ns) = info.determinism.as_ref().and_then(|determinism| determinism.load_start_ns) {
+        let mut timeline = Timeline { events: Vec::new(), load_start_ns };
+        timeline.add_logs(&output);
+        timeline.add_traffic(&traffic);
+        timeline.add_operations(run, info.concurrency());
+        timeline.add_faults(run);
+        timeline.add_roles(run);
+        let first_ns = timeline.events.iter().map(|event| event.at).min().unwrap_or(load_start_ns);
+        let starts = NodeId::all(info.nodes)
+            .into_iter()
+            .map(|node| TraceEvent { at: first_ns, what: Happened::Up { node } });
+        timeline.events.splice(..0, starts);
+        timeline.events.sort_by_key(|event| event.at);
+        write_json_lines(&run.trace(), timeline.events)?;
+    }
+    [output, traffic].iter().try_for_each(|file| file.remove().map_err(RecordError::at(file)))
+}
+
+/// Visits the lines of a file as far as they can be read. After a failure of the engine, the last one may be torn.
+fn each<T: DeserializeOwned>(file: &ConfinedPath, visit: impl FnMut(T)) {
+    let _ = each_json_line(file, "a record", visit);
+}
+
+fn node_of(host: Host) -> NodeId {
+    NodeId::new(host.0)
+}
+
+impl Timeline {
+    fn add(&mut self, at: u64, what: Happened) {
+        self.events.push(TraceEvent { at, what });
+    }
+
+    /// A line gets the time of the write that has completed it.
+    fn add_logs(&mut self, file: &ConfinedPath) {
+        let mut unfinished = BTreeMap::<Host, String>::new();
+        each(file, |Output { time_ns, host, text }| {
+            let text = unfinished.remove(&host).unwrap_or_default() + &text;
+            let (lines, rest) = text.rsplit_once('\n').unwrap_or(("", &text));
+            for line in lines.lines().filter(|line| !line.trim().is_empty()) {
+                self.add(time_ns, Happened::Logged { node: node_of(host), line: shorten(line, MAX_TEXT) });
+            }
+            unfinished.insert(host, shorten(rest, MAX_TEXT));
+        });
+    }
+
+    fn add_traffic(&mut self, file: &ConfinedPath) {
+        let mut message = 0;
+        each(file, |Transmission { from, to, sent_ns, arrived_ns, bytes }| {
+            message += 1;
+            let [from, to] = [from, to].map(node_of);
+            self.add(
+                sent_ns,
+                Happened::Sent {
+                    node: from,
+                    to,
+                    message,
+                    text: format!("packet of {}", many(bytes, "byte")),
+                },
+            );
+            match arrived_ns {
+                Some(arrived_ns) => self.add(arrived_ns, Happened::Received { node: to, from, message }),
+                None => self.add(sent_ns, Happened::Lost { node: from, to, message }),
+            }
+        });
+    }
+
+    fn add_operations(&mut self, run: &RunDirectory, threads: usize) {
+        let mut open = BTreeMap::new();
+        each(&run.history(), |event: Event| {
+            let Process::Client(process) = event.process else { return };
+            let thread = process as usize % threads.max(1);
+            let at = self.load_start_ns + event.time;
+            if event.kind == EventType::Invoke {
+                let Some(node) = event.node.and_then(|name| name.parse().ok()) else { return };
+                let key = event.key.map_or(String::new(), |key| format!(" {key}"));
+                let value = if event.value.is_null() { String::new() } else { format!(" {}", event.value) };
+                let text = shorten(&format!("{}{key}{value}", event.f), MAX_TEXT);
+                open.insert(process, event.index);
+                self.add(at, Happened::Asked { node, thread, call: event.index, text });
+            } else if let Some(call) = open.remove(&process) {
+                let text =
+                    event.error.map_or_else(|| event.value.to_string(), |error| error.kind.to_string());
+                let text = shorten(&text, MAX_TEXT);
+                self.add(at, Happened::Ended { thread, call, outcome: event.kind, text, replied: false });
+            }
+        });
+    }
+
+    fn add_faults(&mut self, run: &RunDirectory) {
+        let mut injections = BTreeMap::new();
+        for record in read_fault_records(&run.faults()).unwrap_or_default() {
+            let at = self.load_start_ns + record.time;
+            let begins = match record.phase {
+                FaultPhase::Start => true,
+                FaultPhase::Heal => false,
+                _ => continue,
+            };
+            let text = format!("{} {}", if begins { "start of" } else { "end of" }, record.label);
+            self.add(at, Happened::Fault { fault: record.fault, text });
+            if let Ok(injection) = Injection::deserialize(&record.resolved) {
+                injections.insert(record.fault, injection);
+            }
+
+            let Some(injection) = injections.get(&record.fault) else { continue };
+            for &node in injection.nodes().into_iter().flatten() {
+                match (injection, begins) {
+                    (Injection::Kill(_) | Injection::PowerLoss { .. }, true) => {
+                        self.add(at, Happened::Down { node, why: record.label.clone() });
+                    }
+                    (Injection::Kill(_) | Injection::PowerLoss { .. }, false) => {
+                        self.add(at, Happened::Up { node })
+                    }
+                    (Injection::Pause(_), true) => self.add(at, Happened::Paused { node }),
+                    (Injection::Pause(_), false) => self.add(at, Happened::Resumed { node }),
+                    _ => {}
+                }
+            }
+        }
+    }
+
+    /// The roles that the nodes have reported when they were asked.
+    fn add_roles(&mut self, run: &RunDirectory) {
+        let mut roles = BTreeMap::new();
+        each(&run.status(), |StatusSample { time, node, status, .. }| {
+            let role = status.map(|status| (status.role, status.term));
+            let has_changed = roles.insert(node, role.clone()).as_ref() != Some(&role);
+            if let Some((role, term)) = role.filter(|(role, _)| has_changed && !role.is_empty()) {
+                let detail = "(as its status shows)".to_owned();
+                self.add(
+                    self.load_start_ns + time,
+                    Happened::Traced { node, event: format!("become-{role}"), detail, term },
+                );
+            }
+        });
+    }
+}

@@ -1,0 +1,57 @@
+//! What `run.json` says about a run in the deterministic engine.
+
+use std::fmt;
+
+use ordalia_history::verdict::text::many;
+use serde::{Deserialize, Serialize};
+
+/// The record of a run in the deterministic engine.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Determinism {
+    /// The number of system calls that the engine has decided.
+    pub calls: u64,
+    /// A hash of these calls with their times and their data, in hexadecimal. Equal runs have equal digests.
+    pub digest: String,
+    /// One in so many system calls of the nodes was followed by a stall; 0 for none.
+    pub stall_odds: u64,
+    /// The start of the load on the monotonic clock of the engine; `None` if the load has not begun.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub load_start_ns: Option<u64>,
+    /// Why the engine could not finish the run. Then the run says nothing about the system.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failure: Option<String>,
+    /// The comparison with another run of the same seed; `None` if there was no such run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub repetition: Option<Repetition>,
+}
+
+/// The comparison of two runs with the same seed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Repetition {
+    /// Each system call was the same, at the same time and with the same data.
+    Exact,
+    /// The runs differ. The text names the first call that does.
+    Differs(String),
+    /// The user has interrupted one of the runs, at a moment that no seed repeats.
+    Interrupted,
+}
+
+impl Determinism {
+    /// What no run in the engine can show.
+    pub const LIMITS: &str = "races between two system calls, and real latencies: all times are virtual";
+}
+
+/// `repeated exactly: 12,345 system calls, digest 0123456789abcdef`
+impl fmt::Display for Determinism {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let outcome = match &self.repetition {
+            _ if self.failure.is_some() => "not finished",
+            None => "run once",
+            Some(Repetition::Exact) => "repeated exactly",
+            Some(Repetition::Differs(_)) => "NOT repeated",
+            Some(Repetition::Interrupted) => "interrupted, so not repeated",
+        };
+        write!(f, "{outcome}: {}, digest {}", many(self.calls, "system call"), self.digest)
+    }
+}
