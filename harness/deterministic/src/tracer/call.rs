@@ -5,8 +5,8 @@ use nix::libc::{self, user_regs_struct};
 use nix::sys::ptrace;
 use nix::unistd::Pid;
 
-use super::descriptors::OpenFile;
 use super::memory::Memory;
+use super::state::OpenFile;
 use super::{sys, watchdog};
 use crate::{Failure, Host};
 

@@ -33,7 +33,7 @@ const STATUS_TID: usize = 32;
 const STATUS_REGISTERS: usize = 112;
 
 impl Tracer {
-    /// Writes `n2-etcd-57.core` and the like for each process of each host but the first.
+    /// Writes `n2-server-57.core` and the like for each process of each host but the first.
     pub(super) fn write_cores(&self) -> Result<(), Failure> {
         let Some(directory) = &self.journal.cores else { return Ok(()) };
         for (pid, process) in self.processes.iter().filter(|(_, process)| process.host != Host::FIRST) {

@@ -1,137 +1,19 @@
 //! The descriptors whose state is in the engine, and access to the descriptors of guests.
 
-use std::collections::{BTreeMap, HashMap};
-use std::io;
 use std::os::fd::OwnedFd;
 
 use nix::errno::Errno;
-use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::libc;
 use nix::sys::epoll::EpollFlags;
-use nix::sys::stat::{FileStat, fstat};
+use nix::sys::stat::fstat;
 
 use super::call::{Call, CallError};
-use super::calls::Listener;
 use super::schedule::Watched;
 use super::signals::Masks;
-use super::stand_in::{Exchange, StandIn};
-use super::timers::TimerId;
+use super::state::{Descriptor, Key, Kind, OpenFile, TimerId};
 use super::{Tracer, sys};
 use crate::Failure;
-use crate::network::{Readiness, SocketId};
-
-/// The number of an emulated descriptor. Unlike the inode number of its stand-in, it is the same in each run.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Key(pub u64);
-
-#[derive(Debug)]
-pub(super) enum Kind {
-    Socket {
-        id: SocketId,
-        /// Whether a blocking `connect` waits for it. If that fails, the socket can be used again, so it must not be broken.
-        is_connecting: bool,
-    },
-    Timer,
-    /// A `signalfd`: the process that has made it, and the signals that it takes.
-    Signals {
-        pid: i32,
-        mask: u64,
-    },
-    Listener(Listener),
-    /// The connection of the first guest to the engine, with the reply to its last request.
-    Control(Vec<u8>),
-}
-
-#[derive(Debug)]
-struct Descriptor {
-    kind: Kind,
-    stand_in: StandIn,
-    inode: u64,
-}
-
-#[derive(Debug)]
-pub(super) struct Descriptors {
-    exchange: Exchange,
-    all: BTreeMap<Key, Descriptor>,
-    /// This map is never iterated, because inode numbers differ between runs.
-    by_inode: HashMap<u64, Key>,
-    by_socket: BTreeMap<SocketId, Key>,
-    last_key: u64,
-}
-
-/// A descriptor of a guest, during one of its calls.
-#[derive(Debug)]
-pub(super) struct OpenFile {
-    /// The engine's own descriptor of the same open file.
-    pub copy: OwnedFd,
-    pub stat: FileStat,
-    /// Present if it is a stand-in.
-    pub key: Option<Key>,
-    /// Whether the guest has closed its descriptor during the call, so that the kernel cannot finish the call.
-    pub is_closed: bool,
-}
-
-impl OpenFile {
-    pub fn is_same_as(&self, other: &Self) -> bool {
-        (self.stat.st_dev, self.stat.st_ino) == (other.stat.st_dev, other.stat.st_ino)
-    }
-
-    /// Reads or writes through the engine's copy. The operation fails with `EAGAIN` instead of blocking.
-    pub fn without_blocking<T>(
-        &self,
-        operation: impl FnOnce(&OwnedFd) -> Result<T, Errno>,
-    ) -> Result<T, Errno> {
-        let status = OFlag::from_bits_retain(fcntl(&self.copy, FcntlArg::F_GETFL)?);
-        fcntl(&self.copy, FcntlArg::F_SETFL(status | OFlag::O_NONBLOCK))?;
-        let result = operation(&self.copy);
-        fcntl(&self.copy, FcntlArg::F_SETFL(status))?;
-        result
-    }
-
-    /// The type of the file, such as `S_IFREG`.
-    pub fn file_type(&self) -> u32 {
-        self.stat.st_mode & libc::S_IFMT
-    }
-
-    /// Whether it may be read (`O_RDONLY`) or written (`O_WRONLY`). If not, the kernel fails the call at once.
-    pub fn is_open_for(&self, access: i32) -> bool {
-        // Only the ends of pipes are commonly open in one direction, and could be waited for in vain.
-        self.file_type() != libc::S_IFIFO
-            || fcntl(&self.copy, FcntlArg::F_GETFL)
-                .is_ok_and(|status| [access, libc::O_RDWR].contains(&(status & libc::O_ACCMODE)))
-    }
-
-    /// Whether a call with these flags of `send` or `recv` waits until the file is ready.
-    pub fn is_blocking(&self, flags: i32) -> bool {
-        let is_set = |status| OFlag::from_bits_truncate(status).contains(OFlag::O_NONBLOCK);
-        flags & libc::MSG_DONTWAIT == 0 && !fcntl(&self.copy, FcntlArg::F_GETFL).is_ok_and(is_set)
-    }
-}
-
-impl Descriptors {
-    pub fn new() -> io::Result<Self> {
-        let exchange = Exchange::new()?;
-        Ok(Self {
-            exchange,
-            all: BTreeMap::new(),
-            by_inode: HashMap::new(),
-            by_socket: BTreeMap::new(),
-            last_key: 0,
-        })
-    }
-
-    pub fn kind(&mut self, key: Key) -> Option<&mut Kind> {
-        self.all.get_mut(&key).map(|descriptor| &mut descriptor.kind)
-    }
-
-    /// The socket for which a file stands in.
-    pub fn socket(&self, file: &OpenFile) -> Option<SocketId> {
-        match self.all.get(&file.key?)?.kind {
-            Kind::Socket { id, .. } => Some(id),
-            _ => None,
-        }
-    }
-}
+use crate::network::Readiness;
 
 impl Tracer {
     pub(super) fn copy_descriptor(&self, call: &Call, descriptor: i32) -> Result<OwnedFd, CallError> {

@@ -1,20 +1,19 @@
 //! Prepares a new program before its first instruction.
 //!
 //! Programs read the clock in the vDSO, without a system call. Hiding the vDSO would make each reading a stop, which doubles the
-//! CPU time of a Go program. So its functions are replaced by jumps into the [`SharedPage`].
+//! CPU time of a Go program. So its functions are replaced by jumps into the [`SharedPage`](super::sys::SharedPage).
 
 use std::fs::{self, File};
 use std::io;
 use std::os::unix::fs::FileExt;
 
 use nix::libc::{self, user_regs_struct};
-use ordalia_supervisor::{auxiliary_value, vdso_function};
+use ordalia_supervisor::auxiliary_value;
 
 use super::Tracer;
 use super::call::{self, inject};
-use super::life::Stop;
-use super::sys::SharedPage;
-use super::timers::TimerId;
+use super::state::Stop;
+use super::state::TimerId;
 use crate::{Failure, Host};
 
 /// The code segment of 64-bit programs.
@@ -27,25 +26,6 @@ const JUMP_BYTES: u64 = 5;
 
 const SHM_EXEC: u64 = 0o100_000;
 const ARCH_SET_CPUID: u64 = 0x1012;
-
-/// The offset of each replaced function in the vDSO, and that of its replacement in the shared page.
-#[derive(Debug)]
-pub(super) struct Vdso(Vec<(u64, u64)>);
-
-impl Vdso {
-    pub fn new() -> io::Result<Self> {
-        let mut functions = Vec::new();
-        for entry in SharedPage::ENTRIES {
-            // Older kernels have no `getrandom` in their vDSO.
-            functions.extend(vdso_function(entry.name)?.map(|offset| (offset, entry.offset)));
-        }
-        if functions.is_empty() {
-            Err(io::Error::other("it has no known function"))
-        } else {
-            Ok(Self(functions))
-        }
-    }
-}
 
 impl Tracer {
     /// A thread has executed a program. It now has the id of its process, whose other threads are gone.

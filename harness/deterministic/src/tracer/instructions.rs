@@ -2,8 +2,6 @@
 //!
 //! `rdrand` and `rdseed` cannot be trapped. They are only hidden from `cpuid`, and a program that uses them anyway diverges.
 
-use std::collections::BTreeMap;
-
 use super::memory::Memory;
 use super::{Tracer, call, sys};
 use crate::Failure;
@@ -19,14 +17,6 @@ const TICKS_PER_NS: u64 = 2;
 const RDRAND: u32 = 1 << 30;
 const HLE_RTM_RDSEED: u32 = 1 << 4 | 1 << 11 | 1 << 18;
 const RDPID: u32 = 1 << 22;
-
-#[derive(Debug, Default)]
-pub(super) struct Processor {
-    /// Whether this processor can trap `cpuid`. Many of AMD cannot.
-    pub traps_cpuid: bool,
-    /// The answers so far, by leaf and subleaf. In a virtual machine, the real instruction is slow.
-    answers: BTreeMap<(u32, u32), [u32; 4]>,
-}
 
 impl Tracer {
     /// Carries out the instruction at which a thread has got SIGSEGV. Returns false if it is none of these instructions.

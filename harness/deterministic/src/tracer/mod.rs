@@ -8,6 +8,7 @@
 //! | module | does |
 //! |---|---|
 //! | `sandbox`, `filter` | the namespaces and mounts, the first guest, and the calls that pass |
+//! | `state/` | threads, processes, descriptors, timers and the like |
 //! | `schedule` | the main loop: which thread is next, and when |
 //! | `step`, `watchdog` | lets one thread run to its next stop |
 //! | `call`, `memory` | the registers and the memory of a stopped thread |
@@ -33,6 +34,7 @@ mod sandbox;
 mod schedule;
 mod signals;
 mod stand_in;
+mod state;
 mod step;
 mod sys;
 mod timers;
@@ -47,14 +49,9 @@ use nix::sys::epoll::{Epoll, EpollCreateFlags};
 use rand::Rng;
 use rand_chacha::ChaCha8Rng;
 
-use self::calls::{FileIdentities, Waiter};
-use self::descriptors::Descriptors;
-use self::exec::Vdso;
-use self::instructions::Processor;
 use self::journal::Journal;
-use self::life::{Process, Thread};
+use self::state::{Descriptors, FileIdentities, Process, Processor, Thread, Timer, TimerId, Vdso, Waiter};
 use self::sys::SharedPage;
-use self::timers::{Timer, TimerId};
 use self::trace::Trace;
 use crate::network::Network;
 use crate::protocol::Message;

@@ -11,8 +11,8 @@ use nix::errno::Errno;
 use nix::sys::epoll::{EpollEvent, EpollFlags, EpollTimeout};
 
 use super::Tracer;
-use super::descriptors::Key;
 use super::names::call_name;
+use super::state::Key;
 use crate::random::mix;
 use crate::time::{MICROSECOND, NEVER};
 use crate::{Ending, Failure, Host};

@@ -6,8 +6,8 @@ use nix::sys::ptrace;
 use nix::unistd::Pid;
 
 use super::call::{self, Action, Call, CallError};
-use super::life::Stop;
 use super::names::call_name;
+use super::state::Stop;
 use super::watchdog::{MAX_CPU_SECONDS, Stuck, Watchdog};
 use super::{Tracer, sys};
 use crate::Failure;

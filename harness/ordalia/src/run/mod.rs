@@ -13,6 +13,8 @@ mod rate;
 #[cfg(feature = "real")]
 mod real;
 mod resolve;
+#[cfg(feature = "real")]
+mod runner;
 mod scope;
 mod shrinking;
 mod simulated;
@@ -26,10 +28,12 @@ use ordalia_nemesis::{Schedule, Subject, generate_for};
 use ordalia_store::plan::{TestPlan, span, unknown};
 pub use rate::with_default_rate;
 #[cfg(feature = "real")]
-pub use real::{RealTest, as_usage, block_on, judge_run, runtime};
+pub use real::{RealTest, judge_run};
 #[cfg(feature = "real")]
 pub(crate) use resolve::resolve;
 pub(crate) use resolve::{Resolved, resolve_simulated};
+#[cfg(feature = "real")]
+pub use runner::{as_usage, block_on, runtime};
 #[cfg(feature = "real")]
 pub(crate) use scope::real as real_scope;
 pub(crate) use scope::{check_schedule, simulated as simulated_scope};

@@ -2,22 +2,21 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::Context;
 use ordalia_checker::{Budget, Criteria, TestVerdict, Verdict};
 use ordalia_external::programs::judged_by;
 use ordalia_generator::Workload;
 use ordalia_judge::judge_directory;
 use ordalia_nemesis::{FaultKind, Profile, ProfileError, Schedule, Scope, Subject};
 use ordalia_node::{Group, NodeId};
-use ordalia_runner::target::{Target, Transport};
+use ordalia_runner::target::Target;
 use ordalia_runner::{BuiltIn, Observer, TestSettings, check_test, run_test};
 use ordalia_store::plan::{Command, Concurrency, Failover, TestPlan};
 use ordalia_store::record::{JudgeError, RunDirectory};
-use tokio::runtime::Runtime;
 use tokio::sync::watch;
 
 use super::drawn::{Chosen, sample_plan};
 use super::fitting;
+use super::runner::{as_usage, block_on};
 use super::{
     Resolved, check_schedule, claim, random_schedule, real_scope, resolve, with_default_rate, wrong_faults,
 };
@@ -26,24 +25,6 @@ use crate::Failure;
 use crate::catalog::Startable;
 use crate::deterministic::{self, Original};
 use crate::script::Script;
-
-/// The async runtime of clients, proxies and faults. It has a single thread, because the nodes need the other
-/// processors, and switching between threads costs more than it gains.
-pub fn runtime() -> anyhow::Result<Runtime> {
-    ordalia_host::runtime().context("cannot create the async runtime")
-}
-
-/// Runs `work` to its end. If the target uses network namespaces, it gets a new thread, because a thread cannot leave them.
-pub fn block_on<T: Send>(target: &dyn Target, work: impl AsyncFnOnce() -> T + Send) -> anyhow::Result<T> {
-    let run = || Ok(runtime()?.block_on(work()));
-    if target.info().wiring.transport != Transport::Packets {
-        return run();
-    }
-    std::thread::scope(|scope| {
-        let thread = std::thread::Builder::new().spawn_scoped(scope, run)?;
-        thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
-    })
-}
 
 /// One test with real processes. All its settings are known and checked.
 pub struct RealTest {
@@ -362,23 +343,6 @@ pub fn judge_run(
         }
         other => other.into(),
     })
-}
-
-/// Converts an error of the runner. Contradictory settings and a node that panics at its start are usage errors;
-/// everything else is a failure of the harness.
-pub fn as_usage(error: ordalia_runner::RunError) -> Failure {
-    use ordalia_runner::NotReady::Exited;
-    use ordalia_runner::RunError::{NotReady, Panicked, Placement, Settings, Target};
-    use ordalia_runner::placement::PlacementError::{Supervisor, Unusable};
-    match error {
-        Settings(_) | Target(_) | Panicked { .. } | Placement(Supervisor { .. } | Unusable { .. }) => {
-            Failure::usage(error.to_string())
-        }
-        NotReady { why: Exited(ref exit), .. } if exit.is_missing_program() => {
-            Failure::usage(error.to_string())
-        }
-        _ => Failure::Harness(error.into()),
-    }
 }
 
 /// Returns the command that repeats a test. It normally names all settings. With `--draw` it leaves out most of the

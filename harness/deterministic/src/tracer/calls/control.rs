@@ -10,7 +10,7 @@ use crate::Failure;
 use crate::control::{Reply, Request};
 use crate::protocol::Message;
 use crate::tracer::call::CallError;
-use crate::tracer::descriptors::{Key, Kind};
+use crate::tracer::state::{Key, Kind};
 use crate::tracer::{Tracer, sys};
 
 impl Tracer {

@@ -6,50 +6,10 @@ use nix::libc;
 use crate::time::NEVER;
 use crate::tracer::Tracer;
 use crate::tracer::call::{Action, Call, CallError, Handled};
-use crate::tracer::mappings::Mapping;
 use crate::tracer::memory::Memory;
+use crate::tracer::state::{Futex, Waiter};
 
-const PAGE_BYTES: u64 = 4096;
 const ALL_BITS: u32 = u32::MAX;
-
-/// A thread that waits on a futex. It has been woken when it is no longer in the list.
-#[derive(Clone, Copy, Debug)]
-pub(in crate::tracer) struct Waiter {
-    pub tid: i32,
-    futex: Futex,
-    /// The value that the futex had.
-    value: u32,
-    bits: u32,
-}
-
-#[derive(Clone, Copy, Debug)]
-struct Futex {
-    pid: i32,
-    address: u64,
-    /// Whether other processes may use it too.
-    is_shared: bool,
-}
-
-impl Futex {
-    fn is_same_as(self, other: Self) -> bool {
-        if self.pid == other.pid {
-            return self.address == other.address;
-        }
-        // Reading the mappings is slow, so the cheap conditions come first.
-        let may_be =
-            self.is_shared && other.is_shared && self.address % PAGE_BYTES == other.address % PAGE_BYTES;
-        may_be && self.place_in_file().is_some_and(|place| Some(place) == other.place_in_file())
-    }
-
-    /// The device, the inode and the offset of a futex in shared memory. Two processes may map it at different addresses.
-    fn place_in_file(self) -> Option<(String, u64, u64)> {
-        let mappings = Mapping::of_process(self.pid).ok()?;
-        let mapping = mappings
-            .into_iter()
-            .find(|mapping| mapping.is_shared && mapping.addresses.contains(&self.address))?;
-        Some((mapping.device, mapping.inode, mapping.offset + self.address - mapping.addresses.start))
-    }
-}
 
 impl Tracer {
     pub(super) fn futex(&mut self, call: &mut Call) -> Handled {

@@ -2,7 +2,6 @@
 
 use nix::libc;
 
-use super::read::MAX_RANDOM_BYTES;
 use crate::time::{MICROSECOND, MILLISECOND, SECOND};
 use crate::tracer::Tracer;
 use crate::tracer::call::{Action, Call, Handled};
@@ -11,6 +10,9 @@ pub(super) const MEMORY_BYTES: u64 = 4 << 30;
 pub(super) const FREE_BYTES: u64 = 2 << 30;
 /// The memory that each process is said to use.
 pub(super) const RESIDENT_BYTES: u64 = 16 << 20;
+
+/// The most random bytes that one call returns, as in Linux.
+pub(super) const MAX_RANDOM_BYTES: usize = 32 << 20;
 
 /// The words of a `struct rusage`.
 pub(super) const USAGE_WORDS: usize = 18;

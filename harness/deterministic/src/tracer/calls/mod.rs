@@ -23,11 +23,8 @@ mod timers;
 mod transfer;
 mod write;
 
-pub(super) use futex::Waiter;
 use nix::errno::Errno;
 use nix::libc::{self, AT_FDCWD};
-pub(super) use notifications::Listener;
-pub(super) use stat::FileIdentities;
 
 use self::transfer::Transfer;
 use super::call::{Action, Call, CallError, Handled};

@@ -4,15 +4,12 @@
 //! mechanism would hide these calls from the engine, and let the caller sleep. So the engine installs the guest's filter with
 //! another action, which stops the caller for the engine, and plays the listener itself.
 
-use std::collections::BTreeMap;
-
 use nix::errno::Errno;
 use nix::libc;
 
-use crate::network::Readiness;
 use crate::tracer::Tracer;
 use crate::tracer::call::{Action, Call, CallError, Handled};
-use crate::tracer::descriptors::{Key, Kind, OpenFile};
+use crate::tracer::state::{Answer, Key, Kind, Listener, Notification, OpenFile};
 use crate::tracer::sys::SharedPage;
 
 /// The size of an instruction of a filter, and that of a `struct sock_fprog`.
@@ -21,42 +18,6 @@ const PROGRAM_BYTES: usize = 16;
 
 /// `AUDIT_ARCH_X86_64`.
 const ARCHITECTURE: u64 = 0xC000_003E;
-
-/// The calls that wait for the answer of a guest.
-#[derive(Debug, Default)]
-pub(in crate::tracer) struct Listener {
-    /// By their ids, which are consecutive.
-    calls: BTreeMap<u64, Notification>,
-    last_id: u64,
-    /// Whether all processes with its filter have ended.
-    is_deserted: bool,
-}
-
-#[derive(Debug)]
-struct Notification {
-    tid: i32,
-    number: i64,
-    arguments: [u64; 6],
-    is_received: bool,
-    answer: Option<Answer>,
-}
-
-#[derive(Clone, Copy, Debug)]
-enum Answer {
-    Continue,
-    Return(i64),
-}
-
-impl Listener {
-    pub fn readiness(&self) -> Readiness {
-        let is_readable = self.calls.values().any(|call| !call.is_received);
-        Readiness { is_readable, is_writable: true, has_ended: false, is_broken: self.is_deserted }
-    }
-
-    pub fn callers(&self) -> Vec<i32> {
-        self.calls.values().map(|call| call.tid).collect()
-    }
-}
 
 impl Tracer {
     pub(super) fn install_filter(&mut self, call: &mut Call) -> Handled {

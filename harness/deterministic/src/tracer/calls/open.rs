@@ -10,7 +10,7 @@ use nix::sys::statvfs::{FsFlags, statvfs};
 use super::proc_files::ProcFile;
 use crate::tracer::Tracer;
 use crate::tracer::call::{Action, Call, Handled};
-use crate::tracer::descriptors::Kind;
+use crate::tracer::state::Kind;
 use crate::{Failure, control};
 
 /// A made-up file has this name only until its reader has opened it.

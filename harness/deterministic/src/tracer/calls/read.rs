@@ -7,6 +7,7 @@ use nix::libc::{self, MSG_PEEK, MSG_TRUNC, MSG_WAITALL, POLLIN};
 use nix::sys::socket::{MsgFlags, SockType, getsockopt, recv, sockopt};
 use nix::unistd;
 
+use super::machine::MAX_RANDOM_BYTES;
 use super::poll::events_of;
 use super::sockets::write_address;
 use super::transfer::Transfer;
@@ -14,13 +15,10 @@ use crate::network::{Protocol, SocketId};
 use crate::time::MILLISECOND;
 use crate::tracer::Tracer;
 use crate::tracer::call::{Action, Call, Handled};
-use crate::tracer::descriptors::{Kind, OpenFile};
+use crate::tracer::state::{Kind, OpenFile};
 
 /// The numbers of `/dev/random` and `/dev/urandom`.
 const RANDOM_DEVICES: [u64; 2] = [libc::makedev(1, 8), libc::makedev(1, 9)];
-
-/// The most random bytes that one call returns, as in Linux.
-pub(super) const MAX_RANDOM_BYTES: usize = 32 << 20;
 
 /// The most bytes that the engine reads for a guest at a time. No pipe and no Unix socket holds more.
 const MAX_PART_BYTES: usize = 1 << 20;

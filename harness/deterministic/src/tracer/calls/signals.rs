@@ -8,7 +8,7 @@ use crate::Failure;
 use crate::time::NEVER;
 use crate::tracer::Tracer;
 use crate::tracer::call::{Action, Call, Handled};
-use crate::tracer::descriptors::Kind;
+use crate::tracer::state::Kind;
 use crate::tracer::sys::SIGNAL_SET_BYTES;
 
 /// The size of a `struct signalfd_siginfo`.

@@ -16,8 +16,8 @@ use super::open::{is_read_only, path_for_engine};
 use super::poll::events_of;
 use crate::network::{Protocol, SocketId};
 use crate::tracer::call::{Action, Call, CallError, Handled};
-use crate::tracer::descriptors::{Kind, OpenFile};
 use crate::tracer::memory::Memory;
+use crate::tracer::state::{Kind, OpenFile};
 use crate::tracer::{Tracer, sys};
 
 /// The size of a `struct sockaddr_in`, and of the largest address.

@@ -7,8 +7,8 @@ use super::clocks::{check_clock, is_cpu_clock, is_wall_clock};
 use crate::time::{MICROSECOND, NEVER, SECOND, WALL_OFFSET_NS};
 use crate::tracer::Tracer;
 use crate::tracer::call::{Action, Call, Handled};
-use crate::tracer::descriptors::{Key, Kind};
-use crate::tracer::timers::{Timer, TimerId, TimerSignal};
+use crate::tracer::state::{Key, Kind};
+use crate::tracer::state::{Timer, TimerId, TimerSignal};
 
 /// The size of the interval in a `struct itimerspec` or `itimerval`. The value follows it.
 const INTERVAL_BYTES: u64 = 16;

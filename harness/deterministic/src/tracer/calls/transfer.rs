@@ -8,8 +8,8 @@ use crate::Failure;
 use crate::time::{MICROSECOND, NEVER, SECOND};
 use crate::tracer::Tracer;
 use crate::tracer::call::{Action, Call, Handled};
-use crate::tracer::descriptors::OpenFile;
 use crate::tracer::memory::Buffers;
+use crate::tracer::state::OpenFile;
 
 /// Offsets in a `struct msghdr`, and that of the length which follows it in a `struct mmsghdr`.
 const NAME_LENGTH_OFFSET: u64 = 8;

@@ -11,7 +11,7 @@ use super::transfer::Transfer;
 use crate::network::{Protocol, SocketId};
 use crate::time::MILLISECOND;
 use crate::tracer::call::{Action, Call, CallError, Handled};
-use crate::tracer::descriptors::{Kind, OpenFile};
+use crate::tracer::state::{Kind, OpenFile};
 use crate::tracer::{Tracer, sys};
 use crate::{Host, Output};
 

@@ -1,0 +1,92 @@
+//! The threads and the processes of the guests.
+
+use std::os::fd::OwnedFd;
+
+use super::Key;
+use crate::tracer::call::Call;
+use crate::tracer::sys;
+use crate::{Failure, Host};
+
+/// Where a thread is stopped.
+#[derive(Debug, Default)]
+pub(in crate::tracer) enum Stop {
+    /// At a point where it only needs to be resumed.
+    #[default]
+    Ready,
+    /// Before the delivery of this signal.
+    Signal(i32),
+    Call(Box<Call>),
+}
+
+#[derive(Debug, Default)]
+pub(in crate::tracer) struct Thread {
+    pub pid: i32,
+    pub stop: Stop,
+    /// Its time in the agenda; [`NEVER`] if it is not in the agenda.
+    pub due_ns: u64,
+    /// Whether it waits in a call, so that a wake-up can move its time forward.
+    pub is_blocked: bool,
+    /// Whether its time has come while its process was paused.
+    pub is_parked: bool,
+    /// The number of its stops since it last waited.
+    pub streak: u32,
+    /// The number of its latest calls that were all `sched_yield`.
+    pub yields: u32,
+    /// The number of the last system call at which it has stopped.
+    pub last_number: i64,
+    /// The engine's copies of the descriptors for which it waits.
+    pub watched: Vec<OwnedFd>,
+    /// False if no signal for this very thread is pending.
+    pub may_have_signal: bool,
+    /// Whether it has started a process, which may then get a signal when this thread ends.
+    pub has_forked: bool,
+}
+
+#[derive(Debug)]
+pub(in crate::tracer) struct Process {
+    pub handle: OwnedFd,
+    pub host: Host,
+    pub program: String,
+    pub threads: usize,
+    /// The address of the shared page.
+    pub page: u64,
+    /// Whether it has got SIGSTOP. The kernel never sees that signal: the threads are only not scheduled.
+    pub is_paused: bool,
+    /// False if no signal for the whole process is pending.
+    pub may_have_signal: bool,
+    /// The number of its calls, from which its CPU time is made up.
+    pub calls: u64,
+    /// The descriptor that hears of the calls which its own seccomp filter watches.
+    pub listener: Option<Key>,
+    pub signal_descriptors: Vec<Key>,
+    /// The id that its next POSIX timer gets.
+    pub next_timer: i32,
+    /// The thread that waits in `vfork` until this process executes a program or ends.
+    pub vfork_parent: Option<i32>,
+}
+
+impl Thread {
+    /// Whether it waits for the answer of the listener of its seccomp filter.
+    pub fn is_held(&self) -> bool {
+        matches!(&self.stop, Stop::Call(call) if call.is_watched)
+    }
+}
+
+impl Process {
+    pub fn new(pid: i32, parent: Option<&Self>) -> Result<Self, Failure> {
+        Ok(Self {
+            handle: sys::open_process(pid).map_err(Failure::unavailable("open a pidfd"))?,
+            host: parent.map_or(Host::FIRST, |parent| parent.host),
+            program: parent.map(|parent| parent.program.clone()).unwrap_or_default(),
+            threads: 0,
+            page: parent.map_or(0, |parent| parent.page),
+            is_paused: false,
+            may_have_signal: false,
+            calls: 0,
+            listener: parent.and_then(|parent| parent.listener),
+            signal_descriptors: Vec::new(),
+            next_timer: 0,
+            vfork_parent: None,
+        })
+    }
+}

@@ -1,0 +1,42 @@
+//! What each caller of the runner needs: its async runtime, and the meaning of its errors.
+
+use anyhow::Context;
+use ordalia_runner::target::{Target, Transport};
+use tokio::runtime::Runtime;
+
+use crate::Failure;
+
+/// The async runtime of clients, proxies and faults. It has a single thread, because the nodes need the other
+/// processors, and switching between threads costs more than it gains.
+pub fn runtime() -> anyhow::Result<Runtime> {
+    ordalia_host::runtime().context("cannot create the async runtime")
+}
+
+/// Runs `work` to its end. If the target uses network namespaces, it gets a new thread, because a thread cannot leave them.
+pub fn block_on<T: Send>(target: &dyn Target, work: impl AsyncFnOnce() -> T + Send) -> anyhow::Result<T> {
+    let run = || Ok(runtime()?.block_on(work()));
+    if target.info().wiring.transport != Transport::Packets {
+        return run();
+    }
+    std::thread::scope(|scope| {
+        let thread = std::thread::Builder::new().spawn_scoped(scope, run)?;
+        thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+    })
+}
+
+/// Converts an error of the runner. Contradictory settings and a node that panics at its start are usage errors;
+/// everything else is a failure of the harness.
+pub fn as_usage(error: ordalia_runner::RunError) -> Failure {
+    use ordalia_runner::NotReady::Exited;
+    use ordalia_runner::RunError::{NotReady, Panicked, Placement, Settings, Target};
+    use ordalia_runner::placement::PlacementError::{Supervisor, Unusable};
+    match error {
+        Settings(_) | Target(_) | Panicked { .. } | Placement(Supervisor { .. } | Unusable { .. }) => {
+            Failure::usage(error.to_string())
+        }
+        NotReady { why: Exited(ref exit), .. } if exit.is_missing_program() => {
+            Failure::usage(error.to_string())
+        }
+        _ => Failure::Harness(error.into()),
+    }
+}
