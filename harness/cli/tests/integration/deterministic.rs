@@ -70,7 +70,7 @@ fn a_repeat_stops_at_the_finding_with_a_core_file_of_each_node() {
 fn a_power_loss_takes_unsynced_writes_inside_of_the_engine() {
     let directory = log_kv();
     let command = "run log-kv.toml --faults power-loss --fault-duration 200ms --failover-time none -t 3s -r 30 --seed 1 --deterministic";
-    let output = expect_in(directory.path(), command, 1, "lost-writes");
+    let output = expect_in(directory.path(), command, 1, "acknowledged writes at risk");
     assert!(output.contains("repeated exactly"), "{output}");
 }
 

@@ -11,7 +11,7 @@ use super::{Network, SocketId};
 use crate::Host;
 
 /// The ports that a socket gets if it asks for none, as in Linux.
-const EPHEMERAL_PORTS: RangeInclusive<u16> = 32_768..=60_999;
+const DYNAMIC_PORTS: RangeInclusive<u16> = 32_768..=60_999;
 
 /// How a host reaches an address.
 pub(super) struct Way {
@@ -121,9 +121,9 @@ impl Network {
 
     /// Ports are given in turn, so a port that was just released is not used again soon.
     fn free_port(&mut self, host: Host) -> Result<u16, Errno> {
-        let last = self.last_ports.entry(host).or_insert(*EPHEMERAL_PORTS.end());
-        for _ in EPHEMERAL_PORTS {
-            *last = if *last == *EPHEMERAL_PORTS.end() { *EPHEMERAL_PORTS.start() } else { *last + 1 };
+        let last = self.last_ports.entry(host).or_insert(*DYNAMIC_PORTS.end());
+        for _ in DYNAMIC_PORTS {
+            *last = if *last == *DYNAMIC_PORTS.end() { *DYNAMIC_PORTS.start() } else { *last + 1 };
             if !self.ports.contains_key(&(host, *last)) {
                 return Ok(*last);
             }

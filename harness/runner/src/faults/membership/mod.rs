@@ -18,6 +18,7 @@ use ordalia_generator::Reply;
 use ordalia_nemesis::{Absences, Outcome};
 use ordalia_node::{Body, NodeId, Reconfigure};
 use serde_json::json;
+use tokio::sync::Notify;
 use tokio::time::sleep;
 
 use super::patience::Patience;
@@ -33,6 +34,8 @@ pub(super) struct Membership<'a> {
     /// The nodes that can be members: the first group.
     nodes: Vec<NodeId>,
     state: Mutex<State>,
+    /// Tells the administrator of a new change. Polling would make a deterministic run depend on its later faults.
+    changed: Notify,
 }
 
 #[derive(Debug, Default)]
@@ -51,7 +54,7 @@ struct State {
 
 impl<'a> Membership<'a> {
     pub(super) fn new(world: &'a World<'a>) -> Self {
-        Self { world, nodes: candidates(world), state: Mutex::default() }
+        Self { world, nodes: candidates(world), state: Mutex::default(), changed: Notify::new() }
     }
 
     pub(super) fn begin(&self, fault: u64, nodes: &[NodeId], one_by_one: bool) -> Outcome {
@@ -62,6 +65,7 @@ impl<'a> Membership<'a> {
         state.absences.begin(fault, nodes, one_by_one);
         state.left.insert(fault, BTreeSet::new());
         state.wanted += 1;
+        self.changed.notify_one();
         Outcome::default()
     }
 
@@ -73,6 +77,7 @@ impl<'a> Membership<'a> {
             state.wanted += 1;
             state.wanted
         };
+        self.changed.notify_one();
         loop {
             if let Some(outcome) = self.outcome(fault, nodes, number) {
                 return outcome;
@@ -158,7 +163,7 @@ impl<'a> Membership<'a> {
             if let Some(change) = open(&lock(&self.state)) {
                 return change;
             }
-            sleep(POLL_INTERVAL).await;
+            self.changed.notified().await;
         }
     }
 
