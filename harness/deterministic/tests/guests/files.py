@@ -29,10 +29,10 @@ for lock in (fcntl.flock, fcntl.lockf):
 
 with open(path, "wb", buffering=0) as file:
     file.write(b"x")
-    written = time.time()
+    written = time.time_ns()
     time.sleep(0.1)
     first = os.stat(path)
-    show("the time of the write", written - 60 < first.st_mtime <= written)
+    show("the time of the write", written - 60 * 10**9 < first.st_mtime_ns <= written)
     time.sleep(0.02)
     show("it stays", os.fstat(file.fileno()).st_mtime_ns == first.st_mtime_ns == os.lstat(path).st_mtime_ns)
     os.pwrite(file.fileno(), b"y", 0)
@@ -43,12 +43,12 @@ with open(path, "a") as file:
     file.write("z")
 for name, change in {"touch": lambda: os.utime(path), "mkdir": lambda: os.mkdir(path + "d")}.items():
     time.sleep(0.2)
-    before = time.time()
+    before = time.time_ns()
     change()
-    after = time.time()
+    after = time.time_ns()
     time.sleep(0.2)
     # The kernel's clock for files is coarse.
-    show(f"the time of {name}", before - 0.1 <= os.stat(path if name == "touch" else path + "d").st_mtime <= after)
+    show(f"the time of {name}", before - 10**8 <= os.stat(path if name == "touch" else path + "d").st_mtime_ns <= after)
 
 os.utime(path, (1000, 2000))
 show("given times", os.stat(path).st_atime, os.stat(path).st_mtime)
