@@ -1,23 +1,19 @@
 //! The thread that waits in a system call: its descriptors and its memory, as `proc(5)` shows them.
 
 use std::fs::{self, File};
-use std::io::{self, IoSlice, IoSliceMut, Read};
+use std::io::{self, Read};
 use std::ops::Range;
 use std::os::fd::OwnedFd;
 use std::path::PathBuf;
 
 use nix::libc;
-use nix::sys::uio::{RemoteIoVec, process_vm_readv, process_vm_writev};
-use nix::unistd::Pid;
 use rustix::fs::{Mode, OFlags, ResolveFlags, open, openat2};
 
 use crate::write::{Length, Offset, WRITES, Write};
+use crate::{Mapping, Memory};
 
 /// The kernel refuses a call with more vectors.
 const MAX_VECTORS: u64 = 1024;
-
-/// Memory is mapped in multiples of this size.
-const PAGE_BYTES: u64 = 4096;
 
 /// A thread, by its id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -46,8 +42,8 @@ impl Caller {
 
     /// Finds a file as the thread would with a call like `fstatat`. `address` is that of the path, and may be null.
     pub(crate) fn open_at(self, directory: i32, address: u64, at_flags: i32) -> io::Result<OwnedFd> {
-        let path = if address == 0 { Vec::new() } else { self.read_path(address)? };
-        let is_absolute = path.starts_with(b"/");
+        let path = if address == 0 { PathBuf::new() } else { self.memory().read_path(address)? };
+        let is_absolute = path.is_absolute();
         let start = if is_absolute {
             self.entry("root")
         } else if directory == libc::AT_FDCWD {
@@ -57,7 +53,7 @@ impl Caller {
         };
         let mut flags = OFlags::PATH | OFlags::CLOEXEC;
         let start = open(start, flags, Mode::empty())?;
-        if path.is_empty() && at_flags & libc::AT_EMPTY_PATH != 0 {
+        if path.as_os_str().is_empty() && at_flags & libc::AT_EMPTY_PATH != 0 {
             return Ok(start);
         }
         flags.set(OFlags::NOFOLLOW, at_flags & libc::AT_SYMLINK_NOFOLLOW != 0);
@@ -108,13 +104,12 @@ impl Caller {
             _ if flags & libc::O_APPEND != 0 || write.flags & libc::RWF_APPEND != 0 => None,
             Offset::Current => Some(position),
             Offset::At(offset) => Some(offset),
-            Offset::StoredAt(address) => self.read_words(address, 1)?.pop(),
+            Offset::StoredAt(address) => Some(self.memory().read_words::<1>(address)?[0]),
         };
         let length = match write.length {
             Length::Bytes(length) => length,
             Length::Vectors { address, count } => {
-                let words = self.read_words(address, 2 * count.min(MAX_VECTORS) as usize)?;
-                words.into_iter().skip(1).step_by(2).fold(0, u64::saturating_add)
+                self.memory().read_buffers(address, count.min(MAX_VECTORS))?.len() as u64
             }
         };
         // O_SYNC includes the bit of O_DSYNC.
@@ -137,85 +132,22 @@ impl Caller {
 
     /// The parts of files that are mapped at these addresses: the number of each inode, and the offsets in it.
     pub(crate) fn mapped_at(self, addresses: &Range<u64>) -> io::Result<Vec<(u64, Range<u64>)>> {
-        let maps = fs::read(self.entry("maps"))?;
-        Ok(String::from_utf8_lossy(&maps).lines().filter_map(|line| overlap(line, addresses)).collect())
-    }
-
-    fn read(self, address: u64, bytes: &mut [u8]) -> io::Result<()> {
-        let remote = [RemoteIoVec { base: address as usize, len: bytes.len() }];
-        process_vm_readv(Pid::from_raw(self.0), &mut [IoSliceMut::new(bytes)], &remote)?;
-        Ok(())
-    }
-
-    fn read_words(self, address: u64, count: usize) -> io::Result<Vec<u64>> {
-        let mut words = vec![[0; 8]; count];
-        self.read(address, words.as_flattened_mut())?;
-        Ok(words.into_iter().map(u64::from_ne_bytes).collect())
-    }
-
-    /// Reads a structure that consists of words of 64 bits.
-    pub(crate) fn read_array<const N: usize>(self, address: u64) -> io::Result<[u64; N]> {
-        let mut words = [[0; 8]; N];
-        self.read(address, words.as_flattened_mut())?;
-        Ok(words.map(u64::from_ne_bytes))
-    }
-
-    pub(crate) fn read_u32(self, address: u64) -> io::Result<u32> {
-        let mut bytes = [0; 4];
-        self.read(address, &mut bytes)?;
-        Ok(u32::from_ne_bytes(bytes))
-    }
-
-    /// Reads a path, without the zero at its end.
-    pub(crate) fn read_path(self, address: u64) -> io::Result<Vec<u8>> {
-        let mut path = Vec::new();
-        while path.len() < libc::PATH_MAX as usize {
-            // The next page may not be mapped.
-            let position = address.saturating_add(path.len() as u64);
-            let mut rest_of_page = vec![0; (PAGE_BYTES - position % PAGE_BYTES) as usize];
-            self.read(position, &mut rest_of_page)?;
-            let end = rest_of_page.iter().position(|byte| *byte == 0);
-            path.extend_from_slice(&rest_of_page[..end.unwrap_or(rest_of_page.len())]);
-            if end.is_some() {
-                return Ok(path);
+        let mut parts = Vec::new();
+        for mapping in Mapping::of_process(self.0)? {
+            if let Some(offsets) = mapping.offsets_at(addresses) {
+                parts.push((mapping.inode, offsets));
             }
         }
-        Err(io::ErrorKind::InvalidFilename.into())
+        Ok(parts)
     }
 
+    pub(crate) fn memory(self) -> Memory {
+        Memory(self.0)
+    }
+
+    /// Writes a structure of signed words, such as a time.
     pub(crate) fn write_words(self, address: u64, words: &[i64]) -> io::Result<()> {
-        let bytes = Vec::from_iter(words.iter().flat_map(|word| word.to_ne_bytes()));
-        let remote = [RemoteIoVec { base: address as usize, len: bytes.len() }];
-        Ok(process_vm_writev(Pid::from_raw(self.0), &[IoSlice::new(&bytes)], &remote).map(drop)?)
-    }
-}
-
-/// The inode and the offsets that a line of `maps` has at these addresses.
-fn overlap(line: &str, addresses: &Range<u64>) -> Option<(u64, Range<u64>)> {
-    let [span, _, offset, _, inode] = Vec::from_iter(line.split_whitespace().take(5))[..] else {
-        return None;
-    };
-    let hex = |digits| u64::from_str_radix(digits, 16).ok();
-    let (first, last) = span.split_once('-')?;
-    let first = hex(first)?;
-    let last = hex(last)?;
-    let offset = hex(offset)?;
-    let from = addresses.start.max(first);
-    let to = addresses.end.min(last);
-    if from >= to {
-        return None;
-    }
-    Some((inode.parse().ok()?, offset + (from - first)..offset + (to - first)))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn addresses_become_offsets_in_the_mapped_file() {
-        let line = "7000-a000 rw-s 00002000 fe:00 41 /data/with a space";
-        assert_eq!(overlap(line, &(0x8000..0x20000)), Some((41, 0x3000..0x5000)));
-        assert_eq!(overlap(line, &(0xa000..0xb000)), None);
+        let unsigned = Vec::from_iter(words.iter().map(|word| word.cast_unsigned()));
+        Ok(self.memory().write_words(address, &unsigned)?)
     }
 }

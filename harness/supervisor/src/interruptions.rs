@@ -52,7 +52,7 @@ impl Interruptions {
         if !(1..=64).contains(&signal) || HARMLESS_SIGNALS.contains(&signal) {
             return;
         }
-        let Ok([handler, flags]) = caller.read_array(address) else { return };
+        let Ok([handler, flags]) = caller.memory().read_words(address) else { return };
         if [libc::SIG_DFL, libc::SIG_IGN].contains(&(handler as usize)) {
             return;
         }

@@ -7,7 +7,7 @@
 //! | module | does |
 //! |---|---|
 //! | `watched`, `seccomp` | what is watched, the filter for that, and the exchange with the kernel |
-//! | `call`, `write`, `caller` | what a call asks for, and the files and the memory of the thread that makes it |
+//! | `call`, `write`, `caller`, `memory`, `mappings` | what a call asks for, and the files and the memory of the thread that makes it |
 //! | `service`, `decision` | the thread, and what it answers |
 //! | `unsynced` | what a power loss may undo |
 //! | `clock` | the wall clock of the node |
@@ -28,6 +28,8 @@ mod data;
 mod decision;
 mod error;
 mod interruptions;
+mod mappings;
+mod memory;
 mod seccomp;
 mod service;
 mod unsynced;
@@ -46,7 +48,9 @@ pub use data::DataDirectory;
 use decision::State;
 pub use decision::{Disturbance, Effect};
 pub use error::SupervisorError;
-pub use seccomp::Entrance;
+pub use mappings::Mapping;
+pub use memory::{Buffers, Memory};
+pub use seccomp::{Entrance, bpf};
 pub use unsynced::{Loss, Lost};
 pub use watched::Watched;
 

@@ -4,8 +4,8 @@ use nix::errno::Errno;
 use nix::libc::{self, user_regs_struct};
 use nix::sys::ptrace;
 use nix::unistd::Pid;
+use ordalia_supervisor::Memory;
 
-use super::memory::Memory;
 use super::state::OpenFile;
 use super::{sys, watchdog};
 use crate::{Failure, Host};

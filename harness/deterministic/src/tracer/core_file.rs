@@ -13,9 +13,9 @@ use nix::libc::{self, user_regs_struct};
 use nix::sys::ptrace;
 use nix::sys::stat::Mode;
 use nix::unistd::Pid;
+use ordalia_supervisor::Mapping;
 
 use super::Tracer;
-use super::mappings::Mapping;
 use crate::{Failure, Host};
 
 const PAGE_BYTES: u64 = 4096;

@@ -1,14 +1,10 @@
 //! The seccomp filter of the guests. A call that it does not name stops its thread.
 
-use nix::libc::{self, BPF_ABS, BPF_JEQ, BPF_JMP, BPF_LD, BPF_RET, BPF_W, sock_filter};
+use nix::libc::{self, BPF_RET, sock_filter};
+use ordalia_supervisor::bpf::{ARCH, NUMBER, argument, load, skip_if, skip_unless, statement};
 
 /// `AUDIT_ARCH_X86_64`.
 const ARCHITECTURE: u32 = 0xC000_003E;
-
-/// Offsets in `seccomp_data`.
-const NUMBER: u32 = 0;
-const ARCH: u32 = 4;
-const SECOND_ARGUMENT: u32 = 24;
 
 /// The calls that never block, and whose results depend only on what the guests have done before.
 #[rustfmt::skip]
@@ -80,15 +76,14 @@ pub(super) fn compile() -> Vec<sock_filter> {
 
     // The calls of 32-bit programs have other numbers.
     let refuse = statement(BPF_RET, fail(libc::ENOSYS));
-    let mut program =
-        vec![load(ARCH), sock_filter { jt: 1, ..skip_unless(ARCHITECTURE, 0) }, refuse, load(NUMBER)];
+    let mut program = vec![load(ARCH), skip_if(ARCHITECTURE, 1), refuse, load(NUMBER)];
 
     let by_argument = [
         (libc::SYS_fcntl, WAITING_LOCKS.map(|command| command as u32).to_vec(), STOP, PASS),
         (libc::SYS_ioctl, PASSING_REQUESTS.to_vec(), PASS, STOP),
     ];
     for (number, values, for_these, for_others) in by_argument {
-        let mut body = vec![load(SECOND_ARGUMENT)];
+        let mut body = vec![load(argument(1))];
         for value in values {
             body.extend([skip_unless(value, 1), statement(BPF_RET, for_these)]);
         }
@@ -104,17 +99,4 @@ pub(super) fn compile() -> Vec<sock_filter> {
     }
     program.push(statement(BPF_RET, STOP));
     program
-}
-
-fn statement(code: u32, k: u32) -> sock_filter {
-    sock_filter { code: code as u16, jt: 0, jf: 0, k }
-}
-
-fn load(offset: u32) -> sock_filter {
-    statement(BPF_LD | BPF_W | BPF_ABS, offset)
-}
-
-/// Skips so many instructions unless the loaded word has this value.
-fn skip_unless(value: u32, instructions: u8) -> sock_filter {
-    sock_filter { jf: instructions, ..statement(BPF_JMP | BPF_JEQ, value) }
 }

@@ -2,7 +2,8 @@
 //!
 //! `rdrand` and `rdseed` cannot be trapped. They are only hidden from `cpuid`, and a program that uses them anyway diverges.
 
-use super::memory::Memory;
+use ordalia_supervisor::Memory;
+
 use super::{Tracer, call, sys};
 use crate::Failure;
 

@@ -11,7 +11,7 @@
 //! | `state/` | threads, processes, descriptors, timers and the like |
 //! | `schedule` | the main loop: which thread is next, and when |
 //! | `step`, `watchdog` | lets one thread run to its next stop |
-//! | `call`, `memory` | the registers and the memory of a stopped thread |
+//! | `call` | the registers of a stopped thread |
 //! | `calls/` | the handlers |
 //! | `descriptors`, `stand_in` | the descriptors whose state is in the engine: sockets, timers and the like |
 //! | `life`, `exec`, `signals`, `timers` | threads and processes from birth to death |
@@ -27,8 +27,6 @@ mod filter;
 mod instructions;
 mod journal;
 mod life;
-mod mappings;
-mod memory;
 mod names;
 mod sandbox;
 mod schedule;

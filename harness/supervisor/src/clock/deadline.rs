@@ -97,7 +97,7 @@ pub(crate) struct Timer {
 impl Timer {
     /// Whether the deadline is a time of the wall clock, and not of the monotonic one.
     pub(crate) fn is_of_wall_clock(self, caller: Caller) -> bool {
-        caller.read_array(self.deadline).is_ok_and(|[seconds]| WALL_CLOCK_SECONDS.contains(&seconds))
+        caller.memory().read_words(self.deadline).is_ok_and(|[seconds]| WALL_CLOCK_SECONDS.contains(&seconds))
     }
 }
 
@@ -130,13 +130,13 @@ pub(crate) enum Progress {
 impl Wait {
     /// Looks at a call that has waited for so long. `now_ns` is the time of the node's clock.
     pub(crate) fn progress(self, caller: Caller, now_ns: i64, waited: Duration) -> io::Result<Progress> {
-        let [seconds, nanos] = caller.read_array(self.deadline)?.map(|word| word as i64);
+        let [seconds, nanos] = caller.memory().read_words(self.deadline)?.map(|word| word as i64);
         if seconds < 0 || !(0..BILLION).contains(&nanos) {
             // The kernel refuses this deadline.
             return Ok(Progress::Ended(Answer::Continue));
         }
         if let Some(Futex { address, expected }) = self.futex
-            && caller.read_u32(address)? != expected
+            && caller.memory().read_u32(address)? != expected
         {
             return Ok(Progress::Ended(Answer::Return(0)));
         }

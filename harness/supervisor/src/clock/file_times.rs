@@ -51,7 +51,7 @@ impl FileTimes {
 
     /// A thread is about to give a file the two `timespec` at this address.
     pub(crate) fn note_given(&mut self, caller: Caller, address: u64) {
-        let Ok(words) = caller.read_array::<4>(address) else { return };
+        let Ok(words) = caller.memory().read_words::<4>(address) else { return };
         for time in words.chunks(2) {
             self.given_ns.insert(to_ns(time[0] as i64, time[1] as i64));
         }

@@ -1,7 +1,8 @@
 //! The program in classic BPF that decides which system calls the supervisor sees.
 
-use nix::libc::{self, BPF_ABS, BPF_ALU, BPF_AND, BPF_JEQ, BPF_JMP, BPF_LD, BPF_RET, BPF_W, sock_filter};
+use nix::libc::{self, BPF_ALU, BPF_AND, BPF_RET, sock_filter};
 
+use super::bpf::{ARCH, NUMBER, argument, load, skip_if, skip_unless, statement};
 use super::rule::{Condition, Rule};
 
 /// The value of `seccomp_data::arch` for the calls whose numbers we know (`AUDIT_ARCH_*`).
@@ -11,15 +12,10 @@ pub(super) const ARCHITECTURE: Option<u32> = match () {
     () => None,
 };
 
-/// Offsets in `seccomp_data`. Of an argument, the lower half comes first.
-const NUMBER: u32 = 0;
-const ARCH: u32 = 4;
-const ARGUMENTS: u32 = 16;
-
 /// The first rule that applies to a call decides, and all other calls are allowed.
 pub(super) fn compile(architecture: u32, rules: &[Rule]) -> Vec<sock_filter> {
     let allow = statement(BPF_RET, libc::SECCOMP_RET_ALLOW);
-    let mut program = vec![load(ARCH), sock_filter { jt: 1, ..skip_unless(architecture, 0) }, allow];
+    let mut program = vec![load(ARCH), skip_if(architecture, 1), allow];
     for rule in rules {
         let action = match rule.is_refused {
             true => libc::SECCOMP_RET_ERRNO | libc::ENOSYS as u32,
@@ -40,22 +36,9 @@ pub(super) fn compile(architecture: u32, rules: &[Rule]) -> Vec<sock_filter> {
 /// Skips so many instructions unless a condition holds.
 fn check(condition: Condition, instructions: u8) -> [sock_filter; 3] {
     let jump = if condition.is_negated {
-        sock_filter { jt: instructions, ..skip_unless(condition.value, 0) }
+        skip_if(condition.value, instructions)
     } else {
         skip_unless(condition.value, instructions)
     };
-    [load(ARGUMENTS + 8 * condition.index), statement(BPF_ALU | BPF_AND, condition.mask), jump]
-}
-
-fn statement(code: u32, k: u32) -> sock_filter {
-    sock_filter { code: code as u16, jt: 0, jf: 0, k }
-}
-
-fn load(offset: u32) -> sock_filter {
-    statement(BPF_LD | BPF_W | BPF_ABS, offset)
-}
-
-/// Skips so many instructions unless the loaded word has this value.
-fn skip_unless(value: u32, instructions: u8) -> sock_filter {
-    sock_filter { jf: instructions, ..statement(BPF_JMP | BPF_JEQ, value) }
+    [load(argument(condition.index)), statement(BPF_ALU | BPF_AND, condition.mask), jump]
 }

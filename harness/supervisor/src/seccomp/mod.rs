@@ -1,5 +1,6 @@
 //! The exchange with the kernel; see `seccomp(2)` and `seccomp_unotify(2)`. All `unsafe` code of this crate is here.
 
+pub mod bpf;
 mod entrance;
 mod filter;
 mod listener;

@@ -2,11 +2,11 @@
 
 use nix::errno::Errno;
 use nix::libc;
+use ordalia_supervisor::Memory;
 
 use crate::time::NEVER;
 use crate::tracer::Tracer;
 use crate::tracer::call::{Action, Call, CallError, Handled};
-use crate::tracer::memory::Memory;
 use crate::tracer::state::{Futex, Waiter};
 
 const ALL_BITS: u32 = u32::MAX;

@@ -53,7 +53,7 @@ impl Tracer {
                 return transfer.done(call, call.memory.scatter(&transfer.buffers, &bytes)?);
             }
             libc::S_IFREG | libc::S_IFDIR | libc::S_IFCHR => return Ok(Action::Kernel),
-            _ if transfer.buffers.len() == 0 && file.file_type() == libc::S_IFIFO => {
+            _ if transfer.buffers.is_empty() && file.file_type() == libc::S_IFIFO => {
                 return Ok(Action::Kernel);
             }
             _ if !file.is_blocking(transfer.flags) || !file.is_open_for(libc::O_RDONLY) => {
@@ -129,7 +129,7 @@ impl Tracer {
         }
         let is_stream = self.network.protocol(id) == Protocol::Tcp;
         let buffers = transfer.buffers.after(call.progress);
-        if is_stream && buffers.len() == 0 {
+        if is_stream && buffers.is_empty() {
             return transfer.done(call, 0);
         }
 

@@ -11,12 +11,12 @@ use std::path::Path;
 use nix::errno::Errno;
 use nix::libc::{self, POLLIN, POLLOUT, SOL_SOCKET};
 use nix::sys::socket::{getsockopt, sockopt};
+use ordalia_supervisor::Memory;
 
 use super::open::{is_read_only, path_for_engine};
 use super::poll::events_of;
 use crate::network::{Protocol, SocketId};
 use crate::tracer::call::{Action, Call, CallError, Handled};
-use crate::tracer::memory::Memory;
 use crate::tracer::state::{Kind, OpenFile};
 use crate::tracer::{Tracer, sys};
 

@@ -3,12 +3,12 @@
 use nix::errno::Errno;
 use nix::libc;
 use nix::sys::socket::{getsockopt, sockopt};
+use ordalia_supervisor::Buffers;
 
 use crate::Failure;
 use crate::time::{MICROSECOND, NEVER, SECOND};
 use crate::tracer::Tracer;
 use crate::tracer::call::{Action, Call, Handled};
-use crate::tracer::memory::Buffers;
 use crate::tracer::state::OpenFile;
 
 /// Offsets in a `struct msghdr`, and that of the length which follows it in a `struct mmsghdr`.

@@ -1,6 +1,6 @@
 //! The threads that wait on futexes.
 
-use crate::tracer::mappings::Mapping;
+use ordalia_supervisor::Mapping;
 
 const PAGE_BYTES: u64 = 4096;
 

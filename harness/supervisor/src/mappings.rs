@@ -3,25 +3,48 @@
 use std::ops::Range;
 use std::{fs, io};
 
+/// One line of the file `maps`.
 #[derive(Debug)]
-pub(super) struct Mapping {
+pub struct Mapping {
+    /// The addresses that are mapped.
     pub addresses: Range<u64>,
+    /// The permission `r`.
     pub is_readable: bool,
+    /// The permission `w`.
     pub is_writable: bool,
+    /// The permission `x`.
     pub is_executable: bool,
+    /// Whether other processes see writes to it.
     pub is_shared: bool,
     /// The offset of its start in its file.
     pub offset: u64,
+    /// The device of its file, such as `fe:00`.
     pub device: String,
     /// 0 for private memory without a file.
     pub inode: u64,
+    /// The path of its file, a name such as `[stack]`, or nothing.
     pub path: String,
 }
 
 impl Mapping {
+    /// The mappings of the process of a thread.
+    ///
+    /// # Errors
+    /// Fails if the thread has ended, or belongs to another user.
     pub fn of_process(pid: i32) -> io::Result<Vec<Self>> {
         let maps = fs::read(format!("/proc/{pid}/maps"))?;
         Ok(String::from_utf8_lossy(&maps).lines().filter_map(Self::parse).collect())
+    }
+
+    /// The offsets in its file that are mapped at these addresses. `None` if it has none of them.
+    pub(crate) fn offsets_at(&self, addresses: &Range<u64>) -> Option<Range<u64>> {
+        let from = addresses.start.max(self.addresses.start);
+        let to = addresses.end.min(self.addresses.end);
+        if from >= to {
+            return None;
+        }
+        let offset_of = |address: u64| self.offset + (address - self.addresses.start);
+        Some(offset_of(from)..offset_of(to))
     }
 
     fn parse(line: &str) -> Option<Self> {
@@ -40,5 +63,17 @@ impl Mapping {
             inode: fields.next()?.parse().ok()?,
             path: fields.next().unwrap_or_default().trim_start().to_owned(),
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn addresses_become_offsets_in_the_mapped_file() {
+        let mapping = Mapping::parse("7000-a000 rw-s 00002000 fe:00 41 /data/with a space").unwrap();
+        assert_eq!(mapping.offsets_at(&(0x8000..0x20000)), Some(0x3000..0x5000));
+        assert_eq!(mapping.offsets_at(&(0xa000..0xb000)), None);
     }
 }

@@ -1,4 +1,4 @@
-//! The memory of a stopped thread. A wrong address is the guest's mistake, so it gives `EFAULT`.
+//! The memory of a thread that waits in a system call.
 
 use std::ffi::OsString;
 use std::io::{IoSlice, IoSliceMut};
@@ -10,31 +10,44 @@ use nix::libc;
 use nix::sys::uio::{RemoteIoVec, process_vm_readv, process_vm_writev};
 use nix::unistd::Pid;
 
-use crate::time::{NEVER, SECOND};
-
+/// Memory is mapped in multiples of this size.
 const PAGE_BYTES: u64 = 4096;
+
+/// In nanoseconds.
+const SECOND: u64 = 1_000_000_000;
 
 /// The kernel refuses a call with more buffers.
 const MAX_BUFFERS: u64 = 1024;
 
-/// The memory of the process of a thread.
+/// The memory of the process of a thread, by the id of the thread.
+///
+/// All methods fail with `EFAULT` if an address is wrong, as the system call of the thread would, and otherwise like
+/// `process_vm_readv(2)`.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Memory(pub i32);
+pub struct Memory(pub i32);
 
 /// The buffers of a read or a write, which together are one sequence of bytes.
 #[derive(Clone, Debug)]
-pub(super) struct Buffers(Vec<RemoteIoVec>);
+pub struct Buffers(Vec<RemoteIoVec>);
 
 impl Buffers {
+    /// One buffer.
     pub fn single(address: u64, length: u64) -> Self {
         Self(vec![RemoteIoVec { base: address as usize, len: length as usize }])
     }
 
+    /// The number of bytes in all buffers.
     pub fn len(&self) -> usize {
         self.0.iter().fold(0, |total, buffer| total.saturating_add(buffer.len))
     }
 
+    /// Whether the buffers have no room at all.
+    pub fn is_empty(&self) -> bool {
+        self.len() == 0
+    }
+
     /// The buffers without their first bytes.
+    #[must_use]
     pub fn after(&self, mut skipped: usize) -> Self {
         let mut rest = Vec::new();
         for buffer in &self.0 {
@@ -47,10 +60,12 @@ impl Buffers {
 }
 
 impl Memory {
+    /// Reads bytes.
     pub fn read(self, address: u64, length: usize) -> Result<Vec<u8>, Errno> {
         self.gather(&Buffers::single(address, length as u64), length)
     }
 
+    /// Writes bytes.
     pub fn write(self, address: u64, bytes: &[u8]) -> Result<(), Errno> {
         self.scatter(&Buffers::single(address, bytes.len() as u64), bytes).map(drop)
     }
@@ -58,15 +73,16 @@ impl Memory {
     /// Reads the first bytes of some buffers, at most `limit`.
     pub fn gather(self, buffers: &Buffers, limit: usize) -> Result<Vec<u8>, Errno> {
         let mut bytes = vec![0; buffers.len().min(limit)];
-        let read = process_vm_readv(Pid::from_raw(self.0), &mut [IoSliceMut::new(&mut bytes)], &buffers.0);
-        if read == Ok(bytes.len()) { Ok(bytes) } else { Err(Errno::EFAULT) }
+        let read = process_vm_readv(Pid::from_raw(self.0), &mut [IoSliceMut::new(&mut bytes)], &buffers.0)?;
+        if read == bytes.len() { Ok(bytes) } else { Err(Errno::EFAULT) }
     }
 
     /// Writes as many of the bytes as fit into some buffers, and returns their number.
     pub fn scatter(self, buffers: &Buffers, bytes: &[u8]) -> Result<usize, Errno> {
         let length = bytes.len().min(buffers.len());
-        let written = process_vm_writev(Pid::from_raw(self.0), &[IoSlice::new(&bytes[..length])], &buffers.0);
-        if written == Ok(length) { Ok(length) } else { Err(Errno::EFAULT) }
+        let written =
+            process_vm_writev(Pid::from_raw(self.0), &[IoSlice::new(&bytes[..length])], &buffers.0)?;
+        if written == length { Ok(length) } else { Err(Errno::EFAULT) }
     }
 
     /// Reads an array of `struct iovec`.
@@ -90,6 +106,7 @@ impl Memory {
         Ok(std::array::from_fn(|index| u64::from_ne_bytes(words[index])))
     }
 
+    /// Writes a structure that consists of words of 64 bits.
     pub fn write_words(self, address: u64, words: &[u64]) -> Result<(), Errno> {
         self.write(address, &Vec::from_iter(words.iter().flat_map(|word| word.to_ne_bytes())))
     }
@@ -99,19 +116,21 @@ impl Memory {
         if address == 0 { Ok(()) } else { self.write_words(address, words) }
     }
 
+    /// Reads a word of 32 bits.
     pub fn read_u32(self, address: u64) -> Result<u32, Errno> {
         let bytes = self.read(address, 4)?;
         bytes.first_chunk().map(|bytes| u32::from_ne_bytes(*bytes)).ok_or(Errno::EFAULT)
     }
 
+    /// Writes a word of 32 bits.
     pub fn write_u32(self, address: u64, value: u32) -> Result<(), Errno> {
         self.write(address, &value.to_ne_bytes())
     }
 
-    /// Reads a `timespec` or a `timeval` in nanoseconds. `unit_ns` is the unit of its second word. A null address is [`NEVER`].
+    /// Reads a `timespec` or a `timeval` in nanoseconds. `unit_ns` is the unit of its second word. A null address is `u64::MAX`.
     pub fn read_time(self, address: u64, unit_ns: u64) -> Result<u64, Errno> {
         if address == 0 {
-            return Ok(NEVER);
+            return Ok(u64::MAX);
         }
         let [seconds, fraction] = self.read_words(address)?;
         if (seconds as i64) < 0 || fraction >= SECOND / unit_ns {
@@ -125,6 +144,7 @@ impl Memory {
         self.write_optional(address, &[time_ns / SECOND, time_ns % SECOND / unit_ns])
     }
 
+    /// Reads a path that ends with a zero.
     pub fn read_path(self, address: u64) -> Result<PathBuf, Errno> {
         let mut path = Vec::new();
         while path.len() < libc::PATH_MAX as usize {

@@ -1,0 +1,34 @@
+//! Instructions of classic BPF, from which seccomp filters are built.
+
+use nix::libc::{BPF_ABS, BPF_JEQ, BPF_JMP, BPF_LD, BPF_W, sock_filter};
+
+/// The offset of the number of the call in `seccomp_data`.
+pub const NUMBER: u32 = 0;
+
+/// The offset of the architecture in `seccomp_data`.
+pub const ARCH: u32 = 4;
+
+/// The offset of the lower half of an argument in `seccomp_data`. The first has the index 0.
+pub const fn argument(index: u32) -> u32 {
+    16 + 8 * index
+}
+
+/// An instruction that does not jump.
+pub fn statement(code: u32, k: u32) -> sock_filter {
+    sock_filter { code: code as u16, jt: 0, jf: 0, k }
+}
+
+/// Loads the word at an offset of `seccomp_data`.
+pub fn load(offset: u32) -> sock_filter {
+    statement(BPF_LD | BPF_W | BPF_ABS, offset)
+}
+
+/// Skips so many instructions if the loaded word has this value.
+pub fn skip_if(value: u32, instructions: u8) -> sock_filter {
+    sock_filter { jt: instructions, ..statement(BPF_JMP | BPF_JEQ, value) }
+}
+
+/// Skips so many instructions unless the loaded word has this value.
+pub fn skip_unless(value: u32, instructions: u8) -> sock_filter {
+    sock_filter { jf: instructions, ..statement(BPF_JMP | BPF_JEQ, value) }
+}
