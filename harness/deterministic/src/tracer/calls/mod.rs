@@ -34,7 +34,11 @@ use super::{Tracer, filter};
 use crate::Failure;
 use crate::time::{MICROSECOND, MILLISECOND, NEVER};
 
+/// The result of the handlers of one topic: `None` for a call of another topic.
+type HandledIfKnown = Result<Option<Action>, CallError>;
+
 impl Tracer {
+    /// Decides a call. The handlers name its arguments `a` to `f`, in the order of its manual page.
     pub(super) fn handle(&mut self, call: &mut Call) -> Handled {
         if call.is_watched
             && let Some(action) = self.ask_listener(call)?
@@ -42,11 +46,25 @@ impl Tracer {
             return Ok(action);
         }
 
-        let [a, b, c, d, e, f] = call.arguments;
-        let memory = call.memory;
-        match call.number {
-            libc::SYS_futex => self.futex(call),
+        let topics = [
+            Self::handle_waits,
+            Self::handle_transfers,
+            Self::handle_time,
+            Self::handle_files,
+            Self::handle_processes,
+        ];
+        for handle_topic in topics {
+            if let Some(action) = handle_topic(self, call)? {
+                return Ok(action);
+            }
+        }
+        self.describe_machine(call).unwrap_or_else(|| self.handle_other(call))
+    }
 
+    /// Sleeps, clocks and timers.
+    fn handle_time(&mut self, call: &mut Call) -> HandledIfKnown {
+        let [a, b, c, d, ..] = call.arguments;
+        let handled = match call.number {
             libc::SYS_nanosleep => self.sleep(call, libc::CLOCK_MONOTONIC, false, a, b),
             libc::SYS_clock_nanosleep => {
                 self.sleep(call, a as i32, b as i32 & libc::TIMER_ABSTIME != 0, c, d)
@@ -63,7 +81,17 @@ impl Tracer {
             | libc::SYS_timer_delete => self.use_timer(call),
             libc::SYS_timerfd_create => self.create_timer_descriptor(call),
             libc::SYS_timerfd_settime | libc::SYS_timerfd_gettime => self.use_timer_descriptor(call),
+            _ => return Ok(None),
+        };
+        handled.map(Some)
+    }
 
+    /// Waits for futexes and descriptors.
+    fn handle_waits(&mut self, call: &mut Call) -> HandledIfKnown {
+        let [_, _, c, d, e, f] = call.arguments;
+        let memory = call.memory;
+        let handled = match call.number {
+            libc::SYS_futex => self.futex(call),
             libc::SYS_epoll_wait => self.epoll_wait(call, milliseconds(d), 0),
             libc::SYS_epoll_pwait => self.epoll_wait(call, milliseconds(d), e),
             libc::SYS_epoll_pwait2 => self.epoll_wait(call, memory.read_time(d, 1)?, e),
@@ -74,7 +102,15 @@ impl Tracer {
             libc::SYS_pselect6 => {
                 self.select(call, 1, if f == 0 { 0 } else { memory.read_words::<1>(f)?[0] })
             }
+            _ => return Ok(None),
+        };
+        handled.map(Some)
+    }
 
+    /// Reads, writes and sockets.
+    fn handle_transfers(&mut self, call: &mut Call) -> HandledIfKnown {
+        let [_, _, _, d, ..] = call.arguments;
+        let handled = match call.number {
             libc::SYS_read
             | libc::SYS_readv
             | libc::SYS_pread64
@@ -108,7 +144,16 @@ impl Tracer {
             | libc::SYS_setsockopt
             | libc::SYS_getsockopt
             | libc::SYS_ioctl => self.configure_socket(call),
+            _ => return Ok(None),
+        };
+        handled.map(Some)
+    }
 
+    /// Calls that open, change, describe or lock files.
+    fn handle_files(&mut self, call: &mut Call) -> HandledIfKnown {
+        let [a, b, c, d, ..] = call.arguments;
+        let memory = call.memory;
+        let handled = match call.number {
             libc::SYS_open => self.open(call, AT_FDCWD, a, b),
             libc::SYS_openat => self.open(call, a as i32, b, c),
             libc::SYS_openat2 => self.open(call, a as i32, b, memory.read_words::<1>(c)?[0]),
@@ -135,7 +180,15 @@ impl Tracer {
             libc::SYS_statfs | libc::SYS_fstatfs => machine::file_system(call),
             libc::SYS_flock => self.lock(call),
             libc::SYS_fcntl if filter::WAITING_LOCKS.contains(&(b as i32)) => self.lock(call),
+            _ => return Ok(None),
+        };
+        handled.map(Some)
+    }
 
+    /// The lives of threads and processes, and signals.
+    fn handle_processes(&mut self, call: &mut Call) -> HandledIfKnown {
+        let [a, b, c, d, ..] = call.arguments;
+        let handled = match call.number {
             libc::SYS_clone => processes::clone(a),
             libc::SYS_fork
             | libc::SYS_vfork
@@ -161,9 +214,9 @@ impl Tracer {
             libc::SYS_signalfd4 => self.signal_descriptor(call, d),
             // The kernel asks for this after it has interrupted a call for a signal that is ignored.
             libc::SYS_restart_syscall => Err(Errno::EINTR.into()),
-
-            _ => self.describe_machine(call).unwrap_or_else(|| self.handle_other(call)),
-        }
+            _ => return Ok(None),
+        };
+        handled.map(Some)
     }
 
     fn handle_other(&self, call: &Call) -> Handled {
