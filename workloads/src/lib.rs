@@ -340,7 +340,7 @@ pub static ALL: &[WorkloadInfo] = &[
     WorkloadInfo {
         name: "set",
         about: "each key is written once and read at the end; no acknowledged write may be lost",
-        make: |settings| Box::new(set::Set(*settings)),
+        make: |settings| Box::new(set::Set::new(settings)),
         requires: set::REQUIRES,
         checkers: set::CHECKERS,
     },

@@ -1,6 +1,10 @@
 //! `set`: Jepsen's test for lost writes, on any key-value store. Each key is written once, and read at the end.
+//!
+//! A write that is late is not lost. So a key that a final read misses is read again at the same node, until it appears or the
+//! liveness limit has passed. That is how a system that is only eventually consistent passes without a setting for its lag.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use ordalia_checker::wording::{at, by_key, describe, expected, key_prefix, wrong};
 use ordalia_checker::{
@@ -31,7 +35,53 @@ pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
 }];
 
 /// The generators and checkers of the workload `set`.
-pub struct Set(pub WorkloadSettings);
+pub struct Set {
+    settings: WorkloadSettings,
+    keys: Mutex<Keys>,
+}
+
+impl Set {
+    /// Creates the workload with these settings.
+    pub fn new(settings: &WorkloadSettings) -> Self {
+        Self { settings: *settings, keys: Mutex::default() }
+    }
+
+    fn keys(&self) -> MutexGuard<'_, Keys> {
+        self.keys.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// What the clients know about the keys, by their numbers.
+#[derive(Default)]
+struct Keys {
+    /// Whether the write of each key was acknowledged.
+    is_acknowledged: Vec<bool>,
+    /// The keys whose write was acknowledged, and whose last read found nothing.
+    missing: BTreeSet<usize>,
+}
+
+impl Keys {
+    /// Takes note of an operation that has succeeded with this result.
+    fn note(&mut self, op: &Op, result: &Value) {
+        let Some(number) = key_number(op) else { return };
+        if op.f == "write" {
+            if self.is_acknowledged.len() <= number {
+                self.is_acknowledged.resize(number + 1, false);
+            }
+            self.is_acknowledged[number] = true;
+        } else if result.is_null() && self.is_acknowledged.get(number) == Some(&true) {
+            self.missing.insert(number);
+        } else {
+            self.missing.remove(&number);
+        }
+    }
+}
+
+/// The number that [`operation`] has put into the key.
+fn key_number(op: &Op) -> Option<usize> {
+    let name = op.key.as_ref()?.as_str()?;
+    name.strip_prefix('k')?.parse().ok()
+}
 
 fn operation(f: &'static str, number: u64, value: Value) -> Op {
     Op { f, key: Some(format!("k{number}").into()), value }
@@ -43,14 +93,15 @@ impl Workload for Set {
     }
 
     fn load(&self) -> Box<dyn Generator> {
-        let shape = self.0.shape;
-        self.0.paced(generators::ops(
+        *self.keys() = Keys::default();
+        let shape = self.settings.shape;
+        self.settings.paced(generators::ops(
             (0..).map(move |number| operation("write", number, shape.padded(number.into()))),
         ))
     }
 
     fn final_phase(&self, invoked: u64) -> Box<dyn Generator> {
-        let threads = self.0.threads as u64;
+        let threads = self.settings.threads as u64;
         let reads = generators::per_client(move |thread| {
             let mut number = thread as u64;
             move |last: Option<&Event>| {
@@ -61,12 +112,30 @@ impl Workload for Set {
         Box::new(generators::then(generators::sleep(SETTLE_NS), reads))
     }
 
+    /// Reads the missing keys again. Each key has the thread of its first final read, so the same node answers.
+    fn follow_up(&self) -> Option<Box<dyn Generator>> {
+        let missing = self.keys().missing.clone();
+        if missing.is_empty() {
+            return None;
+        }
+        let threads = self.settings.threads.max(1);
+        Some(Box::new(generators::per_client(move |thread| {
+            let own_keys = missing.iter().copied().filter(|number| number % threads == thread);
+            let mut left = Vec::from_iter(own_keys).into_iter();
+            move |_: Option<&Event>| left.next().map(|number| operation("read", number as u64, Value::Null))
+        })))
+    }
+
     fn request(&self, op: &Op, process: u64) -> Body {
-        Register::new(&self.0).request(op, process)
+        Register::new(&self.settings).request(op, process)
     }
 
     fn complete(&self, op: &Op, request: &Body, reply: Reply) -> Completion {
-        Register::new(&self.0).complete(op, request, reply)
+        let completion = Register::new(&self.settings).complete(op, request, reply);
+        if completion.kind == EventType::Ok {
+            self.keys().note(op, &completion.value);
+        }
+        completion
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
@@ -85,53 +154,89 @@ struct Fates<'a> {
     unexpected: Vec<&'a Operation>,
     /// The number of acknowledged writes that no later read has returned a result for.
     unread: usize,
+    /// The number of writes that a final read has missed, and that the same node has shown later.
+    late: usize,
+    /// The number of writes that one node has missed, and that only another node was asked for later, which had them.
+    disputed: usize,
     /// The number of keys that were not written exactly once.
     unjudged: usize,
 }
 
 impl<'a> Fates<'a> {
-    fn new(operations: &'a [Operation]) -> Self {
+    fn new(operations: &'a [Operation], faults: &[FaultWindow]) -> Self {
+        let writes = operations.iter().filter(|operation| operation.f != "read");
+        let last_write_ns = writes.map(|write| write.invoked_ns).max().unwrap_or_default();
+        let settled_ns = last_write_ns.saturating_add(SETTLE_NS);
+
         let mut fates = Self::default();
-        let last_write_ns =
-            operations.iter().filter(|operation| operation.f != "read").map(|write| write.invoked_ns).max();
-        let settled_ns = last_write_ns.unwrap_or_default().saturating_add(SETTLE_NS);
-        for of in by_key(operations).into_iter().filter(|of| of.key.is_some()) {
-            let (reads, writes): (Vec<&Operation>, Vec<_>) =
+        for of in by_key(operations) {
+            if of.key.is_none() {
+                continue;
+            }
+            let (mut reads, writes): (Vec<&Operation>, Vec<_>) =
                 of.operations.into_iter().partition(|operation| operation.f == "read");
             let [write] = writes[..] else {
                 fates.unjudged += 1;
                 continue;
             };
-            let is_later = |read: &&Operation| {
-                read.outcome == Outcome::Ok && Some(read.invoked_ns) >= write.completed_ns
-            };
             fates.acknowledged += usize::from(write.outcome == Outcome::Ok);
-            // There are several final reads if the nodes lead in turn. Each must find the value.
-            let mut later = reads.into_iter().filter(is_later);
-            let finals = later.clone().filter(|read| read.invoked_ns >= settled_ns);
-            let seen_ns = finals
-                .clone()
-                .filter(|read| read.output == write.input)
-                .filter_map(|read| read.completed_ns)
-                .min();
-            let is_lost = |read: &Operation| {
-                read.output.is_null()
-                    && (write.outcome == Outcome::Ok || seen_ns.is_some_and(|ns| ns < read.invoked_ns))
-            };
-            let is_unexpected = |read: &Operation| {
-                !read.output.is_null() && (write.outcome == Outcome::Fail || read.output != write.input)
-            };
-            let wrong = finals.clone().find(|read| is_lost(read) || is_unexpected(read));
-            match (write.outcome, wrong.or(later.next_back())) {
-                (Outcome::Ok, None) => fates.unread += 1,
-                (_, Some(read)) if is_lost(read) => fates.lost.push((write, read)),
-                (_, Some(read)) if is_unexpected(read) => fates.unexpected.push(read),
-                _ => {}
-            }
+
+            // Only answers that were asked for after the write say something about it.
+            reads.retain(|read| read.outcome == Outcome::Ok && Some(read.invoked_ns) >= write.completed_ns);
+            // A read during the load may be stale. It counts only if the key has no final read.
+            let first_final = reads.iter().position(|read| read.invoked_ns >= settled_ns);
+            let first_counted = first_final.unwrap_or(reads.len().saturating_sub(1));
+            fates.add(write, &reads[first_counted..], faults);
         }
         fates.lost.sort_by_key(|(write, _)| write.invoked_ns);
         fates
     }
+
+    /// Decides the fate of one write from the final reads of its key, which are in the order of their invocations.
+    fn add(&mut self, write: &'a Operation, reads: &[&'a Operation], faults: &[FaultWindow]) {
+        if reads.is_empty() && write.outcome == Outcome::Ok {
+            self.unread += 1;
+        }
+        let mut was_seen = false;
+        let mut is_late = false;
+        let mut is_disputed = false;
+        for (index, &read) in reads.iter().enumerate() {
+            if !read.output.is_null() {
+                if write.outcome == Outcome::Fail || read.output != write.input {
+                    self.unexpected.push(read);
+                    return;
+                }
+                was_seen = true;
+                continue;
+            }
+
+            // A write with an unknown outcome may be missing, but it must stay once a final read has found it.
+            if write.outcome != Outcome::Ok && !was_seen {
+                continue;
+            }
+            match catch_up(read, &reads[index + 1..], faults) {
+                Some(later) if later.node == read.node => is_late = true,
+                Some(_) => is_disputed = true,
+                None => {
+                    self.lost.push((write, read));
+                    return;
+                }
+            }
+        }
+        self.late += usize::from(is_late);
+        self.disputed += usize::from(is_disputed);
+    }
+}
+
+/// The first of the `later` reads that finds what `miss` has missed. A read after another fault does not count: if the nodes lead in
+/// turn, it shows the state of another leader.
+fn catch_up<'a>(miss: &Operation, later: &[&'a Operation], faults: &[FaultWindow]) -> Option<&'a Operation> {
+    let found = *later.iter().find(|read| !read.output.is_null())?;
+    let between = miss.invoked_ns..=found.invoked_ns;
+    if faults.iter().any(|fault| between.contains(&fault.start_ns)) {
+        return None;
+    }
+    Some(found)
 }
 
 /// The position of the first fault that was active between a write and the read that misses it. A fault that was over
@@ -166,10 +271,13 @@ fn lost_group(writes: &[(&Operation, &Operation)], fault: Option<&FaultWindow>) 
 fn describe_unread(unread: usize, acknowledged: usize, operations: &[Operation]) -> String {
     let reads = operations.iter().rev().filter(|operation| operation.f == "read");
     let mut errors = reads.filter(|read| read.outcome != Outcome::Ok).filter_map(|read| read.error.as_ref());
-    let cause =
-        errors.next().map_or(String::new(), |error| format!("; the last error of a read was {error}"));
+    let cause = match errors.next() {
+        Some(error) => format!("the last error of a read was {error}"),
+        None => "the final phase has ended before their reads, and a longer --liveness gives it more time"
+            .to_owned(),
+    };
     let writes = many(acknowledged, "acknowledged write");
-    format!("{} of {writes} could not be read, and may be lost{cause}", count(unread as u64))
+    format!("{} of {writes} could not be read, and may be lost; {cause}", count(unread as u64))
 }
 
 struct LostWrites;
@@ -180,9 +288,10 @@ impl Checker for LostWrites {
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
-        let Fates { acknowledged, lost, unexpected, unread, unjudged } = Fates::new(&seen.operations);
-        let mut judgement = Judgement::new(Verdict::Valid);
         let faults = fault_windows(seen.events);
+        let Fates { acknowledged, lost, unexpected, unread, late, disputed, unjudged } =
+            Fates::new(&seen.operations, &faults);
+        let mut judgement = Judgement::new(Verdict::Valid);
 
         // Group the lost writes by fault and by node, so that a few reasons can describe all of them.
         let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
@@ -227,14 +336,21 @@ impl Checker for LostWrites {
             judgement
                 .unknown("unread", format!("expected one write and a later read of each key, found {found}"));
         }
+        if disputed > 0 {
+            let writes = many(disputed, "write");
+            let why = format!("a node has missed {writes} that another node has, and was not asked again");
+            judgement.unknown("unread", why);
+        }
         judgement.detail("acknowledged", acknowledged);
+        judgement.detail("late_count", late);
         judgement.detail("lost_count", lost.len());
         judgement.detail("unexpected_count", unexpected.len());
         judgement
     }
 
     fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
-        let Fates { lost, unread, .. } = Fates::new(&run.history.operations);
+        let faults = fault_windows(&run.history.events);
+        let Fates { lost, unread, .. } = Fates::new(&run.history.operations, &faults);
         let lost = Metric::cost("lost", "acknowledged writes that were lost", Unit::Count, lost.len() as f64);
         with_unread(vec![lost], unread)
     }
@@ -247,39 +363,82 @@ mod tests {
 
     use super::*;
 
-    /// The number of lost writes, if a write has this outcome, and its key is read at these times. One of the reads misses it.
-    fn lost(outcome: EventType, found_ns: u64, missed_ns: u64) -> usize {
-        let mut steps =
-            [(0, "write", Value::from(1)), (missed_ns, "read", Value::Null), (found_ns, "read", 1.into())];
-        steps.sort_by_key(|(time, ..)| *time);
+    /// A write with this outcome, and a read of its key at each of these seconds and nodes, which finds the value or does not.
+    fn history(outcome: EventType, reads: &[(u64, &'static str, bool)]) -> History {
+        let mut steps = vec![(0, "n1", "write", Value::from(1), outcome)];
+        for &(second, node, is_found) in reads {
+            let value = if is_found { Value::from(1) } else { Value::Null };
+            steps.push((second * SETTLE_NS + 10, node, "read", value, EventType::Ok));
+        }
         let mut events = Vec::new();
-        for (time, f, value) in steps {
-            let (process, ended) = if f == "write" { (0, outcome) } else { (1, EventType::Ok) };
+        for (process, (time, node, f, value, ended)) in (0..).zip(steps) {
             for (later, kind) in [(0, EventType::Invoke), (1, ended)] {
-                let event = Event::new(
-                    events.len() as u64,
-                    time + later,
-                    Process::Client(process),
-                    kind,
-                    f.into(),
-                    value.clone(),
-                );
-                events.push(Event { key: Some("k0".into()), ..event });
+                let index = events.len() as u64;
+                let event =
+                    Event::new(index, time + later, Process::Client(process), kind, f.into(), value.clone());
+                events.push(Event { key: Some("k0".into()), node: Some(node.into()), ..event });
             }
         }
-        Fates::new(&History::new(events).unwrap().operations).lost.len()
+        History::new(events).unwrap()
+    }
+
+    /// The numbers of lost, late and disputed writes.
+    fn fates(history: &History, faults: &[FaultWindow]) -> [usize; 3] {
+        let fates = Fates::new(&history.operations, faults);
+        [fates.lost.len(), fates.late, fates.disputed]
     }
 
     #[test]
-    fn each_final_read_must_find_the_value_but_an_early_one_may_be_stale() {
-        assert_eq!(lost(EventType::Ok, 9 * SETTLE_NS, 10), 0);
-        assert_eq!(lost(EventType::Ok, 9 * SETTLE_NS, 2 * SETTLE_NS), 1);
+    fn a_read_before_the_final_phase_may_be_stale() {
+        assert_eq!(fates(&history(EventType::Ok, &[(0, "n2", false), (9, "n1", true)]), &[]), [0, 0, 0]);
+    }
+
+    #[test]
+    fn a_write_that_never_appears_is_lost() {
+        assert_eq!(fates(&history(EventType::Ok, &[(2, "n2", false), (9, "n2", false)]), &[]), [1, 0, 0]);
+    }
+
+    #[test]
+    fn a_write_that_appears_at_the_node_that_missed_it_is_late() {
+        assert_eq!(fates(&history(EventType::Ok, &[(2, "n2", false), (9, "n2", true)]), &[]), [0, 1, 0]);
+    }
+
+    #[test]
+    fn a_write_that_only_another_node_shows_is_disputed() {
+        assert_eq!(fates(&history(EventType::Ok, &[(2, "n2", false), (9, "n3", true)]), &[]), [0, 0, 1]);
+    }
+
+    #[test]
+    fn each_leader_must_have_the_write() {
+        let change_of_leader = FaultWindow {
+            fault: 0,
+            kind: "partition".to_owned(),
+            effects: Vec::new(),
+            label: "partition".to_owned(),
+            nodes: Vec::new(),
+            start_ns: 4 * SETTLE_NS,
+            end_ns: Some(5 * SETTLE_NS),
+        };
+        let history = history(EventType::Ok, &[(2, "n2", false), (9, "n2", true)]);
+        assert_eq!(fates(&history, &[change_of_leader]), [1, 0, 0]);
     }
 
     #[test]
     fn a_write_with_an_unknown_outcome_must_stay_once_a_final_read_has_found_it() {
-        assert_eq!(lost(EventType::Info, 9 * SETTLE_NS, 2 * SETTLE_NS), 0);
-        assert_eq!(lost(EventType::Info, 2 * SETTLE_NS, 9 * SETTLE_NS), 1);
+        assert_eq!(fates(&history(EventType::Info, &[(2, "n1", false), (9, "n1", true)]), &[]), [0, 0, 0]);
+        assert_eq!(fates(&history(EventType::Info, &[(2, "n1", true), (9, "n1", false)]), &[]), [1, 0, 0]);
+    }
+
+    #[test]
+    fn only_acknowledged_keys_are_read_again_and_only_until_they_appear() {
+        let mut keys = Keys::default();
+        keys.note(&operation("write", 1, 1.into()), &1.into());
+        for number in 0..3 {
+            keys.note(&operation("read", number, Value::Null), &Value::Null);
+        }
+        assert_eq!(keys.missing, BTreeSet::from([1]));
+        keys.note(&operation("read", 1, Value::Null), &1.into());
+        assert!(keys.missing.is_empty());
     }
 
     #[test]

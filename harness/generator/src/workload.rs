@@ -228,7 +228,7 @@ pub trait Workload: Send + Sync {
     fn final_phase(&self, invoked: u64) -> Box<dyn Generator>;
 
     /// More final operations, if the results so far show that something is still due, such as a message that a queue
-    /// has not delivered. It is asked again after these, until it returns `None` or the liveness limit has passed.
+    /// has not delivered. It is asked again after these, until it returns `None` or a round has begun after the liveness limit.
     fn follow_up(&self) -> Option<Box<dyn Generator>> {
         None
     }
