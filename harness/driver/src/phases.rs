@@ -29,6 +29,8 @@ pub struct Driver<'a, 'e, E> {
     pub(crate) next_fault: u64,
     /// The number of operations of the load. The final operations may depend on it.
     invoked_in_load: u64,
+    /// How long the load has lasted.
+    load_duration: Duration,
 }
 
 impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
@@ -42,7 +44,15 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
         election_timeout: Option<Duration>,
     ) -> Self {
         let next_fault = schedule.faults.iter().map(|fault| fault.id.saturating_add(1)).max().unwrap_or(0);
-        Self { engine, workload, groups, election_timeout, next_fault, invoked_in_load: 0 }
+        Self {
+            engine,
+            workload,
+            groups,
+            election_timeout,
+            next_fault,
+            invoked_in_load: 0,
+            load_duration: Duration::ZERO,
+        }
     }
 
     /// Runs all phases, and records their outcomes in [`Engine::info`].
@@ -99,6 +109,7 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
 
         self.invoked_in_load = self.engine.invoked();
         let now_ns = self.engine.now_ns();
+        self.load_duration = Duration::from_nanos(now_ns);
         Ok(self.engine.interpreter().suspend(now_ns))
     }
 
@@ -153,7 +164,13 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
         if self.engine.info().plan.leaders_in_turn {
             self.engine.interpreter().track_reads();
         }
-        self.engine.run_operations(liveness.max(MIN_FINAL_LIMIT)).await?;
+
+        // To read everything that the load has written can take as long as the load.
+        let mut limit = liveness.max(MIN_FINAL_LIMIT);
+        if self.has_recovered() {
+            limit = limit.saturating_add(self.load_duration);
+        }
+        self.engine.run_operations(limit).await?;
         Ok(self.engine.interpreter().take_reads())
     }
 
