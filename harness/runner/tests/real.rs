@@ -226,6 +226,7 @@ fn settings(results: &std::path::Path) -> TestSettings {
         has_drawn_kinds: false,
         lacks_failover: false,
         unscheduled_faults: Vec::new(),
+        ends_after_heal: false,
     }
 }
 

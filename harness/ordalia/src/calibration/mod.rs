@@ -229,7 +229,7 @@ impl RealTest {
             let test = self.with_plan(catalog, &plan)?.stored_in(&self.settings().results.join(DIRECTORY));
             let schedule =
                 script::schedule(&test, self.settings().plan.failover_time != Some(Failover::Never), limit)?;
-            let run = test.with_schedule(schedule).record(&watcher, &watcher.stop())?;
+            let run = test.with_schedule(schedule).ending_after_heal().record(&watcher, &watcher.stop())?;
             timing::read(&run)
         };
         let measured = measure();

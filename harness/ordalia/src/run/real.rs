@@ -145,6 +145,7 @@ impl RealTest {
             has_drawn_kinds,
             lacks_failover: declared.failover_time == Some(Failover::Never),
             unscheduled_faults,
+            ends_after_heal: false,
         };
         let workload = workload.with_programs(&target.info().programs, &settings.workload());
         check_test(target.as_ref(), &settings).map_err(as_usage)?;
@@ -180,6 +181,12 @@ impl RealTest {
     /// The same test with another schedule, which is not in its command.
     pub(crate) fn with_schedule(mut self, schedule: Schedule) -> Self {
         self.settings.schedule = schedule;
+        self
+    }
+
+    /// The same test without its final phase. Its history can then not be judged.
+    pub(crate) fn ending_after_heal(mut self) -> Self {
+        self.settings.ends_after_heal = true;
         self
     }
 

@@ -27,6 +27,8 @@ pub struct TestSettings {
     pub lacks_failover: bool,
     /// The faults that the user has named, and of which the random schedule has none.
     pub unscheduled_faults: Vec<String>,
+    /// Whether the run has no final phase, because only its timing is wanted.
+    pub ends_after_heal: bool,
 }
 
 impl TestSettings {

@@ -111,6 +111,7 @@ pub fn settings(results: &Path, schedule: Schedule) -> TestSettings {
         has_drawn_kinds: false,
         lacks_failover: false,
         unscheduled_faults: Vec::new(),
+        ends_after_heal: false,
     }
 }
 

@@ -157,6 +157,7 @@ fn measure_target(
         has_drawn_kinds: false,
         lacks_failover: false,
         unscheduled_faults: Vec::new(),
+        ends_after_heal: false,
     };
     let (_interrupted, interrupt) = watch::channel(false);
     let test = async || run_test(target, workload, &settings, &Silent, interrupt).await;
