@@ -19,6 +19,12 @@ pub struct Link {
 }
 
 impl Link {
+    /// The link between the same nodes in the other direction.
+    #[must_use]
+    pub fn reversed(self) -> Link {
+        Link { from: self.to, to: self.from }
+    }
+
     /// The links to cut so that `leader` reaches no node and only `hub` reaches all others. Then `hub` is the likely successor.
     pub fn for_succession(nodes: &[NodeId], leader: NodeId, hub: NodeId) -> Vec<Link> {
         let links = nodes.iter().flat_map(|from| nodes.iter().map(|to| Link { from: *from, to: *to }));

@@ -44,6 +44,7 @@ fn a_finding_is_proven_and_its_repeat_has_the_same_history_and_logs() {
     let first = records();
     let merged = latest(here, "report/merged.log");
     assert!([" n1 ", " c0 ", " fault "].iter().all(|source| merged.contains(source)), "{merged}");
+    assert!(latest(here, "trace.jsonl").contains("\"received\""), "the traffic through the proxies is drawn");
     assert!(latest(here, "report/index.html").contains("repeated exactly"));
 
     expect_in(here, "run --repeat results/latest --plain", 1, "repeated exactly");

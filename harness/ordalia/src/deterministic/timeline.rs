@@ -11,8 +11,8 @@ use ordalia_history::{Event, EventType, FaultPhase, Process};
 use ordalia_nemesis::Injection;
 use ordalia_node::NodeId;
 use ordalia_store::record::{
-    ConfinedPath, Happened, RecordError, RunDirectory, RunInfo, StatusSample, TraceEvent, each_json_line,
-    read_fault_records, write_json_lines,
+    ConfinedPath, Forwarded, Happened, RecordError, RunDirectory, RunInfo, StatusSample, TraceEvent,
+    each_json_line, read_fault_records, write_json_lines,
 };
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -26,6 +26,8 @@ struct Timeline {
     events: Vec<TraceEvent>,
     /// The start of the load on the clock of the engine. The times of the runner count from there.
     load_start_ns: u64,
+    /// The number of messages so far.
+    messages: u64,
 }
 
 /// Writes the trace of a run, and removes the records of the engine that it replaces.
@@ -34,12 +36,14 @@ pub(super) fn write(run: &RunDirectory, info: &RunInfo) -> Result<(), RecordErro
     let file_of = |path: PathBuf| directory.join(path.file_name().unwrap_or_default());
     let output = file_of(Records(directory.path()).output());
     let traffic = file_of(Records(directory.path()).traffic());
+    let forwarded = run.file(Forwarded::FILE);
 
     // Without a load there is nothing to relate the logs to.
     if let Some(load_start_ns) = info.determinism.as_ref().and_then(|determinism| determinism.load_start_ns) {
-        let mut timeline = Timeline { events: Vec::new(), load_start_ns };
+        let mut timeline = Timeline { events: Vec::new(), load_start_ns, messages: 0 };
         timeline.add_logs(&output);
         timeline.add_traffic(&traffic);
+        timeline.add_forwarded(&forwarded);
         timeline.add_operations(run, info.concurrency());
         timeline.add_faults(run);
         timeline.add_roles(run);
@@ -51,7 +55,7 @@ pub(super) fn write(run: &RunDirectory, info: &RunInfo) -> Result<(), RecordErro
         timeline.events.sort_by_key(|event| event.at);
         write_json_lines(&run.trace(), timeline.events)?;
     }
-    [output, traffic].iter().try_for_each(|file| file.remove().map_err(RecordError::at(file)))
+    [output, traffic, forwarded].iter().try_for_each(|file| file.remove().map_err(RecordError::at(file)))
 }
 
 /// Visits the lines of a file as far as they can be read. After a failure of the engine, the last one may be torn.
@@ -81,25 +85,30 @@ impl Timeline {
         });
     }
 
+    /// Adds the packets between nodes that have addresses of their own.
     fn add_traffic(&mut self, file: &ConfinedPath) {
-        let mut message = 0;
         each(file, |Transmission { from, to, sent_ns, arrived_ns, bytes }| {
-            message += 1;
-            let [from, to] = [from, to].map(node_of);
-            self.add(
-                sent_ns,
-                Happened::Sent {
-                    node: from,
-                    to,
-                    message,
-                    text: format!("packet of {}", many(bytes, "byte")),
-                },
-            );
-            match arrived_ns {
-                Some(arrived_ns) => self.add(arrived_ns, Happened::Received { node: to, from, message }),
-                None => self.add(sent_ns, Happened::Lost { node: from, to, message }),
-            }
+            let text = format!("packet of {}", many(bytes, "byte"));
+            self.add_message(node_of(from), node_of(to), sent_ns, arrived_ns, text);
         });
+    }
+
+    /// Adds the traffic through proxies.
+    fn add_forwarded(&mut self, file: &ConfinedPath) {
+        each(file, |Forwarded { from, to, taken_ns, delivered_ns, text }| {
+            self.add_message(from, to, taken_ns, Some(delivered_ns), text);
+        });
+    }
+
+    /// Adds a message. Without a time of arrival it was lost.
+    fn add_message(&mut self, from: NodeId, to: NodeId, sent_ns: u64, arrived_ns: Option<u64>, text: String) {
+        self.messages += 1;
+        let message = self.messages;
+        self.add(sent_ns, Happened::Sent { node: from, to, message, text });
+        match arrived_ns {
+            Some(arrived_ns) => self.add(arrived_ns, Happened::Received { node: to, from, message }),
+            None => self.add(sent_ns, Happened::Lost { node: from, to, message }),
+        }
     }
 
     fn add_operations(&mut self, run: &RunDirectory, threads: usize) {

@@ -21,7 +21,7 @@ pub(crate) use emulated::EmulatedNetwork;
 pub use namespaces::faults::NamespaceNetwork;
 use ordalia_nemesis::{FaultKind, Link, LinkChange, Outcome};
 use ordalia_node::NodeId;
-use ordalia_store::record::LinkTotals;
+use ordalia_store::record::{Forwarded, LinkTotals};
 pub use proxy::faults::ProxyNetwork;
 
 use crate::placement::LaunchSpec;
@@ -65,6 +65,11 @@ pub trait Network: Send + Sync {
 
     /// The traffic of each link so far; empty if the network does not count messages.
     fn totals(&self) -> Vec<LinkTotals> {
+        Vec::new()
+    }
+
+    /// Takes what proxies have forwarded so far; empty unless they [record](proxy::Proxies::record_traffic) it.
+    fn take_forwarded(&self) -> Vec<Forwarded> {
         Vec::new()
     }
 }

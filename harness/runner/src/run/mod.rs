@@ -21,8 +21,8 @@ use ordalia_history::verdict::text::many;
 use ordalia_nemesis::{FaultKind, Schedule};
 use ordalia_store::plan::{Mode, TestPlan};
 use ordalia_store::record::{
-    Determinism, NodeEventsInfo, NodeLog, PlacementKind, RunDirectory, RunInfo, binary_checksum,
-    is_optimised, merge_node_events, read_assertions, time_stamp, time_text, write_json,
+    Determinism, Forwarded, NodeEventsInfo, NodeLog, PlacementKind, RunDirectory, RunInfo, binary_checksum,
+    is_optimised, merge_node_events, read_assertions, time_stamp, time_text, write_json, write_json_lines,
 };
 use tokio::sync::watch;
 
@@ -322,6 +322,10 @@ impl Test<'_> {
         write_json(&self.directory.node_events_json(), &self.node_events)?;
         self.info.traffic = self.target.inspector().traffic();
         write_json(&self.directory.links(), &world.network.totals())?;
+        let forwarded = world.network.take_forwarded();
+        if !forwarded.is_empty() {
+            write_json_lines(&self.directory.file(Forwarded::FILE), forwarded)?;
+        }
         let disks = world.disk_totals().await;
         if !disks.is_empty() {
             write_json(&self.directory.disks(), &disks)?;

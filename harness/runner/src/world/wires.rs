@@ -74,6 +74,9 @@ impl Wires {
         allow_many_files();
         let has_proxy = |from: NodeId, to: NodeId| !settings.plan.direct && peers[&from].contains_key(&to);
         let proxies = Proxies::start_where(&nodes, settings.seed(), has_proxy)?;
+        if settings.plan.deterministic {
+            proxies.record_traffic();
+        }
         for (from, to) in proxies.links() {
             proxies.set_upstream(to, for_peers(addresses[&to]))?;
             peers.entry(from).or_default().insert(to, proxies.address(from, to)?);

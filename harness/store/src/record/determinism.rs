@@ -3,6 +3,7 @@
 use std::fmt;
 
 use ordalia_history::verdict::text::many;
+use ordalia_node::NodeId;
 use serde::{Deserialize, Serialize};
 
 /// The record of a run in the deterministic engine.
@@ -37,9 +38,29 @@ pub enum Repetition {
     Interrupted,
 }
 
+/// Bytes that a proxy has passed on in a deterministic run. The times are those of the engine's monotonic clock.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Forwarded {
+    /// The sender.
+    pub from: NodeId,
+    /// The receiver.
+    pub to: NodeId,
+    /// When the proxy has taken the bytes. A cut link takes none, so the sender may have written them earlier.
+    pub taken_ns: u64,
+    /// When the proxy has written them to the receiver.
+    pub delivered_ns: u64,
+    /// The beginning of the bytes if the protocol is made of lines, and otherwise their number.
+    pub text: String,
+}
+
+impl Forwarded {
+    /// The file with one of these on each line, until they are merged into the trace of the run.
+    pub const FILE: &str = "forwarded.jsonl";
+}
+
 impl Determinism {
     /// What no run in the engine can show.
-    pub const LIMITS: &str = "races between two system calls, and real latencies: all times are virtual";
+    pub const LIMITS: &str = "races between two system calls, several processors, what its emulation of Linux leaves out, and real latencies: all times are virtual";
 }
 
 /// `repeated exactly: 12,345 system calls, digest 0123456789abcdef`

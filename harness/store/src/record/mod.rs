@@ -61,7 +61,7 @@ mod traffic;
 pub use assertions::{ASSERTIONS, read_assertions};
 pub use compress::{Saved, append_line, plain_or_compressed};
 pub use confined::ConfinedPath;
-pub use determinism::{Determinism, Repetition};
+pub use determinism::{Determinism, Forwarded, Repetition};
 pub use directory::{
     RunDirectory, create_directory, directories, inside, write_history, write_json, write_json_lines,
     write_whole,

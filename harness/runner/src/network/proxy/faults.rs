@@ -8,7 +8,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use ordalia_nemesis::{CutMode, Link, LinkChange, LinkState, Outcome, compose};
 use ordalia_node::NodeId;
-use ordalia_store::record::LinkTotals;
+use ordalia_store::record::{Forwarded, LinkTotals};
 use serde_json::{Value, json};
 
 use crate::lock;
@@ -59,11 +59,28 @@ impl ProxyNetwork {
         self.proxies.counters(link.from, link.to).unwrap_or_default()
     }
 
+    /// Nodes that never open a connection to each other have no proxy.
+    fn has_proxy(&self, link: Link) -> bool {
+        self.proxies.address(link.from, link.to).is_ok()
+    }
+
+    /// Whether nodes send their answers on the connection of the request. These bytes belong to the reversed link.
+    fn has_answers(&self) -> bool {
+        self.wiring.transport == Transport::Streams
+    }
+
+    /// The counters of everything that `link.from` has sent to `link.to`: `returned_bytes` are its answers to that node.
+    fn sent(&self, link: Link) -> LinkCounters {
+        let returned_bytes =
+            if self.has_answers() { self.counters(link.reversed()).returned_bytes } else { 0 };
+        LinkCounters { returned_bytes, ..self.counters(link) }
+    }
+
     fn begin_change(&self, fault: u64, links: &[Link], change: LinkChange) -> Result<Outcome, ProxyError> {
-        // Nodes that never exchange messages have no link.
-        let exists = |link: &Link| self.proxies.address(link.from, link.to).is_ok();
+        let slows_answers = self.has_answers() && slows_down(change);
+        let exists = |link: &Link| self.has_proxy(*link) || slows_answers && self.has_proxy(link.reversed());
         let links: Vec<Link> = links.iter().copied().filter(exists).collect();
-        let read_counters = || links.iter().map(|link| (*link, self.counters(*link))).collect();
+        let read_counters = || links.iter().map(|link| (*link, self.sent(*link))).collect();
 
         // The rule of a link is composed from all current changes, so this change is added first.
         let mut changes = lock(&self.changes);
@@ -89,7 +106,7 @@ impl ProxyNetwork {
         // The counters are read while the rule is still in force, because a link delivers again as soon as it is restored.
         let mut measurements = Vec::new();
         for (link, before) in links {
-            measurements.push(Measurement { link, before, after: self.counters(link) });
+            measurements.push(Measurement { link, before, after: self.sent(link) });
         }
         for measurement in &measurements {
             self.apply(measurement.link, &changes)?;
@@ -97,8 +114,25 @@ impl ProxyNetwork {
         Ok(evaluate(change, self.wiring.transport, &measurements))
     }
 
-    /// Sets the rule of a link from the changes of all current faults.
+    /// Sets the rules of the proxies that carry the traffic of a link, from the changes of all current faults.
     fn apply(&self, link: Link, changes: &Changes) -> Result<(), ProxyError> {
+        for proxied in [link, link.reversed()] {
+            if !self.has_proxy(proxied) {
+                continue;
+            }
+            let requests = self.current_rule(proxied, changes);
+            let answers = if self.has_answers() {
+                self.current_rule(proxied.reversed(), changes)
+            } else {
+                Rule::pass()
+            };
+            self.proxies.set_rules(proxied.from, proxied.to, requests, answers)?;
+        }
+        Ok(())
+    }
+
+    /// The rule of a link under the changes of all current faults.
+    fn current_rule(&self, link: Link, changes: &Changes) -> Rule {
         let current = changes.values().filter(|(_, links)| links.contains_key(&link));
         let mut state = compose(&current.map(|(change, _)| *change).collect::<Vec<_>>());
         if self.wiring.transport == Transport::Datagrams && state.cut.is_some() {
@@ -106,8 +140,13 @@ impl ProxyNetwork {
             state.cut = None;
             state.loss = 1.0;
         }
-        self.proxies.set_rule(link.from, link.to, rule(&state))
+        rule(&state)
     }
+}
+
+/// Whether a change only makes bytes arrive later.
+fn slows_down(change: LinkChange) -> bool {
+    matches!(change, LinkChange::Delay { .. } | LinkChange::Bandwidth(_) | LinkChange::Jam { .. })
 }
 
 impl Network for ProxyNetwork {
@@ -151,6 +190,10 @@ impl Network for ProxyNetwork {
             }
             silent()
         })
+    }
+
+    fn take_forwarded(&self) -> Vec<Forwarded> {
+        self.proxies.take_traffic()
     }
 
     fn totals(&self) -> Vec<LinkTotals> {
@@ -230,7 +273,7 @@ fn evaluate(change: LinkChange, transport: Transport, measurements: &[Measuremen
             measurements.iter().any(|measurement| measurement.after.held_messages > 0).then_some(true),
         ),
         LinkChange::Delay { .. } | LinkChange::Bandwidth(_) | LinkChange::Jam { .. } => {
-            ("shaped", affected(grown(|counters| counters.offered_bytes), offered))
+            ("shaped", affected(grown(|counters| counters.offered_bytes + counters.returned_bytes), offered))
         }
     };
 
@@ -278,6 +321,15 @@ mod tests {
         assert_eq!(evaluate(cut, Transport::Streams, &seen).effective, None);
         seen[0].after.connections_accepted = 1;
         assert_eq!(evaluate(cut, Transport::Streams, &seen).effective, Some(true));
+    }
+
+    #[test]
+    fn answers_are_evidence_of_a_delay() {
+        let delay = LinkChange::Delay { delay_ms: 100, jitter_ms: 0 };
+        let mut seen = seen(0, 0);
+        assert_eq!(evaluate(delay, Transport::Streams, &seen).effective, None);
+        seen[0].after.returned_bytes = 1;
+        assert_eq!(evaluate(delay, Transport::Streams, &seen).effective, Some(true));
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::{Duration, Instant};
 
 use ordalia_node::NodeId;
@@ -15,8 +15,10 @@ use tokio::sync::watch;
 use crate::lock;
 use crate::network::proxy::bucket::Bucket;
 use crate::network::proxy::counters::Counters;
+use crate::network::proxy::frames::count_messages;
 use crate::network::proxy::pump::{self, Ending};
-use crate::network::proxy::{Mode, Rule};
+use crate::network::proxy::traffic::TrafficLog;
+use crate::network::proxy::{LinkCounters, Mode, Rule};
 
 /// The pause after an error in accepting a connection, for example if there are no file descriptors left.
 const ACCEPT_RETRY: Duration = Duration::from_millis(10);
@@ -30,26 +32,61 @@ pub(crate) struct Link {
     pub from: NodeId,
     pub to: NodeId,
     pub upstream: Upstream,
-    pub counters: Counters,
-    /// True if the link carries a protocol that is not made of lines. The proxy must then never wait for a newline.
-    pub is_stream: AtomicBool,
-    rng: Mutex<ChaCha8Rng>,
-    bucket: Mutex<Option<Bucket>>,
+    /// What `from` sends.
+    pub requests: Direction,
+    /// What `to` sends back on the same connections.
+    pub answers: Direction,
 }
 
 impl Link {
     /// A link. Its random numbers depend only on the seed and the two nodes.
     pub fn new(from: NodeId, to: NodeId, upstream: Upstream, seed: u64) -> Self {
+        let stream = u64::from(from.number()) << 16 | u64::from(to.number());
+        let requests = Direction::new(seed, stream);
+        let answers = Direction::new(seed, 1 << 32 | stream);
+        answers.is_stream.store(true, Relaxed);
+        Self { from, to, upstream, requests, answers }
+    }
+
+    /// The traffic so far.
+    pub fn counters(&self) -> LinkCounters {
+        let returned_bytes = self.answers.counters.read().delivered_bytes;
+        LinkCounters { returned_bytes, ..self.requests.counters.read() }
+    }
+}
+
+/// The shared state of one direction of all connections of a link.
+#[derive(Debug)]
+pub(crate) struct Direction {
+    pub counters: Counters,
+    /// True if the bytes are of a protocol that is not made of lines. The proxy must then never wait for a newline.
+    pub is_stream: AtomicBool,
+    /// Unset unless the traffic is recorded.
+    pub log: OnceLock<TrafficLog>,
+    rng: Mutex<ChaCha8Rng>,
+    bucket: Mutex<Option<Bucket>>,
+}
+
+impl Direction {
+    fn new(seed: u64, stream: u64) -> Self {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
-        rng.set_stream(u64::from(from.number()) << 16 | u64::from(to.number()));
+        rng.set_stream(stream);
         Self {
-            from,
-            to,
-            upstream,
             counters: Counters::default(),
             is_stream: AtomicBool::new(false),
+            log: OnceLock::new(),
             rng: Mutex::new(rng),
             bucket: Mutex::new(None),
+        }
+    }
+
+    /// Counts bytes that were written to the receiver, after they have `waited` in the proxy.
+    pub fn note_delivery(&self, bytes: &[u8], waited: Duration) {
+        self.counters.delivered.add(count_messages(bytes), bytes.len());
+        if let Some(log) = self.log.get()
+            && !bytes.is_empty()
+        {
+            log.add(bytes, waited, self.is_stream.load(Relaxed));
         }
     }
 
@@ -62,7 +99,7 @@ impl Link {
         *lock(&self.bucket) = None;
     }
 
-    /// Calls a function with the token bucket of the link. If the rate has changed, the bucket is new. A new bucket is
+    /// Calls a function with the token bucket. If the rate has changed, the bucket is new. A new bucket is
     /// empty for the time `jam`.
     pub fn with_bucket<T>(
         &self,
@@ -80,14 +117,21 @@ impl Link {
     }
 }
 
+/// The current rules of the two directions of a link.
+#[derive(Clone)]
+pub(crate) struct Rules {
+    pub requests: watch::Receiver<Rule>,
+    pub answers: watch::Receiver<Rule>,
+}
+
 /// Accepts connections until the network is dropped.
-pub(crate) async fn serve(link: Arc<Link>, listener: TcpListener, mut rules: watch::Receiver<Rule>) {
+pub(crate) async fn serve(link: Arc<Link>, listener: TcpListener, mut rules: Rules) {
     loop {
         tokio::select! {
-            changed = rules.changed() => if changed.is_err() { return },
+            changed = rules.requests.changed() => if changed.is_err() { return },
             accepted = listener.accept() => match accepted {
                 Ok((from, _)) => {
-                    link.counters.accepted.fetch_add(1, Relaxed);
+                    link.requests.counters.accepted.fetch_add(1, Relaxed);
                     tokio::spawn(handle(Arc::clone(&link), from, rules.clone()));
                 }
                 Err(error) => {
@@ -116,11 +160,11 @@ impl Drop for Open<'_> {
 }
 
 /// Handles an accepted connection until it ends.
-async fn handle(link: Arc<Link>, from: TcpStream, mut rules: watch::Receiver<Rule>) {
-    let _open = Open::new(&link.counters);
+async fn handle(link: Arc<Link>, from: TcpStream, mut rules: Rules) {
+    let _open = Open::new(&link.requests.counters);
     // If this fails, the connection still works.
     let _ = from.set_nodelay(true);
-    let to = match reach(&link, &mut rules).await {
+    let to = match reach(&link, &mut rules.requests).await {
         Ok(to) => to,
         Err(ending) => return end(&link, ending, &[&from]),
     };
@@ -128,8 +172,8 @@ async fn handle(link: Arc<Link>, from: TcpStream, mut rules: watch::Receiver<Rul
 
     // The connection ends as soon as either direction does.
     let ending = tokio::select! {
-        ending = pump::forward(&link, rules.clone(), &from, &to) => ending,
-        ending = pump::backward(&link, rules.clone(), &from, &to) => ending,
+        ending = pump::forward(&link.requests, rules.requests, &from, &to) => ending,
+        ending = pump::forward(&link.answers, rules.answers, &to, &from) => ending,
     };
     end(&link, ending, &[&from, &to]);
 }
@@ -161,10 +205,10 @@ async fn connect(link: &Link) -> Result<TcpStream, Ending> {
 fn end(link: &Link, ending: Ending, streams: &[&TcpStream]) {
     match ending {
         Ending::Rejected => {
-            link.counters.rejected.fetch_add(1, Relaxed);
+            link.requests.counters.rejected.fetch_add(1, Relaxed);
         }
         Ending::Unreachable => {
-            link.counters.unreachable.fetch_add(1, Relaxed);
+            link.requests.counters.unreachable.fetch_add(1, Relaxed);
         }
         Ending::Broken => {}
         Ending::Closed | Ending::Shutdown => return,

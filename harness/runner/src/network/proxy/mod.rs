@@ -5,7 +5,7 @@
 //! returns, the rule is in force for all connections of the link.
 //!
 //! A connection transports messages in one direction, `from` to `to`. Messages end in a newline. Bytes in the other
-//! direction are forwarded unchanged, except that a cut link (`Drop`, `Reject`) is cut for both directions.
+//! direction are answers, which [`Proxies::set_rules`] can slow down. A cut link (`Drop`, `Reject`) is cut for both directions.
 //!
 //! | module | content |
 //! |---|---|
@@ -15,6 +15,7 @@
 //! | `pump` | one direction of a connection: reading, queueing and writing |
 //! | `passable` | checks whether a link works |
 //! | `frames` | splits the stream into messages and applies the rule to them |
+//! | `traffic` | the record of what was delivered |
 //! | `queue`, `bucket` | bytes with due times; the token bucket |
 //!
 //! Limits of the simulation: a cut link still acknowledges bytes until its socket buffers are full (a few hundred KB on
@@ -32,6 +33,7 @@ mod passable;
 mod pump;
 mod queue;
 mod rule;
+mod traffic;
 
 pub use counters::LinkCounters;
 pub use error::ProxyError;

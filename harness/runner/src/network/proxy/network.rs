@@ -7,12 +7,14 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex};
 
 use ordalia_node::NodeId;
+use ordalia_store::record::Forwarded;
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 
 use crate::lock;
-use crate::network::proxy::link::{self, Link, Upstream};
+use crate::network::proxy::link::{self, Link, Rules, Upstream};
+use crate::network::proxy::traffic::TrafficLog;
 use crate::network::proxy::{LinkCounters, ProxyError, Rule};
 
 /// All links of a cluster. Dropping it closes every listener and every connection.
@@ -28,6 +30,8 @@ struct Entry {
     address: SocketAddr,
     /// The tasks of the link end when this is dropped.
     rules: watch::Sender<Rule>,
+    /// The rule of the answers. It always has the mode of `rules`.
+    answer_rules: watch::Sender<Rule>,
 }
 
 impl Proxies {
@@ -64,9 +68,10 @@ impl Proxies {
                 let (listener, address) =
                     listen().map_err(|source| ProxyError::Listen { from, to, source })?;
                 let link = Arc::new(Link::new(from, to, Arc::clone(upstream), seed));
-                let (rules, rule_receiver) = watch::channel(Rule::pass());
-                runtime.spawn(link::serve(Arc::clone(&link), listener, rule_receiver));
-                network.links.insert((from, to), Entry { link, address, rules });
+                let (rules, requests) = watch::channel(Rule::pass());
+                let (answer_rules, answers) = watch::channel(Rule::pass());
+                runtime.spawn(link::serve(Arc::clone(&link), listener, Rules { requests, answers }));
+                network.links.insert((from, to), Entry { link, address, rules, answer_rules });
             }
         }
         Ok(network)
@@ -75,8 +80,27 @@ impl Proxies {
     /// Lets all links carry any protocol, not only lines. Cuts, delays and limits of the bandwidth then keep it intact.
     pub fn carry_streams(&self) {
         for entry in self.links.values() {
-            entry.link.is_stream.store(true, Relaxed);
+            entry.link.requests.is_stream.store(true, Relaxed);
         }
+    }
+
+    /// From now on, keeps a record in memory of all that is delivered.
+    pub fn record_traffic(&self) {
+        for (&(from, to), entry) in &self.links {
+            entry.link.requests.log.get_or_init(|| TrafficLog::new(from, to));
+            entry.link.answers.log.get_or_init(|| TrafficLog::new(to, from));
+        }
+    }
+
+    /// Takes the [record](Proxies::record_traffic) so far, link after link.
+    pub fn take_traffic(&self) -> Vec<Forwarded> {
+        let mut traffic = Vec::new();
+        for entry in self.links.values() {
+            for direction in [&entry.link.requests, &entry.link.answers] {
+                traffic.extend(direction.log.get().map(TrafficLog::take).unwrap_or_default());
+            }
+        }
+        traffic
     }
 
     /// The address that node `from` must use for node `to`.
@@ -103,12 +127,30 @@ impl Proxies {
     /// # Errors
     /// Fails if there is no such link, or the rule is invalid. The old rule stays in force.
     pub fn set_rule(&self, from: NodeId, to: NodeId, rule: Rule) -> Result<(), ProxyError> {
+        self.set_rules(from, to, rule, Rule::pass())
+    }
+
+    /// Like [`set_rule`](Proxies::set_rule), but also slows the answers that `to` sends on the connections of the link. Of `answers`,
+    /// only the delay, the jitter, the bandwidth and the jam apply, because those keep any protocol intact.
+    ///
+    /// # Errors
+    /// Fails if there is no such link, or a rule is invalid. The old rules stay in force.
+    pub fn set_rules(&self, from: NodeId, to: NodeId, rule: Rule, answers: Rule) -> Result<(), ProxyError> {
         let entry = self.entry(from, to)?;
-        rule.check().map_err(|source| ProxyError::Rule { from, to, source })?;
-        if entry.rules.borrow().bandwidth.is_none() {
-            entry.link.reset_bucket();
+        let Rule { delay, jitter, bandwidth, jam, .. } = answers;
+        let answers = Rule { mode: rule.mode, delay, jitter, bandwidth, jam, ..Rule::pass() };
+        for checked in [rule, answers] {
+            checked.check().map_err(|source| ProxyError::Rule { from, to, source })?;
         }
-        entry.rules.send_replace(rule);
+
+        let directions =
+            [(&entry.link.requests, &entry.rules, rule), (&entry.link.answers, &entry.answer_rules, answers)];
+        for (direction, sender, new_rule) in directions {
+            if sender.borrow().bandwidth.is_none() {
+                direction.reset_bucket();
+            }
+            sender.send_replace(new_rule);
+        }
         Ok(())
     }
 
@@ -116,6 +158,7 @@ impl Proxies {
     pub fn heal(&self) {
         for entry in self.links.values() {
             entry.rules.send_replace(Rule::pass());
+            entry.answer_rules.send_replace(Rule::pass());
         }
     }
 
@@ -124,7 +167,7 @@ impl Proxies {
     /// # Errors
     /// Fails if there is no such link.
     pub fn counters(&self, from: NodeId, to: NodeId) -> Result<LinkCounters, ProxyError> {
-        Ok(self.entry(from, to)?.link.counters.read())
+        Ok(self.entry(from, to)?.link.counters())
     }
 
     /// All links as pairs (from, to), in order.

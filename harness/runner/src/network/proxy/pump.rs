@@ -6,20 +6,18 @@
 use std::convert::Infallible;
 use std::io;
 use std::sync::atomic::Ordering::Relaxed;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 
 use crate::network::proxy::frames::{Frames, Shaper, count_messages};
-use crate::network::proxy::link::Link;
+use crate::network::proxy::link::Direction;
 use crate::network::proxy::queue::Queue;
 use crate::network::proxy::{Mode, Rule};
 
 /// The maximum size of a read.
 const BUFFER_BYTES: usize = 64 * 1024;
-/// The buffer size for the direction with little traffic.
-const BACKWARD_BUFFER_BYTES: usize = 16 * 1024;
 /// The size of the queue from which on nothing more is read.
 const QUEUE_BYTES: usize = 8 * 1024 * 1024;
 /// The size of a full queue on a link with limited bandwidth. It is small, to keep the delay short.
@@ -90,15 +88,15 @@ async fn run(
     }
 }
 
-/// Forwards bytes from the sender to the receiver until the connection ends.
+/// Forwards bytes in one direction until the connection ends.
 pub(crate) async fn forward(
-    link: &Link,
+    direction: &Direction,
     rules: watch::Receiver<Rule>,
     from: &TcpStream,
     to: &TcpStream,
 ) -> Ending {
-    let mut pump = Forward {
-        link,
+    let mut pump = Pump {
+        direction,
         from,
         to,
         buffer: vec![0; BUFFER_BYTES],
@@ -111,8 +109,8 @@ pub(crate) async fn forward(
     ending
 }
 
-struct Forward<'a> {
-    link: &'a Link,
+struct Pump<'a> {
+    direction: &'a Direction,
     from: &'a TcpStream,
     to: &'a TcpStream,
     buffer: Vec<u8>,
@@ -124,7 +122,7 @@ struct Forward<'a> {
     last_rule: Rule,
 }
 
-impl Forward<'_> {
+impl Pump<'_> {
     /// Reads and writes once, without blocking.
     fn step(&mut self, rule: &Rule) -> Result<Wait, Ending> {
         let now = Instant::now();
@@ -171,7 +169,7 @@ impl Forward<'_> {
             Ok(0) => self.end_source(Ending::Closed, rule, now),
             Ok(count) => {
                 wait.readable = true;
-                self.link.counters.offered.add(count_messages(&self.buffer[..count]), count);
+                self.direction.counters.offered.add(count_messages(&self.buffer[..count]), count);
                 self.accept(count, rule, now)?;
             }
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => wait.readable = true,
@@ -199,12 +197,12 @@ impl Forward<'_> {
     /// Handles bytes that were read: writes them at once if the rule does nothing, and queues them otherwise.
     fn accept(&mut self, count: usize, rule: &Rule, now: Instant) -> Result<(), Ending> {
         let bytes = &self.buffer[..count];
-        let counters = &self.link.counters;
+        let counters = &self.direction.counters;
         if rule.shapes_messages() {
             counters.held.add(count_messages(bytes), count);
-            let rng = &mut *self.link.rng();
+            let rng = &mut *self.direction.rng();
             self.frames.split(bytes, &mut Shaper { rule, rng, counters, now }, &mut self.queue);
-            if self.link.is_stream.load(Relaxed) {
+            if self.direction.is_stream.load(Relaxed) {
                 self.frames.flush(now + rule.delay, &mut self.queue);
             }
             return Ok(());
@@ -214,7 +212,7 @@ impl Forward<'_> {
         self.frames.passed(bytes);
         let written = if rule.is_plain() { write_some(self.to, bytes)? } else { 0 };
         let (done, left) = bytes.split_at(written);
-        counters.delivered.add(count_messages(done), done.len());
+        self.direction.note_delivery(done, Duration::ZERO);
         if !left.is_empty() {
             counters.held.add(count_messages(left), left.len());
             self.queue.push(now, left.to_vec());
@@ -229,8 +227,8 @@ impl Forward<'_> {
             wait.wake_by(time);
             return;
         }
-        let rng = &mut *self.link.rng();
-        let counters = &self.link.counters;
+        let rng = &mut *self.direction.rng();
+        let counters = &self.direction.counters;
         self.frames.release(&mut Shaper { rule, rng, counters, now }, &mut self.queue);
     }
 
@@ -239,7 +237,7 @@ impl Forward<'_> {
         let mut budget = BUFFER_BYTES;
         while let Some(bytes) = self.queue.due_bytes(now) {
             let allowed = match rule.bandwidth {
-                Some(rate) => self.link.with_bucket(rate, rule.jam, now, |bucket| bucket.available(now)),
+                Some(rate) => self.direction.with_bucket(rate, rule.jam, now, |bucket| bucket.available(now)),
                 None => usize::MAX,
             };
             let wanted = bytes.len();
@@ -247,7 +245,9 @@ impl Forward<'_> {
                 && let Some(rate) = rule.bandwidth
             {
                 // The bandwidth is used up, so wait for new tokens.
-                wait.wake_by(self.link.with_bucket(rate, rule.jam, now, |bucket| bucket.ready_at(wanted)));
+                wait.wake_by(
+                    self.direction.with_bucket(rate, rule.jam, now, |bucket| bucket.ready_at(wanted)),
+                );
                 return Ok(());
             }
 
@@ -273,75 +273,25 @@ impl Forward<'_> {
 
     /// Accounts for `count` bytes that were written from the front of the queue.
     fn delivered(&mut self, count: usize, rule: &Rule, now: Instant) {
-        let counters = &self.link.counters;
-        let messages = self.queue.due_bytes(now).map_or(0, |bytes| count_messages(&bytes[..count]));
-        counters.held.subtract(messages, count);
-        counters.delivered.add(messages, count);
+        let bytes = &self.queue.due_bytes(now).unwrap_or_default()[..count];
+        self.direction.counters.held.subtract(count_messages(bytes), count);
+        self.direction.note_delivery(bytes, self.queue.waited(now));
         self.queue.advance(count);
         if let Some(rate) = rule.bandwidth {
-            self.link.with_bucket(rate, rule.jam, now, |bucket| bucket.take(count));
+            self.direction.with_bucket(rate, rule.jam, now, |bucket| bucket.take(count));
         }
     }
 }
 
-impl Drop for Forward<'_> {
+impl Drop for Pump<'_> {
     /// Counts the bytes that were read and not delivered.
     fn drop(&mut self) {
-        let counters = &self.link.counters;
+        let counters = &self.direction.counters;
         for bytes in self.queue.remaining().chain(self.frames.remaining()) {
             let messages = count_messages(bytes);
             counters.held.subtract(messages, bytes.len());
             counters.discarded.add(messages, bytes.len());
         }
-    }
-}
-
-/// Forwards bytes from the receiver back to the sender until the connection ends.
-pub(crate) async fn backward(
-    link: &Link,
-    rules: watch::Receiver<Rule>,
-    from: &TcpStream,
-    to: &TcpStream,
-) -> Ending {
-    let mut pump = Backward { link, from, to, buffer: vec![0; BACKWARD_BUFFER_BYTES], start: 0, end: 0 };
-    let Err(ending) = run(rules, to, from, |rule| pump.step(rule)).await;
-    ending
-}
-
-struct Backward<'a> {
-    link: &'a Link,
-    from: &'a TcpStream,
-    to: &'a TcpStream,
-    buffer: Vec<u8>,
-    /// The part of the buffer that is not written yet.
-    start: usize,
-    end: usize,
-}
-
-impl Backward<'_> {
-    fn step(&mut self, rule: &Rule) -> Result<Wait, Ending> {
-        match rule.mode {
-            Mode::Pass => {}
-            Mode::Drop => return Ok(Wait::default()),
-            Mode::Reject => return Err(Ending::Rejected),
-        }
-
-        // Read again only when the whole buffer is written.
-        if self.start == self.end {
-            self.start = 0;
-            self.end = match self.to.try_read(&mut self.buffer) {
-                Ok(0) => return Err(Ending::Closed),
-                Ok(count) => count,
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => 0,
-                Err(_) => return Err(Ending::Broken),
-            };
-        }
-
-        let written = write_some(self.from, &self.buffer[self.start..self.end])?;
-        self.start += written;
-        self.link.counters.returned_bytes.fetch_add(written as u64, Relaxed);
-        let is_empty = self.start == self.end;
-        Ok(Wait { readable: is_empty, writable: !is_empty, until: None })
     }
 }
 

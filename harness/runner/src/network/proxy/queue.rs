@@ -1,7 +1,7 @@
 //! The queue of bytes with due times.
 
 use std::collections::VecDeque;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 /// Pieces with the same due time are merged up to this size, to save system calls.
 const MERGED_BYTES: usize = 64 * 1024;
@@ -9,6 +9,7 @@ const MERGED_BYTES: usize = 64 * 1024;
 /// Bytes with a due time.
 #[derive(Debug)]
 pub(crate) struct Piece {
+    queued: Instant,
     due: Instant,
     bytes: Vec<u8>,
     /// The number of bytes that were already written.
@@ -49,7 +50,7 @@ impl Queue {
             last.bytes.extend_from_slice(&bytes);
             return;
         }
-        self.pieces.push_back(Piece { due, bytes, written: 0 });
+        self.pieces.push_back(Piece { queued: Instant::now(), due, bytes, written: 0 });
     }
 
     /// The due time of the first piece.
@@ -61,6 +62,11 @@ impl Queue {
     pub fn due_bytes(&self, now: Instant) -> Option<&[u8]> {
         let front = self.pieces.front().filter(|piece| piece.due <= now)?;
         Some(&front.bytes[front.written..])
+    }
+
+    /// How long the first piece has been in the queue.
+    pub fn waited(&self, now: Instant) -> Duration {
+        self.pieces.front().map_or(Duration::ZERO, |piece| now.saturating_duration_since(piece.queued))
     }
 
     /// Marks bytes of the first piece as written.

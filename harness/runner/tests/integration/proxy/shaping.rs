@@ -6,7 +6,7 @@ use ordalia_runner::network::proxy::Rule;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::timeout;
 
-use crate::proxy::support::{DEADLINE, FOREVER, test_network, test_network_with_seed};
+use crate::proxy::support::{DEADLINE, FOREVER, FROM, TO, test_network, test_network_with_seed};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_delay_is_a_minimum_and_ends_with_its_rule() {
@@ -25,6 +25,24 @@ async fn a_delay_is_a_minimum_and_ends_with_its_rule() {
     net.until("it waits", |c| c.held_messages == 1).await;
     net.set(Rule { delay, ..Rule::pass() });
     assert_eq!(connection.receive().await, "very late\n");
+}
+
+#[tokio::test]
+async fn answers_have_a_delay_of_their_own() {
+    let mut net = test_network().await;
+    let mut connection = net.connect().await;
+    net.network.set_rules(FROM, TO, Rule::pass(), Rule { delay: FOREVER, ..Rule::pass() }).unwrap();
+    connection.send("request\n").await;
+    assert_eq!(connection.receive().await, "request\n");
+
+    connection.receiver.write_all(b"answer").await.unwrap();
+    net.wait_a_while().await;
+    assert_eq!(net.counters().returned_bytes, 0);
+
+    net.set(Rule::pass());
+    let mut answer = [0; 6];
+    timeout(DEADLINE, connection.sender.read_exact(&mut answer)).await.unwrap().unwrap();
+    assert_eq!(&answer, b"answer");
 }
 
 #[tokio::test]
