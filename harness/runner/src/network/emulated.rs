@@ -21,6 +21,8 @@ pub(crate) struct EmulatedNetwork {
     control: Mutex<Control>,
     links: Vec<Link>,
     faults: PacketFaults,
+    /// The links whose faults the last heal could not remove.
+    unhealed: Mutex<Vec<Link>>,
 }
 
 impl EmulatedNetwork {
@@ -33,7 +35,12 @@ impl EmulatedNetwork {
             control.add_address(Host::FIRST, router_address(from))?;
             links.extend(nodes.iter().filter(|to| **to != from).map(|&to| Link { from, to }));
         }
-        Ok(Self { control: Mutex::new(control), links, faults: PacketFaults::default() })
+        Ok(Self {
+            control: Mutex::new(control),
+            links,
+            faults: PacketFaults::default(),
+            unhealed: Mutex::default(),
+        })
     }
 
     fn count(&self, Path(from, to): Path) -> io::Result<LinkCounts> {
@@ -85,13 +92,19 @@ impl Network for EmulatedNetwork {
     }
 
     fn heal(&self) -> Async<'_, ()> {
-        let clear = Vec::from_iter(self.links.iter().map(|link| (path(link), LinkState::default())));
-        // A request fails only if the engine has failed, and then the run has no verdict.
-        Box::pin(async move { drop(self.set(&clear).await) })
+        let mut unhealed = Vec::new();
+        for &link in &self.links {
+            let Path(from, to) = path(&link);
+            if lock(&self.control).set_link(host(from), host(to), LinkState::default()).is_err() {
+                unhealed.push(link);
+            }
+        }
+        *lock(&self.unhealed) = unhealed;
+        Box::pin(async {})
     }
 
-    /// An emulated link has no state but its faults, so it needs no test packet.
+    /// An emulated link has no state but its faults, so it works if the engine has removed them.
     fn broken_links(&self) -> Async<'_, Vec<Link>> {
-        Box::pin(async { Vec::new() })
+        Box::pin(std::future::ready(lock(&self.unhealed).clone()))
     }
 }
