@@ -46,6 +46,18 @@ pub struct Polling {
 }
 
 impl Polling {
+    /// After so long a wait for a new leader, the requests become rarer.
+    const SLOW_ELECTION_NS: u64 = 3_000_000_000;
+
+    /// The time until the next request for a view, if the nemesis has waited so long for a new leader. A leader stays, so a late look
+    /// misses nothing, and it lengthens the wait by at most 2 %.
+    fn election_interval_ns(&self, waited_ns: u64) -> u64 {
+        if waited_ns < Self::SLOW_ELECTION_NS {
+            return self.interval_ns;
+        }
+        self.interval_ns.max(waited_ns / 50)
+    }
+
     fn trigger(&self, name: &str) -> Option<&Trigger> {
         self.triggers.iter().find(|trigger| trigger.name == name)
     }

@@ -314,7 +314,12 @@ impl Moment<'_> {
         if has_fired {
             return self.release(in_force);
         }
-        let again_ns = self.now_ns.saturating_add(self.polling.interval_ns).min(self.end_ns());
+        let interval_ns = if name == Some(TimedFault::NEW_LEADER) {
+            self.polling.election_interval_ns(self.now_ns.saturating_sub(nanos(self.start_ms)))
+        } else {
+            self.polling.interval_ns
+        };
+        let again_ns = self.now_ns.saturating_add(interval_ns).min(self.end_ns());
         wait(State::Awaiting { in_force, last_leader: Some(elected.or(last_leader)) }, again_ns)
     }
 

@@ -137,6 +137,13 @@ fn a_new_leader_is_one_after_the_leader_at_the_time_of_the_fault() {
 }
 
 #[test]
+fn a_slow_election_is_polled_less_often() {
+    let polling = Polling { interval_ns: 10 * MS, triggers: Vec::new() };
+    assert_eq!(polling.election_interval_ns(1_000 * MS), 10 * MS);
+    assert_eq!(polling.election_interval_ns(30_000 * MS), 600 * MS);
+}
+
+#[test]
 fn a_trigger_is_found_in_the_status_or_reported() {
     let mut polled = Driver::new(kill(Role::Trigger).on("election", 0));
     assert!(!polled.run_until(105).nemesis.is_listening());

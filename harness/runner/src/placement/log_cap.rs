@@ -27,12 +27,18 @@ pub(crate) struct LogCap {
     decided: u64,
     /// The later ranges that are kept, in order.
     kept: VecDeque<Range<u64>>,
+    is_reached: bool,
 }
 
 impl LogCap {
     /// The cap of a log that had this length in bytes before the first start. Earlier content is never freed.
     pub fn new(length: u64) -> Self {
-        Self { decided: length.next_multiple_of(BLOCK) + HEAD, kept: VecDeque::new() }
+        Self { decided: length.next_multiple_of(BLOCK) + HEAD, kept: VecDeque::new(), is_reached: false }
+    }
+
+    /// Whether the log has ever been too long.
+    pub fn is_reached(&self) -> bool {
+        self.is_reached
     }
 
     /// Keeps the lines around a restart at this offset.
@@ -44,6 +50,7 @@ impl LogCap {
     /// Frees what is no longer at the end of the log. It fails on the few file systems that have no holes.
     pub fn trim(&mut self, path: &Path) -> io::Result<()> {
         let end = fs::metadata(path)?.len().saturating_sub(TAIL) / BLOCK * BLOCK;
+        self.is_reached |= self.decided < end;
         while self.decided < end {
             match self.kept.front() {
                 Some(kept) if kept.start <= self.decided => {

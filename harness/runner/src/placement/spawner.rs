@@ -19,8 +19,9 @@ use crate::placement::guard::{self, Started};
 use crate::placement::log_cap::LogCap;
 use crate::placement::reaper::Running;
 
-/// The time between two looks at the length of a log.
+/// The time between two looks at the length of a log, once a log has reached its cap, and until then.
 const TRIM_INTERVAL: Duration = Duration::from_millis(50);
+const IDLE_INTERVAL: Duration = Duration::from_millis(250);
 
 struct Request {
     command: Command,
@@ -76,7 +77,8 @@ impl Drop for Spawner {
 fn serve(inbox: &mpsc::Receiver<Request>) {
     let mut caps = BTreeMap::<PathBuf, LogCap>::new();
     loop {
-        let request = inbox.recv_timeout(TRIM_INTERVAL);
+        let is_trimming = caps.values().any(LogCap::is_reached);
+        let request = inbox.recv_timeout(if is_trimming { TRIM_INTERVAL } else { IDLE_INTERVAL });
         // A log that cannot be capped is still a log.
         for (path, cap) in &mut caps {
             drop(cap.trim(path));

@@ -200,7 +200,8 @@ impl Test<'_> {
         // Begin the history. Its start on the monotonic clock is saved, to put the events of the nodes on the same time axis.
         let path = self.directory.history().path().to_owned();
         let recorder = Arc::new(Recorder::create(&path).map_err(recording(&path))?);
-        let stalls = StallMeter::start(&recorder);
+        // Virtual time stands still while the controller does not run.
+        let stalls = if self.settings.plan.deterministic { None } else { Some(StallMeter::start(&recorder)) };
         self.node_events.load_start_ns = ordalia_host::monotonic_ns().saturating_sub(recorder.now_ns());
         write_json(&self.directory.node_events_json(), &self.node_events)?;
         if self.settings.plan.deterministic {
@@ -215,7 +216,7 @@ impl Test<'_> {
         // An error of the phases is returned only at the end, so that the nodes are still stopped and the record is completed.
         let outcome = self.run_phases(world, clients, &recorder).await;
         self.info.live_violation = self.live_check.take().and_then(|check| check.borrow().violation.clone());
-        self.info.stalls = stalls.finish();
+        self.info.stalls = stalls.map(StallMeter::finish).unwrap_or_default();
         self.info.survivors = world.stopped.survivors();
         self.info.damaged = world.damages.names(&world.nodes);
         self.info.interference = world.interference().await;
@@ -381,7 +382,8 @@ impl Test<'_> {
         };
 
         let path = self.directory.status().path().to_owned();
-        let mut monitor = Monitor::new(world, &view, recorder, &path).map_err(recording(&path))?;
+        let mut monitor =
+            Monitor::new(world, &view, recorder, &self.settings.plan, &path).map_err(recording(&path))?;
 
         // The engine borrows `self` mutably, so everything else that is needed from `self` is copied first.
         let directory = self.directory.clone();

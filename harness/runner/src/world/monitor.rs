@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use ordalia_nemesis::ClusterView;
 use ordalia_node::{NodeId, Status};
+use ordalia_store::plan::{Failover, TestPlan};
 use ordalia_store::record::{LogMark, RunDirectory, StatusSample};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 
@@ -16,7 +17,7 @@ use crate::world::World;
 use crate::world::reports::ask_all;
 use crate::{Recorder, lock};
 
-/// The time between two polls of a node.
+/// The usual time between two polls of a node.
 const PERIOD: Duration = Duration::from_millis(200);
 
 /// The longest pause after a costly poll.
@@ -40,6 +41,8 @@ pub(crate) struct Monitor<'a> {
     view: &'a SharedView,
     recorder: &'a Recorder,
     file: BufWriter<File>,
+    /// The time between two polls.
+    period: Duration,
 }
 
 impl<'a> Monitor<'a> {
@@ -48,14 +51,15 @@ impl<'a> Monitor<'a> {
         world: &'a World<'a>,
         view: &'a SharedView,
         recorder: &'a Recorder,
+        plan: &TestPlan,
         path: &Path,
     ) -> io::Result<Self> {
-        Ok(Self { world, view, recorder, file: BufWriter::new(File::create(path)?) })
+        Ok(Self { world, view, recorder, file: BufWriter::new(File::create(path)?), period: period(plan) })
     }
 
     /// Polls until the future is dropped. Returns only if the file cannot be written.
     pub(crate) async fn watch(&mut self) -> io::Result<std::convert::Infallible> {
-        let mut ticks = interval(PERIOD);
+        let mut ticks = interval(self.period);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             ticks.tick().await;
@@ -95,6 +99,16 @@ impl<'a> Monitor<'a> {
     }
 }
 
+/// The time between two polls of a node in a test.
+///
+/// In the deterministic engine, the polls would be most of the system calls of a slow system. Twenty for each failover are enough.
+fn period(plan: &TestPlan) -> Duration {
+    match plan.failover_time.and_then(Failover::time) {
+        Some(failover) if plan.deterministic => (failover / 20).clamp(PERIOD, MAX_PAUSE),
+        _ => PERIOD,
+    }
+}
+
 /// Records how the logs grow, until the future is dropped.
 pub(crate) async fn mark_logs(
     world: &World<'_>,
@@ -102,10 +116,12 @@ pub(crate) async fn mark_logs(
     directory: &RunDirectory,
 ) -> io::Result<()> {
     let mut file = directory.file(LogMark::FILE).open_to_append()?;
+    let logs = Vec::from_iter(world.nodes.iter().map(|&node| (node, directory.node(node).join("log"))));
     let mut lengths = BTreeMap::new();
     loop {
-        for &node in &world.nodes {
-            let bytes = directory.node(node).join("log").bytes().unwrap_or(0);
+        for &(node, ref log) in &logs {
+            // The log is not opened, because that takes many more system calls.
+            let bytes = log.path().symlink_metadata().map_or(0, |metadata| metadata.len());
             if lengths.insert(node, bytes) != Some(bytes) {
                 file.write_all(
                     (serde_json::to_string(&LogMark { time: recorder.now_ns(), node, bytes })? + "\n")
