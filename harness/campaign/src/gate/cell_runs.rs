@@ -40,9 +40,10 @@ impl<'a> CellRuns<'a> {
         &self.cell.cell.name
     }
 
-    /// Whether the runs of the cell are simulated.
-    pub fn is_simulated(&self) -> bool {
-        self.cell.cell.plan.mode == Mode::Sim
+    /// Whether the runs of the cell are simulated or deterministic. Then they depend on their seeds, and not on the machine.
+    pub fn has_virtual_time(&self) -> bool {
+        let plan = &self.cell.cell.plan;
+        plan.mode == Mode::Sim || plan.deterministic
     }
 
     /// The number of runs in all rounds.

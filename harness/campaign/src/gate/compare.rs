@@ -207,9 +207,14 @@ impl GateReport {
             ran.runs.values().flatten().map(|run| run.wall_ms).fold(0, u64::saturating_add),
         );
         self.check_coverage(ran);
+        if ran.cell.cell.plan.deterministic {
+            self.notes.push(format!(
+                "the times of {cell} are virtual, so code that only computes more slowly passes"
+            ));
+        }
         // A run that ends at a violation has bad metrics.
         let has_regression = Comparison { ran, baseline: known, test }.report(self);
-        if !has_regression && (ran.is_simulated() || same_machine) {
+        if !has_regression && (ran.has_virtual_time() || same_machine) {
             for metric in Metric::ALL {
                 self.metric(ran, known, metric);
             }
@@ -230,7 +235,7 @@ impl GateReport {
     fn metric(&mut self, ran: &CellRuns<'_>, known: &CellBaseline, metric: Metric) {
         let Some(before) = known.metrics.get(&metric) else { return };
         let now = ran.metric(metric);
-        let compare = if ran.is_simulated() { noise::simulated } else { noise::real };
+        let compare = if ran.has_virtual_time() { noise::simulated } else { noise::real };
         let cell = ran.name().to_owned();
         match compare(metric, before, &now) {
             Change::Noise => self.compared += 1,

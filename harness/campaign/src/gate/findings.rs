@@ -145,7 +145,7 @@ impl Comparison<'_> {
         let runs = self.ran.count();
         // Any change of the program changes all random choices of a simulated seed, so only real seeds keep their findings.
         let has_reliable_seed =
-            !self.ran.is_simulated() && known.seeds.iter().any(|seed| self.ran.runs.contains_key(seed));
+            !self.ran.has_virtual_time() && known.seeds.iter().any(|seed| self.ran.runs.contains_key(seed));
         if has_reliable_seed || self.test.has_vanished(before, runs) {
             report.doubtful.insert(cell.clone());
             let checker = known.checker.clone();

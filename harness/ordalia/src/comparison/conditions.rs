@@ -39,6 +39,9 @@ impl Conditions {
         for side in sides {
             resolve(catalog, &side.plan(&plan)).map(|_| ())?;
         }
+        if plan.deterministic {
+            notes.push("all times are virtual, and computing takes none: latencies and rates do not show the speed of a side".to_owned());
+        }
         let groups = common_groups(sides, nodes, &mut notes);
         if let Some(schedule) = &given {
             check_all_sides(schedule, sides)?;

@@ -35,8 +35,8 @@ pub(super) fn section(summary: &Summary) -> Markup {
             @else {
                 (scrolling(&table(summary, &columns)))
                 p.note {
-                    "The median over the runs of a cell, with its 95 % confidence interval below. Simulated runs use \
-                     virtual time, so their metrics do not measure this machine."
+                    "The median over the runs of a cell, with its 95 % confidence interval below. Simulated and deterministic \
+                     runs use virtual time, so their metrics do not measure this machine."
                 }
             }
         }
