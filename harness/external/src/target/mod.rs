@@ -220,13 +220,15 @@ impl Setup for External {
         places: &[NodePlace],
         placement: Weak<dyn Placement>,
     ) -> io::Result<Option<Companion>> {
+        // A dry run has no placement. Its addresses and files do not exist, so nothing can listen there.
+        let is_dry_run = placement.strong_count() == 0;
+        let stdio = if is_dry_run { None } else { self.stdio };
         let deployment =
             Arc::new(Deployment::new(&self.file, &self.common, &self.info.site, places, placement));
         self.deployment
             .set(Arc::clone(&deployment))
             .map_err(|_| io::Error::other("this target has run already"))?;
-        let hub = self
-            .stdio
+        let hub = stdio
             .map(|settings| Hub::start(settings, places, Arc::clone(&deployment.protocol_error)))
             .transpose()?;
         Ok(Some(Box::new(Keeper(deployment, hub.map(|hub| Arc::clone(self.hub.get_or_init(|| hub)))))))
