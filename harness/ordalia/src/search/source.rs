@@ -39,6 +39,8 @@ pub(super) struct TestSource<'a> {
     running: usize,
     /// The finished tests, including those of earlier processes.
     tests: Vec<Tested>,
+    /// Why the first test could not be completed, as long as no test has a verdict.
+    first_failure: Option<Failure>,
     next_seed: u64,
     /// The profiles that the cluster of some test has allowed.
     profiles: BTreeSet<&'static str>,
@@ -107,6 +109,7 @@ impl<'a> TestSource<'a> {
             admission: (!search.has_given_jobs).then(|| Admission::new(search.jobs)),
             running: 0,
             tests,
+            first_failure: None,
             next_seed,
             profiles: search.first.allowed_profiles().iter().copied().collect(),
             time_before,
@@ -119,9 +122,12 @@ impl<'a> TestSource<'a> {
     pub fn run(mut self) -> Result<(Vec<Tested>, Expected), Failure> {
         let cancelled = self.cancel.subscribe();
         let threads = self.search.jobs;
-        let ran = pool::run(&mut self, threads, |test| run_test(test, cancelled.clone()));
+        let ran = pool::run(&mut self, threads, |test| run_test(test, &cancelled));
         crate::results::repair_links(self.directory)?;
         ran?;
+        if let Some(failure) = self.first_failure.take() {
+            return Err(failure);
+        }
 
         let expected = self.expected();
         if self.has_finding() || !*self.watcher.interrupted.borrow() {
@@ -227,10 +233,20 @@ impl JobSource for TestSource<'_> {
         let profile = test.profile().unwrap_or_default();
         let mut tested = Tested::new(settings.seed(), profile, span::in_ms(self.elapsed()));
         match ended.verdict {
-            Ok(verdict) => tested.add_verdict(&verdict, &settings.schedule),
-            // Until one test has a verdict, the cause is more likely in the target file than in the faults.
-            Err(failure) if self.tests.is_empty() => return Err(failure),
-            Err(failure) => tested.why = Some(failure.to_string()),
+            Ok(verdict) => {
+                tested.add_verdict(&verdict, &settings.schedule);
+                self.first_failure = None;
+            }
+            Err(failure) => {
+                // One start may be too slow on a busy machine. If the first two tests fail, the cause is more likely in the target file.
+                if let Some(first) = self.first_failure.take() {
+                    return Err(first);
+                }
+                tested.why = Some(failure.to_string());
+                if self.tests.is_empty() {
+                    self.first_failure = Some(failure);
+                }
+            }
         }
 
         let unknown_before = self.tests.iter().filter(|earlier| earlier.verdict == Verdict::Unknown).count();
@@ -245,7 +261,10 @@ impl JobSource for TestSource<'_> {
             self.discard(&test, ended.run.as_deref(), Some(tested.verdict))?;
         }
 
-        self.checkpoint.add(&tested)?;
+        // A resumed search must not take a broken target file for one that has worked.
+        if self.first_failure.is_none() {
+            self.checkpoint.add(&tested)?;
+        }
         self.tests.push(tested);
         (self.watcher.on_test)(&self.tests);
         Ok(())
