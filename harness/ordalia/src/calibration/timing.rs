@@ -70,8 +70,15 @@ pub(super) fn read(run: &RunDirectory) -> Result<Measured, Failure> {
 
     let mut first_write_ns = None;
     let mut answers_ns = Vec::new();
+    let mut refusals_ns = Vec::new();
     history.each_of_clients(&mut |operation| {
-        let Some(completed_ns) = operation.completed_ns.filter(|_| operation.is_answered()) else { return };
+        let Some(completed_ns) = operation.completed_ns else { return };
+        if !operation.is_answered() {
+            if operation.outcome == Outcome::Fail {
+                refusals_ns.push(completed_ns);
+            }
+            return;
+        }
         answers_ns.push(completed_ns);
         if operation.outcome == Outcome::Ok && !only_reads(&operation.f, &operation.input) {
             first_write_ns =
@@ -79,8 +86,15 @@ pub(super) fn read(run: &RunDirectory) -> Result<Measured, Failure> {
         }
     });
     let has_begun = schedule.faults.is_empty() || !records.is_empty();
-    let Some(first_write_ns) = first_write_ns.filter(|_| has_begun) else {
-        return Ok(Measured { timing: TestPlan::default(), problem: Some(Problem::NoService), note: None });
+    let first_write_ns = match first_write_ns {
+        Some(time_ns) if has_begun => time_ns,
+        _ => {
+            return Ok(Measured {
+                timing: TestPlan::default(),
+                problem: Some(Problem::NoService),
+                note: None,
+            });
+        }
     };
 
     // The rate is that of the last part of the calm, after connections have been opened and caches are warm.
@@ -88,9 +102,15 @@ pub(super) fn read(run: &RunDirectory) -> Result<Measured, Failure> {
     let calm_end_ns = records.first().map_or(load_end_ns, |record| record.time);
     let window_ns = CALM_MS * NANOS_PER_MS * 3 / 4;
     let window = calm_end_ns.saturating_sub(window_ns)..calm_end_ns;
-    let rate =
-        answers_ns.iter().filter(|time_ns| window.contains(time_ns)).count() as f64 * 1e9 / window_ns as f64;
-    let is_saturated = info.rate().is_none_or(|offered| rate < SUSTAINED_SHARE * offered);
+    let rate_of = |times_ns: &[u64]| {
+        let count = times_ns.iter().filter(|time_ns| window.contains(time_ns)).count();
+        count as f64 * 1e9 / window_ns as f64
+    };
+    let rate = rate_of(&answers_ns);
+
+    // In the deterministic engine, computing takes no time. So a node that refuses a request there is not overloaded, but does not serve.
+    let handled_rate = if info.plan.deterministic { rate + rate_of(&refusals_ns) } else { rate };
+    let is_saturated = info.rate().is_none_or(|offered| handled_rate < SUSTAINED_SHARE * offered);
 
     let mut measured = from_faults(&info, &schedule, &records, &history);
     measured.timing.first_write_time = Some(rounded(first_write_ns));
@@ -171,8 +191,10 @@ fn from_faults(
         }
     }
 
-    let failover =
-        failover_ns.filter(|_| !is_needed).map_or(Failover::Never, |ns| Failover::After(rounded(ns)));
+    let failover = match failover_ns {
+        Some(time_ns) if !is_needed => Failover::After(rounded(time_ns)),
+        _ => Failover::Never,
+    };
     let timing = TestPlan {
         failover_time: Some(failover),
         recovery_time: Some(rounded(recovery_ns)),
