@@ -183,7 +183,7 @@ fn run_one(
     if !test.settings().plan.deterministic {
         view = view.with_keys().with_live_check();
     }
-    let (directory, verdict) = test.run(&view, interrupted.clone())?;
+    let (directory, verdict) = test.run(&view, interrupted)?;
     drop(view);
 
     // The user can inject faults with keys during the run. Then the stored schedule is longer than the planned one, and

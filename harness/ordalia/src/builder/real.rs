@@ -92,7 +92,7 @@ impl Test<Real> {
             let test =
                 RealTest::new(&self.catalog, &plan, &results)?.calibrated(&self.catalog, &Silent, &never)?;
             let test = test.in_test_function(&self.catalog, &test_function(), command.clone())?;
-            let (run, verdict) = test.run(&Silent, never.clone())?;
+            let (run, verdict) = test.run(&Silent, &never)?;
             if verdict.valid != Verdict::Valid {
                 let summary = self.report(&run, seed)?;
                 return Ok(Some(format!(

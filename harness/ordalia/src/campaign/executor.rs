@@ -189,7 +189,7 @@ impl<'a> LocalExecutor<'a> {
         }
         let test = calibrated?;
         let repeat = test.settings().command.clone();
-        let ran = test.run(&DirectoryObserver { on_directory }, self.interrupted.clone());
+        let ran = test.run(&DirectoryObserver { on_directory }, &self.interrupted);
         if *self.interrupted.borrow() {
             return Ok(None);
         }

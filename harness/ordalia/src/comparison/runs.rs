@@ -28,7 +28,7 @@ impl Sides<'_> {
         let schedule = Some(schedule.to_owned());
         let plan = TestPlan { schedule, faults: None, ..side.plan(&conditions.plan).with_seed(seed) };
         let test = RealTest::new(self.catalog, &plan, self.results)?;
-        let (directory, _) = test.run(observer, interrupted.clone())?;
+        let (directory, _) = test.run(observer, interrupted)?;
         observer.phase("writing the report");
         self.catalog.render(&directory)?;
         // It is not locked any more: each lock is an open file, and there may be many runs.
@@ -51,7 +51,7 @@ impl Sides<'_> {
                 time_limit: self.warm_up,
                 ..side.plan(&conditions.plan)
             };
-            RealTest::new(self.catalog, &plan, self.results)?.run(observer, interrupted.clone())?;
+            RealTest::new(self.catalog, &plan, self.results)?.run(observer, interrupted)?;
         }
         Ok(())
     }

@@ -100,7 +100,7 @@ fn describe(session: &Session, was_compared: bool) -> Determinism {
     }
 }
 
-/// Runs a stored run again, unless it was compared with another one already, and records whether the two are the same. Returns
+/// Runs a stored run of the engine again, and records whether the two are the same. Returns
 /// true if they differ, so that the run must be judged again.
 ///
 /// # Errors
@@ -111,10 +111,10 @@ pub(crate) fn prove(
     interrupted: &watch::Receiver<bool>,
 ) -> Result<bool, Failure> {
     let mut info = RunInfo::read(&run.run_json())?;
-    let Some(determinism) = info.determinism.as_mut().filter(|determinism| determinism.repetition.is_none())
-    else {
+    let determinism = info.determinism.get_or_insert_default();
+    if determinism.repetition == Some(Repetition::Interrupted) {
         return Ok(false);
-    };
+    }
     observer.phase("running the test again, to prove that it repeats");
     let records = engine_directory(run);
     let job: Job = read_json(&records.join(Job::FILE), "the job of the engine")?;

@@ -22,7 +22,7 @@ use super::{
 };
 use crate::Catalog;
 use crate::Failure;
-use crate::catalog::Startable;
+use crate::catalog::{Startable, WorkloadEntry};
 use crate::deterministic::{self, Original};
 use crate::script::Script;
 
@@ -67,12 +67,7 @@ impl RealTest {
         };
         let Resolved { workload, schedule, nodes } = resolved;
 
-        // If neither the plan nor its schedule has a number of nodes, use one node for each host if the target allows that
-        // size, and otherwise the target's default.
-        let one_on_each_host = u16::try_from(plan.hosts.len()).ok().filter(|hosts| {
-            (1..=TestPlan::MAX_PROCESSES).contains(hosts) && entry.check_size(*hosts, &plan.options).is_ok()
-        });
-        let nodes = plan.nodes.or(nodes).or(one_on_each_host).unwrap_or(entry.nodes());
+        let nodes = plan.nodes.or(nodes).unwrap_or_else(|| default_nodes(&entry, &plan));
         entry.check_size(nodes, &plan.options)?;
         let target = entry.make(&plan)?;
 
@@ -84,12 +79,7 @@ impl RealTest {
         // Without link faults there is no need for proxies.
         plan.direct |= !scope.possible.iter().any(|kind| kind.is_of_links());
 
-        // The claim of a target file is written into the plan too, so that the run can be judged again without that file.
-        let info = target.info();
-        let judged = judged_by(workload.example(), &info.programs);
-        plan.claim = claim::choose(catalog, &info, &workload.name, judged.as_ref(), plan.claim.as_deref())?;
-        let claimed = judged.claims().into_iter().find(|claim| Some(claim.name) == plan.claim.as_deref());
-        plan.max_writes_per_key = plan.max_writes_per_key.or(claimed.and_then(|claim| claim.writes_per_key));
+        choose_claim(catalog, target.as_ref(), &workload, &mut plan)?;
 
         // Use the recorded schedule if there is one, and otherwise generate a schedule from the seed. The target's note is
         // added to errors, because it may explain why a fault is not possible.
@@ -105,16 +95,7 @@ impl RealTest {
                 }
                 schedule
             }
-            None => {
-                plan.faults.get_or_insert_with(|| default_faults(&scope, plan.direct));
-                let profile = parse_faults(&plan, &scope).map_err(with_note)?;
-                let subject = subject(&plan, target.as_ref(), &scope, nodes);
-                fitting::check_time_limit(&plan, &subject, &profile)?;
-                let tail_ms = fitting::tail_ms(&plan);
-                plan.time_limit = Some(fitting::time_limit(&plan, &subject, &profile));
-                let schedule = generate(&plan, target.as_ref(), &scope, nodes, seed).map_err(with_note)?;
-                Schedule { tail_ms: tail_ms.filter(|_| !schedule.faults.is_empty()), ..schedule }
-            }
+            None => fit_and_generate(&mut plan, target.as_ref(), &scope, nodes, seed, with_note)?,
         };
 
         // Write the remaining defaults into the plan, so that the stored plan and the command name them explicitly.
@@ -132,7 +113,8 @@ impl RealTest {
         };
 
         // With a time limit in its command, the faults would not decide when the load ends.
-        let time_limit = plan.time_limit.filter(|_| given.time_limit.is_some() || schedule.tail_ms.is_none());
+        let is_ended_by_faults = given.time_limit.is_none() && schedule.tail_ms.is_some();
+        let time_limit = if is_ended_by_faults { None } else { plan.time_limit };
         let command =
             command_to_repeat(given, &TestPlan { time_limit, ..plan.clone() }, catalog.program(), results);
         let declared = entry.with_defaults(TestPlan { failover_time: None, ..given.clone() });
@@ -195,6 +177,14 @@ impl RealTest {
         self.settings.plan.workload = Some(name.to_owned());
         self.settings.plan.claim.take_if(|name| !claim::fits(workload.as_ref(), name));
         Self { workload, is_in_catalog: false, ..self }
+    }
+
+    /// The same test outside of the deterministic engine, even if its target file asks for the engine. That is for commands that
+    /// talk to the nodes themselves.
+    #[must_use]
+    pub fn with_ordinary_processes(mut self) -> Self {
+        self.settings.plan.deterministic = false;
+        self
     }
 
     /// Lets a deterministic test repeat a stored run exactly, and compare itself with that run.
@@ -309,26 +299,76 @@ impl RealTest {
     ///
     /// # Errors
     /// Fails if the test cannot be completed.
-    #[expect(
-        clippy::needless_pass_by_value,
-        reason = "callers move their receiver to the thread of the test"
-    )]
     pub fn run(
         &self,
         observer: &dyn Observer,
-        interrupted: watch::Receiver<bool>,
+        interrupted: &watch::Receiver<bool>,
     ) -> Result<(RunDirectory, TestVerdict), Failure> {
-        let directory = self.record(observer, &interrupted)?;
+        let directory = self.record(observer, interrupted)?;
         observer.phase("checking the history");
         let criteria =
             self.workload.criteria(self.settings.plan.claim.as_deref(), &self.target.info().settings.options);
         let budget = self.settings.plan.budget();
         let mut verdict = judge_run(&directory, &criteria, &budget)?;
-        if verdict.valid == Verdict::Invalid && deterministic::prove(&directory, observer, &interrupted)? {
+
+        // A repeat was compared with its original while it ran.
+        let needs_proof = self.settings.plan.deterministic && self.original.is_none();
+        if needs_proof
+            && verdict.valid == Verdict::Invalid
+            && deterministic::prove(&directory, observer, interrupted)?
+        {
             verdict = judge_run(&directory, &criteria, &budget)?;
         }
         Ok((directory, verdict))
     }
+}
+
+/// The size of a cluster for which none is given: one node for each host if the target allows that, and otherwise its default.
+fn default_nodes(entry: &Startable, plan: &TestPlan) -> u16 {
+    if let Ok(hosts) = u16::try_from(plan.hosts.len())
+        && (1..=TestPlan::MAX_PROCESSES).contains(&hosts)
+        && entry.check_size(hosts, &plan.options).is_ok()
+    {
+        return hosts;
+    }
+    entry.nodes()
+}
+
+/// Writes the claim into the plan, also that of a target file, so that the run can be judged again without that file.
+fn choose_claim(
+    catalog: &Catalog,
+    target: &dyn Target,
+    workload: &WorkloadEntry,
+    plan: &mut TestPlan,
+) -> Result<(), Failure> {
+    let info = target.info();
+    let judged = judged_by(workload.example(), &info.programs);
+    plan.claim = claim::choose(catalog, &info, &workload.name, judged.as_ref(), plan.claim.as_deref())?;
+    let claimed = judged.claims().into_iter().find(|claim| Some(claim.name) == plan.claim.as_deref());
+    plan.max_writes_per_key = plan.max_writes_per_key.or(claimed.and_then(|claim| claim.writes_per_key));
+    Ok(())
+}
+
+/// Fills in the faults and the time limit of a plan, and generates its schedule. `explain` amends an error about the faults.
+fn fit_and_generate(
+    plan: &mut TestPlan,
+    target: &dyn Target,
+    scope: &Scope,
+    nodes: u16,
+    seed: u64,
+    explain: impl Fn(Failure) -> Failure,
+) -> Result<Schedule, Failure> {
+    plan.faults.get_or_insert_with(|| default_faults(scope, plan.direct));
+    let profile = parse_faults(plan, scope).map_err(&explain)?;
+    let subject = subject(plan, target, scope, nodes);
+    fitting::check_time_limit(plan, &subject, &profile)?;
+
+    // The tail depends on whether the user has given a time limit, so it is read before that is filled in.
+    let tail_ms = fitting::tail_ms(plan);
+    plan.time_limit = Some(fitting::time_limit(plan, &subject, &profile));
+    let mut schedule = generate(plan, target, scope, nodes, seed).map_err(&explain)?;
+    schedule.tail_ms = if schedule.faults.is_empty() { None } else { tail_ms };
+    Ok(schedule)
 }
 
 /// Judges a stored run, and writes its verdict.

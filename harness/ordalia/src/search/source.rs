@@ -289,7 +289,7 @@ impl Observer for DirectoryObserver {
     }
 }
 
-fn run_test(test: &RealTest, cancelled: watch::Receiver<bool>) -> Ended {
+fn run_test(test: &RealTest, cancelled: &watch::Receiver<bool>) -> Ended {
     let observer = DirectoryObserver(OnceLock::new());
     let verdict = match pool::catch_panic(|| test.run(&observer, cancelled)) {
         Ok(ran) => ran.map(|(_, verdict)| verdict),

@@ -277,7 +277,7 @@ fn run_one(
     if shrink.first.settings().allows_hazards {
         test.allow_hazards();
     }
-    let ran = test.run(&Silent, interrupted.clone());
+    let ran = test.run(&Silent, interrupted);
     if !*interrupted.borrow() {
         return ran.map(Some);
     }

@@ -42,8 +42,9 @@ pub fn up(catalog: &Catalog, args: &UpArgs) -> Outcome {
         client_timeout: Some(Duration::from_secs(3)),
         ..args.target.plan(&TestArgs::default(), Mode::Real)
     };
-    let test =
-        RealTest::new(catalog, &plan, &args.results)?.with_workload(Interactive::NAME, Box::new(Interactive));
+    let test = RealTest::new(catalog, &plan, &args.results)?
+        .with_ordinary_processes()
+        .with_workload(Interactive::NAME, Box::new(Interactive));
     let (remote, orders) = Remote::new();
     let nodes = test.settings().schedule.nodes;
     let groups = test.target().layout().groups(nodes);
@@ -72,7 +73,7 @@ pub fn up(catalog: &Catalog, args: &UpArgs) -> Outcome {
     let instructions = instructions(catalog, args, nodes, has_keys) + &endpoints;
     let console =
         Console { operator, instructions, orders: Mutex::new(Some(orders)), last: Mutex::default() };
-    let (directory, verdict) = test.run(&console, watch::channel(false).1)?;
+    let (directory, verdict) = test.run(&console, &watch::channel(false).1)?;
     report::show(catalog, &directory, &verdict, false)?;
     Ok(Some(verdict.valid))
 }

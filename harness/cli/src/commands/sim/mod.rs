@@ -174,7 +174,7 @@ fn repeat(
     let (_keep, never) = watch::channel(false);
     let mut found = 0;
     for number in 1..=storing.real {
-        let (directory, verdict) = test.run(&Silent, never.clone())?;
+        let (directory, verdict) = test.run(&Silent, &never)?;
         found +=
             u32::from(verdict.checkers.get(checker).is_some_and(|judged| judged.valid == Verdict::Invalid));
         let times = storing.real;

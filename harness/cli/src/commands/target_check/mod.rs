@@ -52,7 +52,7 @@ pub fn check(catalog: &Catalog, args: &TargetArgs, load: &LoadArgs, hosts: &Host
     let plan =
         TestPlan { hosts: hosts.all(), faults: Some("none".to_owned()), ..args.plan(&load.0, Mode::Real) };
     let files = std::env::temp_dir().join(format!("ordalia-check-{:08x}", rand::random::<u32>()));
-    let mut test = RealTest::new(catalog, &plan, &files)?;
+    let mut test = RealTest::new(catalog, &plan, &files)?.with_ordinary_processes();
     consent::ask_about_hazards(&mut test, yes)?;
     let target = test.target();
     let operations = Operations::prepare(catalog, &test)?;
