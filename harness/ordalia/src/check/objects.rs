@@ -104,43 +104,7 @@ pub fn judge(
         None => {
             let checks =
                 Checks { has_report, guessed_from, ..Checks::new(check, initial, others, &history)? };
-
-            // Models ignore the results of writes. If the results are values of the key, rewrite the writes as operations
-            // whose results are checked.
-            let has_writes =
-                uses_sessions || checks.model().is_some_and(|model| writes::MODELS.contains(&model));
-            if has_writes && writes::have_results(history.operations()) {
-                writes::interpret(&check.file, history.listed_mut(check, &source)?, initial, &mut source)?;
-            }
-
-            // A scan reads many keys, so they cannot be checked one by one.
-            if checks.model().is_some_and(scans::are_in) {
-                scans::regroup(history.listed_mut(check, &source)?, &mut source);
-            }
-
-            // `--initial any` adds writes of the initial values. They are counted, because they are no evidence that the
-            // system did anything.
-            let recorded_count = history.operations().len();
-            if any_initial::is_asked(check) {
-                checks.assume_any_initial(history.listed_mut(check, &source)?, &mut source)?;
-            }
-            let mut verdict = checks.judge(&mut history, &source)?;
-
-            // A valid verdict means little if the model ignored results or arguments, or if nothing was observed.
-            if let Some(model) = checks.model() {
-                let is_of_test = test.is_some() || !input::has_ties(&check.file);
-                results::require_checked(model, history.operations(), is_of_test, &mut source, &mut verdict);
-                if !is_of_test && crate::programs::named(model).is_none() {
-                    results::require_no_arguments(
-                        model,
-                        history.operations(),
-                        &check.import.ignored,
-                        &mut verdict,
-                    );
-                }
-            }
-            let invented_count = history.operations().len() - recorded_count;
-            ordalia_judge::require_observation(history.operations(), invented_count, verdict)
+            checks.prepare_and_judge(&mut history, &mut source, uses_sessions, test.is_some())?
         }
     };
 
@@ -195,6 +159,55 @@ impl<'a> Checks<'a> {
 
     fn model(&self) -> Option<&str> {
         self.linearizable.as_ref().map(|(model, _)| model.as_str())
+    }
+
+    /// Rewrites the history as the model needs it, checks it, and asks for the evidence of a pass. `has_test` is true if the history
+    /// is part of a test of Jepsen or Maelstrom.
+    fn prepare_and_judge(
+        &self,
+        history: &mut Loaded,
+        source: &mut Source,
+        uses_sessions: bool,
+        has_test: bool,
+    ) -> Result<TestVerdict, Failure> {
+        let check = self.check;
+        let initial = self.initial;
+
+        // Models ignore the results of writes. If the results are values of the key, rewrite the writes as operations
+        // whose results are checked.
+        let has_writes = uses_sessions || self.model().is_some_and(|model| writes::MODELS.contains(&model));
+        if has_writes && writes::have_results(history.operations()) {
+            writes::interpret(&check.file, history.listed_mut(check, source)?, initial, source)?;
+        }
+
+        // A scan reads many keys, so they cannot be checked one by one.
+        if self.model().is_some_and(scans::are_in) {
+            scans::regroup(history.listed_mut(check, source)?, source);
+        }
+
+        // `--initial any` adds writes of the initial values. They are counted, because they are no evidence that the
+        // system did anything.
+        let recorded_count = history.operations().len();
+        if any_initial::is_asked(check) {
+            self.assume_any_initial(history.listed_mut(check, source)?, source)?;
+        }
+        let mut verdict = self.judge(history, source)?;
+
+        // A valid verdict means little if the model ignored results or arguments, or if nothing was observed.
+        if let Some(model) = self.model() {
+            let is_of_test = has_test || !input::has_ties(&check.file);
+            results::require_checked(model, history.operations(), is_of_test, source, &mut verdict);
+            if !is_of_test && crate::programs::named(model).is_none() {
+                results::require_no_arguments(
+                    model,
+                    history.operations(),
+                    &check.import.ignored,
+                    &mut verdict,
+                );
+            }
+        }
+        let invented_count = history.operations().len() - recorded_count;
+        Ok(ordalia_judge::require_observation(history.operations(), invented_count, verdict))
     }
 
     /// Implements `--initial any`: gives each key an initial value that fits its operations.
