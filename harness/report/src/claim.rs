@@ -9,8 +9,11 @@ use crate::load::Loaded;
 /// The name and the promise of the claim, if the plan of the run has chosen one.
 pub(crate) fn chosen(loaded: &Loaded) -> Option<String> {
     let is_chosen = loaded.info.as_ref()?.plan.claim.is_some();
+    if !is_chosen {
+        return None;
+    }
     let verdict = loaded.verdict.as_ref()?;
-    let claim = verdict.claim.as_ref().filter(|_| is_chosen)?;
+    let claim = verdict.claim.as_ref()?;
     let mut text = format!("{}: {}", claim.name, claim.about);
 
     // A reader must know how much of the claim rests on operations whose outcome is unknown.

@@ -87,7 +87,9 @@ impl StandIn {
         }
         // At most one byte stays, so that there is room for the edges of later input.
         let spare = self.tokens.saturating_sub(wanted.is_readable.into());
-        if let Some(guest_end) = guest_end.filter(|_| spare > 0) {
+        if spare > 0
+            && let Some(guest_end) = guest_end
+        {
             self.tokens -= socket::recv(guest_end, &mut vec![0; spare], NOW).unwrap_or(spare);
         }
 

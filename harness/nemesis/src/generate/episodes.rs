@@ -231,7 +231,9 @@ impl<'a> Episodes<'a> {
         if let (Some(node), Some(timed)) = (item.node, self.faults.last_mut()) {
             hit(&mut timed.fault, Targets::Nodes(vec![node]), &self.draw.nodes);
             let group = self.subject.groups.iter().find(|group| group.nodes.contains(&node));
-            timed.group = group.filter(|_| timed.group.is_some()).map(|group| group.name.clone());
+            if timed.group.is_some() {
+                timed.group = group.map(|group| group.name.clone());
+            }
         }
         Some(at_ms + for_ms)
     }

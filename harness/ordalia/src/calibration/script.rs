@@ -55,7 +55,8 @@ pub(super) fn schedule(test: &RealTest, may_fail_over: bool, limit: Duration) ->
             steps.extend(silence.map(|kind| until(TimedFault::SERVED, kind.to_string(), vec![node])));
         }
     }
-    for group in Group::with_other_leaders(&groups).into_iter().filter(|_| may_fail_over) {
+    let other_electing = if may_fail_over { Group::with_other_leaders(&groups) } else { Vec::new() };
+    for group in other_electing {
         for kind in kill.into_iter().chain(silence) {
             steps.push(until(TimedFault::NEW_LEADER, format!("{kind}:{}:leader", group.name), Vec::new()));
         }

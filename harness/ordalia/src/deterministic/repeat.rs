@@ -70,7 +70,10 @@ impl Original {
     pub fn open(directory: &Path, plan: &TestPlan) -> Result<Option<Self>, Failure> {
         let run = RunDirectory::open(directory)?;
         let info = info_of(&run)?;
-        let Some(determinism) = info.determinism.filter(|_| plan.seeds == info.seed.into()) else {
+        if plan.seeds != info.seed.into() {
+            return Ok(None);
+        }
+        let Some(determinism) = info.determinism else {
             return Ok(None);
         };
         let records = engine_directory(&run);
@@ -152,7 +155,7 @@ impl Original {
         if let Some(why) = session.engine_failure() {
             return Err(anyhow::anyhow!("the run cannot be stopped at {}: {why}", span::text(at)).into());
         }
-        let inside = session.run_directory().filter(|_| session.summary.ending == Ending::Stopped);
+        let inside = if session.summary.ending == Ending::Stopped { session.run_directory() } else { None };
         let inside = inside.ok_or_else(|| {
             Failure::usage(format!("--stop-at: the run has ended before {}", span::text(at)))
         })?;

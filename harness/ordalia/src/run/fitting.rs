@@ -111,7 +111,10 @@ pub(crate) fn check_time_limit(plan: &TestPlan, subject: &Subject, profile: &Pro
 /// The load after the last fault, if the faults decide when it ends. They do unless the user gives a time limit, because nobody knows
 /// before how long each recovery takes.
 pub(crate) fn tail_ms(plan: &TestPlan) -> Option<u64> {
-    let pace = plan.pace().filter(|_| plan.time_limit.is_none())?;
+    if plan.time_limit.is_some() {
+        return None;
+    }
+    let pace = plan.pace()?;
     Some(pace.planned_recovery_ms().saturating_add(TAIL_MS))
 }
 

@@ -17,7 +17,8 @@ impl Script {
         // The assumed leader matters only to steps that name nodes.
         let names_nodes =
             steps.iter().any(|step| !step.nodes.is_empty() || step.settings.contains_key("links"));
-        Self { nodes: Some(schedule.nodes), leader: schedule.leader.filter(|_| names_nodes), steps }
+        let leader = if names_nodes { schedule.leader } else { None };
+        Self { nodes: Some(schedule.nodes), leader, steps }
     }
 }
 

@@ -37,7 +37,7 @@ impl Test<'_> {
         let recorder = Arc::clone(load.recorder);
         let counts = load.counts;
         // Without a load there is no write to wait for.
-        let service = Some(load.service).filter(|_| !self.settings.workload().is_idle());
+        let service = if self.settings.workload().is_idle() { None } else { Some(load.service) };
         let plan = &self.settings.plan;
         let history = self.directory.history().path().to_owned();
         let faults = self.directory.faults().path().to_owned();

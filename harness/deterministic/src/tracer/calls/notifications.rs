@@ -129,7 +129,7 @@ impl Tracer {
     /// A process has ended. If it was the last one with its filter, the listener hangs up.
     pub(in crate::tracer) fn leave_listener(&mut self, key: Key) {
         let is_deserted = self.processes.values().all(|process| process.listener != Some(key));
-        if let Some(listener) = self.listener(key).filter(|_| is_deserted) {
+        if is_deserted && let Some(listener) = self.listener(key) {
             listener.is_deserted = true;
             // Breaking a stand-in cannot fail.
             let _ = self.show(key, None, false);

@@ -42,7 +42,8 @@ impl Tracer {
             let name =
                 if path_address == 0 { PathBuf::new() } else { call.memory.read_path(path_address)? };
             let path = path_for_engine(call, directory, &name);
-            for changed in [Some(path.as_path()).filter(|_| !is_moved), path.parent()].into_iter().flatten() {
+            let file = if is_moved { None } else { Some(path.as_path()) };
+            for changed in file.into_iter().chain(path.parent()) {
                 let Ok(metadata) = fs::metadata(changed) else { continue };
                 let modified_ns =
                     (metadata.mtime() as u64).wrapping_mul(SECOND).wrapping_add(metadata.mtime_nsec() as u64);

@@ -122,8 +122,10 @@ impl Tracer {
 
     /// Takes the number of expirations of a timer's descriptor, as the bytes that a read returns.
     pub(super) fn read_timer(&mut self, key: Key, length: usize) -> Result<Vec<u8>, Errno> {
-        let timer =
-            self.timers.get_mut(&TimerId::Descriptor(key)).filter(|_| length >= 8).ok_or(Errno::EINVAL)?;
+        if length < 8 {
+            return Err(Errno::EINVAL.into());
+        }
+        let timer = self.timers.get_mut(&TimerId::Descriptor(key)).ok_or(Errno::EINVAL)?;
         match std::mem::take(&mut timer.expirations) {
             0 => Err(Errno::EAGAIN),
             count => Ok(count.to_ne_bytes().to_vec()),

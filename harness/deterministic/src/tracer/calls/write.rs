@@ -179,11 +179,10 @@ impl Tracer {
             return Ok(Action::Kernel);
         }
         // After this error, programs read and write the file themselves.
-        let id = self
-            .descriptors
-            .socket(&target)
-            .filter(|_| source.file_type() == libc::S_IFREG)
-            .ok_or(Errno::EINVAL)?;
+        if source.file_type() != libc::S_IFREG {
+            return Err(Errno::EINVAL.into());
+        }
+        let id = self.descriptors.socket(&target).ok_or(Errno::EINVAL)?;
 
         let offset = match offset_address {
             0 => lseek(&source.copy, 0, Whence::SeekCur)?,

@@ -299,7 +299,9 @@ pub(super) fn judge_steps(run: &Replayed<'_>, judgement: &mut Judgement) {
     for timed in run.schedule.faults.iter().filter(|timed| timed.origin.is_some()) {
         for record in run.faults.iter().filter(|record| record.fault == timed.id) {
             let step = timed.name();
-            if let Some(until) = timed.until.as_ref().filter(|_| record.evidence[Until::FIRED] == false) {
+            if let Some(until) = &timed.until
+                && record.evidence[Until::FIRED] == false
+            {
                 let time = duration(timed.for_ms.saturating_mul(1_000_000));
                 let why = format!("{step} waited for {} in vain; `for` allows it {time}", until.trigger);
                 judgement.unknown("never-happened", why);

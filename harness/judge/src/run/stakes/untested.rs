@@ -65,10 +65,10 @@ pub(super) fn list(
 
 /// The size of the data that was written before the load.
 pub(super) fn preload_bytes(info: &RunInfo) -> u64 {
-    info.plan
-        .preload
-        .filter(|_| info.preload_error.is_none() && !info.simulated)
-        .map_or(0, |preload| preload.0)
+    if info.preload_error.is_some() || info.simulated {
+        return 0;
+    }
+    info.plan.preload.map_or(0, |preload| preload.0)
 }
 
 /// The groups whose leader was never replaced, and the kinds of fault that were aimed at a leader and never replaced one.
@@ -98,8 +98,10 @@ fn of_unknown_leaders(run: &Replayed<'_>, windows: &[&FaultWindow]) -> Vec<Strin
     let info = run.info;
     let serving =
         if info.groups.is_empty() { NodeId::all(info.nodes) } else { Group::for_clients(&info.groups) };
-    let Some(failover) = info.plan.failover_time.and_then(Failover::time).filter(|_| serving.len() > 1)
-    else {
+    if serving.len() < 2 {
+        return Vec::new();
+    }
+    let Some(failover) = info.plan.failover_time.and_then(Failover::time) else {
         return Vec::new();
     };
 
