@@ -8,7 +8,7 @@ use std::fs::{self, File};
 use std::io;
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::os::linux::net::SocketAddrExt;
-use std::os::unix::fs::symlink;
+use std::os::unix::fs::{PermissionsExt, symlink};
 use std::os::unix::net::{SocketAddr, UnixListener};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
@@ -122,6 +122,8 @@ fn mount_all(settings: &Settings) -> io::Result<()> {
     }
     replace_directory("/run", &entries_of("/run", &visible))?;
     replace_directory("/dev", &DEVICES.map(OsString::from))?;
+    // A new file system has the sticky bit. With that, only the owner of a device could open it as `>/dev/null` does.
+    fs::set_permissions("/dev", fs::Permissions::from_mode(0o755))?;
     replace_directory("/sys", &[])?;
 
     for directory in [GUEST_DIRECTORY, TEMPORARY_DIRECTORY, "/dev/shm", "/sys/devices/system/cpu/cpu0"] {

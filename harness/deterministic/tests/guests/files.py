@@ -57,3 +57,6 @@ time.sleep(0.02)
 os.rename(path, path + "2")
 show("the time of a directory", os.stat(directory.name).st_mtime_ns > before, attempt(os.stat, path))
 show("pipes", os.fstat(reader).st_ino == os.fstat(writer).st_ino != os.fstat(os.pipe()[0]).st_ino)
+
+# In a directory with the sticky bit, only the owner of a device may open it with O_CREAT, as a shell does.
+show("devices", os.stat("/dev").st_mode & 0o1000, os.write(os.open("/dev/null", os.O_WRONLY | os.O_CREAT), b"x"))

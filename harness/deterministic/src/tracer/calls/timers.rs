@@ -123,7 +123,7 @@ impl Tracer {
     /// Takes the number of expirations of a timer's descriptor, as the bytes that a read returns.
     pub(super) fn read_timer(&mut self, key: Key, length: usize) -> Result<Vec<u8>, Errno> {
         if length < 8 {
-            return Err(Errno::EINVAL.into());
+            return Err(Errno::EINVAL);
         }
         let timer = self.timers.get_mut(&TimerId::Descriptor(key)).ok_or(Errno::EINVAL)?;
         match std::mem::take(&mut timer.expirations) {
