@@ -2,7 +2,7 @@
 //!
 //! An owner is present at a key after a successful entry, while its session is open and it does not leave. The history
 //! shows when an agent opened or lost a session (`session` events with `owner` and `state`). If an agent crashed, it
-//! only shows when the owner's next session was opened. So a missing owner is a violation only if its session was
+//! only shows when the owner's next session was opened there. So a missing owner is a violation only if its session was
 //! certainly open after the list: the owner entered again in the same session, or the event of the session's end
 //! reports how long it had been silent (`silent_ms`). An owner that is still listed is a violation only if every
 //! session with which it may have entered has certainly ended.
@@ -49,8 +49,8 @@ type OwnerAt<'a> = (&'a str, Option<&'a str>);
 /// The sessions of all owners.
 #[derive(Default)]
 struct Sessions<'a> {
-    /// The times at which a session of an owner was opened, or ended (`true`).
-    changes: BTreeMap<&'a str, Vec<(u64, bool)>>,
+    /// The times at which a session of an owner was opened, or ended (`true`). An owner may have sessions at several agents.
+    changes: BTreeMap<OwnerAt<'a>, Vec<(u64, bool)>>,
     /// For each owner and agent: positions in the history, and until when the session before each position was
     /// certainly open.
     open_until: BTreeMap<OwnerAt<'a>, Vec<(u64, u64)>>,
@@ -67,7 +67,8 @@ impl<'a> Sessions<'a> {
             let sign = if operation.f == "session" {
                 let Some(who) = text(operation, "owner") else { continue };
                 let is_over = matches!(text(operation, "state"), Some("expired" | "closed"));
-                sessions.changes.entry(who).or_default().push((operation.invoked_ns, is_over));
+                let owner_at = (who, operation.node.as_deref());
+                sessions.changes.entry(owner_at).or_default().push((operation.invoked_ns, is_over));
                 let silent = if is_over && !clocks { number(operation, "silent_ms") } else { None };
                 // Ten percent more, because clocks may be slow.
                 let alive =
@@ -322,12 +323,12 @@ impl Presence {
             leaves.push((operation.invoked_ns, done, by));
         }
         leaves.reverse();
-        let changes = sessions.changes.get(who).map_or(&[][..], Vec::as_slice);
         let end = |entry: &Operation| -> Gone<'a> {
             // An entry of unknown outcome may take effect at any time.
             let entered = succeeded_ns(entry)?;
             let left = leaves.get(leaves.partition_point(|(begun, ..)| *begun <= entered));
             let left = left.map(|(_, done, by)| (*done, Why::Left(by)));
+            let changes = sessions.changes.get(&(who, entry.node.as_deref())).map_or(&[][..], Vec::as_slice);
             let change = changes.get(changes.partition_point(|(time, _)| *time <= entered));
             let over = change.map(|(time, is_over)| {
                 let bound = time.saturating_add(nanos(BOUND));
