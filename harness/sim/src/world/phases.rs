@@ -85,13 +85,17 @@ impl World<'_> {
             }
         }
         self.wait_until(limit_ns, |world| world.is_ready());
-        let took_ms = (self.now_ns - begun_ns) / 1_000_000;
+        let ready_ns = self.now_ns;
         if self.is_ready() && self.open_change().is_some() {
             self.wait_until(limit_ns.max(JOIN_LIMIT_NS), |world| {
                 world.open_change().is_none() && world.is_ready()
             });
         }
-        HealInfo { took_ms, problems: self.problems(), network_problems: Vec::new() }
+
+        // A change of the members may take its time, but if the cluster fails meanwhile, the whole wait was in vain.
+        let problems = self.problems();
+        let end_ns = if problems.is_empty() { ready_ns } else { self.now_ns };
+        HealInfo { took_ms: (end_ns - begun_ns) / 1_000_000, problems, network_problems: Vec::new() }
     }
 
     /// Advances time until a condition holds or the limit is over.
