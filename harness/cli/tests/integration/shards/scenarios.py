@@ -220,7 +220,11 @@ def kubernetes():
     sh("kubectl create --filename - && kubectl wait --for=condition=Complete --timeout=5m job --all", input=manifest)
     printed = next((minio.data / "results/night ly/shards").glob(f"tiny-*-{manifest.split('--submission ')[1].split('-')[0]}"))
     ordalia(f"results merge '{BUCKET}/shards/{printed.name}'", 0, "2 of 2 runs")
-    sh(f"mkdir other; cp '{PROGRAM}' other/ordalia; echo >>other/ordalia")
+    # A build is known by the id that its linker has written, so this copy is another build.
+    sh(f"mkdir other; cp '{PROGRAM}' other/ordalia")
+    notes = subprocess.check_output(["readelf", "--notes", PROGRAM], text=True)
+    build_id = bytes.fromhex(notes.split("Build ID:")[1].split()[0])
+    Path("other/ordalia").write_bytes(Path(PROGRAM).read_bytes().replace(build_id, build_id[::-1]))
     other = subprocess.run(["other/ordalia", *shlex.split(command)], capture_output=True, text=True)
     assert other.returncode == 2 and "this worker is refused: expected the build" in other.stderr, other.stderr
     no_secret_in("results", minio.data / "results")
