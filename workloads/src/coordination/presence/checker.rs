@@ -2,7 +2,7 @@
 //!
 //! An owner is present at a key after a successful entry, while its session is open and it does not leave. The history
 //! shows when an agent opened or lost a session (`session` events with `owner` and `state`). If an agent crashed, it
-//! only shows when the owner's next session was opened there. So a missing owner is a violation only if its session was
+//! only shows when the owner's next session was opened. So a missing owner is a violation only if its session was
 //! certainly open after the list: the owner entered again in the same session, or the event of the session's end
 //! reports how long it had been silent (`silent_ms`). An owner that is still listed is a violation only if every
 //! session with which it may have entered has certainly ended.
@@ -46,11 +46,21 @@ fn owners(list: &Operation) -> Option<BTreeSet<&str>> {
 /// An owner, and the agent that has its session.
 type OwnerAt<'a> = (&'a str, Option<&'a str>);
 
+/// The beginning or the end of a session.
+#[derive(Clone, Copy)]
+struct SessionChange<'a> {
+    time_ns: u64,
+    agent: Option<&'a str>,
+    is_end: bool,
+}
+
 /// The sessions of all owners.
 #[derive(Default)]
 struct Sessions<'a> {
-    /// The times at which a session of an owner was opened, or ended (`true`). An owner may have sessions at several agents.
-    changes: BTreeMap<OwnerAt<'a>, Vec<(u64, bool)>>,
+    /// The beginnings and ends of the sessions of each owner, in order of time.
+    changes: BTreeMap<&'a str, Vec<SessionChange<'a>>>,
+    /// The times at which faults have ended the process of each agent, in order.
+    crashes: BTreeMap<String, Vec<u64>>,
     /// For each owner and agent: positions in the history, and until when the session before each position was
     /// certainly open.
     open_until: BTreeMap<OwnerAt<'a>, Vec<(u64, u64)>>,
@@ -61,14 +71,24 @@ impl<'a> Sessions<'a> {
     fn new(operations: &'a [Operation], enter: &str, faults: &[FaultWindow]) -> Self {
         let mut sessions = Self::default();
         let clocks = faults.iter().any(|fault| fault.has(FaultEffect::MovesClock));
+        for fault in faults.iter().filter(|fault| fault.kills_at_start()) {
+            for agent in &fault.nodes {
+                sessions.crashes.entry(agent.clone()).or_default().push(fault.start_ns);
+            }
+        }
+
         // Position, time at which the session was open, and whether this is the session's last event.
         let mut signs: BTreeMap<_, Vec<(u64, u64, bool)>> = BTreeMap::new();
         for operation in operations.iter().filter(|operation| operation.outcome != Outcome::Fail) {
             let sign = if operation.f == "session" {
                 let Some(who) = text(operation, "owner") else { continue };
                 let is_over = matches!(text(operation, "state"), Some("expired" | "closed"));
-                let owner_at = (who, operation.node.as_deref());
-                sessions.changes.entry(owner_at).or_default().push((operation.invoked_ns, is_over));
+                let change = SessionChange {
+                    time_ns: operation.invoked_ns,
+                    agent: operation.node.as_deref(),
+                    is_end: is_over,
+                };
+                sessions.changes.entry(who).or_default().push(change);
                 let silent = if is_over && !clocks { number(operation, "silent_ms") } else { None };
                 // Ten percent more, because clocks may be slow.
                 let alive =
@@ -97,6 +117,22 @@ impl<'a> Sessions<'a> {
             sessions.open_until.insert(who, open_until);
         }
         sessions
+    }
+
+    /// The first change after `entered_ns` which shows that the session of an entry is over.
+    ///
+    /// An owner may have sessions at several agents. So a new session at another agent counts only if the agent of the entry has crashed.
+    fn end_of(&self, who: &str, entry: &Operation, entered_ns: u64) -> Option<SessionChange<'a>> {
+        let agent = entry.node.as_deref();
+        let crashes = agent.and_then(|agent| self.crashes.get(agent)).map_or(&[][..], Vec::as_slice);
+        let crashed_ns = crashes.iter().copied().find(|time_ns| *time_ns >= entered_ns).unwrap_or(u64::MAX);
+
+        let changes = self.changes.get(who)?;
+        let later = &changes[changes.partition_point(|change| change.time_ns <= entered_ns)..];
+        later
+            .iter()
+            .copied()
+            .find(|change| change.agent == agent || !change.is_end && change.time_ns >= crashed_ns)
     }
 
     /// Until when the session of an entry was certainly open.
@@ -328,15 +364,15 @@ impl Presence {
             let entered = succeeded_ns(entry)?;
             let left = leaves.get(leaves.partition_point(|(begun, ..)| *begun <= entered));
             let left = left.map(|(_, done, by)| (*done, Why::Left(by)));
-            let changes = sessions.changes.get(&(who, entry.node.as_deref())).map_or(&[][..], Vec::as_slice);
-            let change = changes.get(changes.partition_point(|(time, _)| *time <= entered));
-            let over = change.map(|(time, is_over)| {
-                let bound = time.saturating_add(nanos(BOUND));
-                match is_over {
-                    true => (bound, Why::Over(*time)),
-                    false => (bound.saturating_add(nanos(TIMEOUT)), Why::Renewed(*time)),
-                }
-            });
+            let over =
+                sessions.end_of(who, entry, entered).map(|SessionChange { time_ns, is_end, .. }| {
+                    let bound = time_ns.saturating_add(nanos(BOUND));
+                    if is_end {
+                        (bound, Why::Over(time_ns))
+                    } else {
+                        (bound.saturating_add(nanos(TIMEOUT)), Why::Renewed(time_ns))
+                    }
+                });
             [left, over].into_iter().flatten().min_by_key(|(by, _)| *by)
         };
         let mut last = Some((0, Why::Over(0)));
