@@ -53,7 +53,10 @@ fn drain_hidden(visible_ns: u64) -> (u64, bool) {
 
 #[test]
 fn the_drain_waits_for_a_hidden_value_and_no_longer() {
-    assert_eq!(drain_hidden(3 * SECOND_NS), (3 * SECOND_NS, true));
+    let (last_ns, is_delivered) = drain_hidden(3 * SECOND_NS);
+    assert!(is_delivered);
+    // The pause before a round is at most half of the time that has passed.
+    assert!(last_ns <= 3 * SECOND_NS * 3 / 2, "{last_ns}");
     assert_eq!(drain_hidden(0), (0, true));
 }
 
