@@ -13,6 +13,9 @@ use crate::progress::say;
 use crate::schemata::{Schemata, schemata};
 use crate::workspace::{mirror, tag};
 
+/// The built program, from the directory of the build.
+const PROGRAM: &str = "target/release/ordalia";
+
 /// The built program, and the mutants that are left out of it.
 #[derive(Debug)]
 pub struct Built {
@@ -27,25 +30,49 @@ pub struct Built {
 /// # Errors
 /// Fails if the workspace cannot be copied, or does not compile without mutants either.
 pub fn build(directory: &Path, sources: &[&Source], mut unviable: BTreeSet<u32>) -> anyhow::Result<Built> {
+    loop {
+        let (written, errors) = attempt(directory, sources, &unviable)?;
+        if errors.is_empty() {
+            return Ok(Built { program: directory.join(PROGRAM), unviable });
+        }
+        let before = unviable.len();
+        unviable.extend(errors.iter().filter_map(|error| error.mutant(&written)));
+        ensure!(unviable.len() > before, "the program does not compile:\n{}", rendered(&errors));
+        say(&format!("{} mutants do not compile and are left out", unviable.len() - before));
+    }
+}
+
+/// Builds the program in a directory, and returns its path.
+///
+/// # Errors
+/// Fails if the workspace cannot be copied, or if any mutant does not compile.
+pub fn build_all(directory: &Path, sources: &[&Source]) -> anyhow::Result<PathBuf> {
+    let (_, errors) = attempt(directory, sources, &BTreeSet::new())?;
+    ensure!(errors.is_empty(), "the program does not compile:\n{}", rendered(&errors));
+    Ok(directory.join(PROGRAM))
+}
+
+/// Copies the workspace with its mutants, and compiles the copy. Returns the changed files, and the errors of the compiler.
+fn attempt(
+    directory: &Path,
+    sources: &[&Source],
+    left_out: &BTreeSet<u32>,
+) -> anyhow::Result<(BTreeMap<PathBuf, Schemata>, Vec<Diagnostic>)> {
     let copy = directory.join("workspace");
     let target = directory.join("target");
     tag(directory).with_context(|| format!("cannot write to {}", directory.display()))?;
     reuse_release_build(&target).context("cannot copy the release build")?;
-    loop {
-        let written: BTreeMap<PathBuf, Schemata> =
-            sources.iter().map(|source| (source.path.clone().into(), schemata(source, &unviable))).collect();
-        let texts = written.iter().map(|(path, schemata)| (path.clone(), schemata.text.as_str())).collect();
-        mirror(Path::new("."), &copy, &texts).context("cannot copy the workspace")?;
-        let errors = compile(&copy, &target)?;
-        if errors.is_empty() {
-            return Ok(Built { program: target.join("release/ordalia"), unviable });
-        }
-        let before = unviable.len();
-        unviable.extend(errors.iter().filter_map(|error| error.mutant(&written)));
-        let text: String = errors.iter().filter_map(|error| error.rendered.as_deref()).collect();
-        ensure!(unviable.len() > before, "the program does not compile:\n{text}");
-        say(&format!("{} mutants do not compile and are left out", unviable.len() - before));
-    }
+
+    let written: BTreeMap<PathBuf, Schemata> =
+        sources.iter().map(|source| (source.path.clone().into(), schemata(source, left_out))).collect();
+    let texts = written.iter().map(|(path, schemata)| (path.clone(), schemata.text.as_str())).collect();
+    mirror(Path::new("."), &copy, &texts).context("cannot copy the workspace")?;
+    let errors = compile(&copy, &target)?;
+    Ok((written, errors))
+}
+
+fn rendered(errors: &[Diagnostic]) -> String {
+    errors.iter().filter_map(|error| error.rendered.as_deref()).collect()
 }
 
 /// Begins a new build with a copy of the workspace's own, if there is one. Most crates have no mutants.

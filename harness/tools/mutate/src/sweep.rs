@@ -7,9 +7,10 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 use std::{io, thread};
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use serde::Deserialize;
 
+use crate::args::Args;
 use crate::progress::say;
 use crate::results::Finding;
 use crate::schemata::CHOICE;
@@ -19,6 +20,12 @@ const START_TIME: Duration = Duration::from_secs(10);
 
 /// How often a sweep is asked whether it has ended.
 const POLL: Duration = Duration::from_millis(20);
+
+/// The unit of the processor times in `/proc`, which is the same on all Linux machines.
+const CLOCK_TICK: Duration = Duration::from_millis(10);
+
+/// More seeds than any limit of processor time allows.
+const MANY_SEEDS: u64 = 1_000_000;
 
 /// The exit status of the program for wrong arguments.
 const WRONG_USAGE: i32 = 254;
@@ -33,6 +40,24 @@ struct Swept {
     failures: Vec<(u64, String, String)>,
 }
 
+/// A finding, and the processor time that its sweep has needed.
+#[derive(Debug)]
+pub struct Detection {
+    /// The first invalid run.
+    pub finding: Finding,
+    /// The time in user mode and in the kernel, from the start of the program.
+    pub cpu_time: Duration,
+}
+
+/// When a sweep is stopped.
+#[derive(Clone, Copy, Debug)]
+enum Limit {
+    /// When its seeds take longer than they may. That is a finding.
+    SeedTime,
+    /// When it has used this processor time.
+    CpuTime(Duration),
+}
+
 /// Runs sweeps in a directory of its own.
 #[derive(Debug)]
 pub struct Hunter<'a> {
@@ -44,7 +69,28 @@ pub struct Hunter<'a> {
     pub seed_time: Duration,
 }
 
-impl Hunter<'_> {
+impl<'a> Hunter<'a> {
+    /// A hunter for the current thread of the pool.
+    pub fn for_thread(program: &'a Path, args: &Args) -> Self {
+        let thread = rayon::current_thread_index().unwrap_or_default();
+        let directory = args.directory.join(format!("run-{thread}"));
+        Self { program, directory, seed_time: Duration::from_secs(args.seed_time) }
+    }
+
+    /// Runs one sweep with a mutant, from seed 0 on, until a run is invalid or the processor time is used up.
+    ///
+    /// # Errors
+    /// Fails like [`Hunter::hunt`], and if the unchanged program fails with the same seed.
+    pub fn detect(&self, mutant: u32, sweep: &str, limit: Duration) -> anyhow::Result<Option<Detection>> {
+        let detection = self.run_within(mutant, sweep, &(0..MANY_SEEDS), Limit::CpuTime(limit))?;
+        if let Some(seed) = detection.as_ref().and_then(|detection| detection.finding.seed)
+            && let Some(alarm) = self.run_within(0, sweep, &(seed..seed + 1), Limit::CpuTime(limit))?
+        {
+            bail!("sim {sweep} --seed {seed} fails without a bug: {}", alarm.finding.why);
+        }
+        Ok(detection)
+    }
+
     /// Runs the sweeps with one mutant, all with the first seeds, then all with the next ones. Ends at the first run
     /// that is invalid, unless the unchanged program fails in it too.
     ///
@@ -69,6 +115,17 @@ impl Hunter<'_> {
 
     /// Runs one sweep until a run is invalid.
     fn run(&self, mutant: u32, sweep: &str, seeds: &Range<u64>) -> anyhow::Result<Option<Finding>> {
+        let detection = self.run_within(mutant, sweep, seeds, Limit::SeedTime)?;
+        Ok(detection.map(|detection| detection.finding))
+    }
+
+    fn run_within(
+        &self,
+        mutant: u32,
+        sweep: &str,
+        seeds: &Range<u64>,
+        limit: Limit,
+    ) -> anyhow::Result<Option<Detection>> {
         let _ = fs::remove_dir_all(&self.directory);
         fs::create_dir_all(&self.directory).with_context(|| format!("{}", self.directory.display()))?;
         let output = self.directory.join("output");
@@ -87,12 +144,13 @@ impl Hunter<'_> {
             .stderr(File::create(&errors)?)
             .spawn()
             .context("cannot start the program")?;
-        let end = self.wait(&mut program, &output, seeds);
+        let end = self.wait(&mut program, &output, seeds, limit);
         // After its result, the program only shrinks and stores the failing run.
         let _ = program.kill();
         program.wait()?;
         let finding = |seed, by: &str, why| Finding { sweep: sweep.to_owned(), seed, by: by.to_owned(), why };
-        Ok(match end? {
+        let (end, cpu_time) = end?;
+        let found = match end {
             End::Swept(Swept { failures }) => {
                 failures.into_iter().next().map(|(seed, by, why)| finding(Some(seed), &by, why))
             }
@@ -103,28 +161,51 @@ impl Hunter<'_> {
                 Some(finding(None, "crash", format!("{status}: {last}")))
             }
             End::TimedOut => Some(finding(None, "time-out", format!("no end of the seeds {seeds:?}"))),
-        })
+            End::OutOfCpuTime => None,
+        };
+        Ok(found.map(|finding| Detection { finding, cpu_time }))
     }
 
-    /// Waits for the result of a sweep.
-    fn wait(&self, program: &mut Child, output: &Path, seeds: &Range<u64>) -> io::Result<End> {
+    /// Waits for the result of a sweep. Also returns the processor time that the program has used until then.
+    fn wait(
+        &self,
+        program: &mut Child,
+        output: &Path,
+        seeds: &Range<u64>,
+        limit: Limit,
+    ) -> io::Result<(End, Duration)> {
         let count = u32::try_from(seeds.end - seeds.start).unwrap_or(u32::MAX);
         let deadline = Instant::now() + START_TIME + self.seed_time * count;
         loop {
-            // First the status: what a program has written is complete when it has ended.
+            // First the time, which is gone when the status was taken. Then the status: what a program has written is complete when
+            // it has ended.
+            let used = cpu_time(program)?;
             let status = program.try_wait()?;
             if let Ok(swept) = serde_json::from_slice(&fs::read(output)?) {
-                return Ok(End::Swept(swept));
+                return Ok((End::Swept(swept), used));
             }
             if let Some(status) = status {
-                return Ok(End::Exited(status));
+                return Ok((End::Exited(status), used));
             }
-            if Instant::now() > deadline {
-                return Ok(End::TimedOut);
+            match limit {
+                Limit::SeedTime if Instant::now() > deadline => return Ok((End::TimedOut, used)),
+                Limit::CpuTime(allowed) if used > allowed => return Ok((End::OutOfCpuTime, used)),
+                _ => thread::sleep(POLL),
             }
-            thread::sleep(POLL);
         }
     }
+}
+
+/// The processor time that all threads of a program have used so far; see `proc_pid_stat(5)`.
+fn cpu_time(program: &Child) -> io::Result<Duration> {
+    let stat = fs::read_to_string(format!("/proc/{}/stat", program.id()))?;
+    // The name is the second field, and may contain spaces. The times are the fields 14 and 15.
+    let after_name = stat.rsplit_once(')').map_or("", |(_, rest)| rest);
+    let mut ticks = 0;
+    for field in after_name.split_whitespace().skip(11).take(2) {
+        ticks += field.parse::<u32>().map_err(io::Error::other)?;
+    }
+    Ok(CLOCK_TICK * ticks)
 }
 
 /// How a sweep ended.
@@ -132,6 +213,7 @@ enum End {
     Swept(Swept),
     Exited(ExitStatus),
     TimedOut,
+    OutOfCpuTime,
 }
 
 /// Parts of the seeds. The first ones are small, because most mutants are found at once. A mutant that loops for ever
@@ -148,8 +230,6 @@ fn parts(seeds: u64) -> impl Iterator<Item = Range<u64>> {
 
 #[cfg(test)]
 mod tests {
-    use std::os::unix::fs::PermissionsExt;
-
     use super::*;
 
     #[test]
@@ -159,7 +239,7 @@ mod tests {
         assert_eq!(parts(1000).last(), Some(900..1000));
     }
 
-    /// A program that behaves like `sim` with three mutants. Without one, its seed 3 is invalid.
+    /// A program that behaves like `sim` with four mutants. Without one, its seed 3 is invalid.
     const PROGRAM: &str = r#"#!/bin/sh
 for word in "$@"; do
   case "$word" in *..*) start=${word%..*}; end=${word#*..} ;; esac
@@ -170,18 +250,45 @@ fail() {
 case "$ORDALIA_MUTANT" in
   1) fail 3 linearizable; fail 42 linearizable ;;
   2) echo "a message" >&2; exit 101 ;;
+  5) while :; do :; done ;;
   3) echo "no such workload" >&2; exit 254 ;;
   *) fail 3 linearizable ;;
 esac
 echo '{"failures":[]}'
 "#;
 
+    fn write_program(directory: &Path) -> PathBuf {
+        let text = directory.join("text");
+        let program = directory.join("program");
+        fs::write(&text, PROGRAM).unwrap();
+        // A file that this process has written may still be open in the child of another test, and then cannot be executed.
+        assert!(Command::new("install").arg(&text).arg(&program).status().unwrap().success());
+        program
+    }
+
+    #[test]
+    fn a_sweep_that_uses_up_its_processor_time_has_found_nothing() {
+        let directory = tempfile::tempdir().unwrap();
+        let program = write_program(directory.path());
+        let hunter =
+            Hunter { program: &program, directory: directory.path().join("run"), seed_time: Duration::ZERO };
+        assert!(hunter.detect(5, "store", Duration::from_millis(50)).unwrap().is_none());
+    }
+
+    #[test]
+    fn a_detection_that_needs_no_bug_is_an_error() {
+        let directory = tempfile::tempdir().unwrap();
+        let program = write_program(directory.path());
+        let hunter =
+            Hunter { program: &program, directory: directory.path().join("run"), seed_time: Duration::ZERO };
+        let error = hunter.detect(1, "store", Duration::from_secs(60)).unwrap_err();
+        assert!(error.to_string().contains("--seed 3 fails without a bug"), "{error}");
+    }
+
     #[test]
     fn findings_are_those_that_the_unchanged_program_does_not_have() {
         let directory = tempfile::tempdir().unwrap();
-        let program = directory.path().join("program");
-        fs::write(&program, PROGRAM).unwrap();
-        fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).unwrap();
+        let program = write_program(directory.path());
         let seed_time = Duration::ZERO;
         let hunter = Hunter { program: &program, directory: directory.path().join("run"), seed_time };
         let found =

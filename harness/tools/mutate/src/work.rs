@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use anyhow::Context;
 use rayon::ThreadPoolBuilder;
@@ -92,13 +92,7 @@ fn test(
     let done = AtomicUsize::new(0);
     let hunt = |job: &Job<'_>| {
         let started = Instant::now();
-        let hunter = Hunter {
-            program: &built.program,
-            directory: args
-                .directory
-                .join(format!("run-{}", rayon::current_thread_index().unwrap_or_default())),
-            seed_time: Duration::from_secs(args.seed_time),
-        };
+        let hunter = Hunter::for_thread(&built.program, args);
         let found = hunter.hunt(job.number, job.sweeps, args.seeds)?;
         let outcome = found.map_or(Outcome::Survived { seeds: args.seeds }, Outcome::Killed);
         writer.add(job.mutant, &outcome, started.elapsed().as_secs_f64())?;
