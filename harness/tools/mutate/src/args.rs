@@ -4,6 +4,8 @@ use std::path::{Component, Path, PathBuf};
 
 use clap::Parser;
 
+use crate::benchmark::Half;
+
 /// Change targets in many small ways, and count the changes that the simulator finds.
 ///
 /// Call it in the directory of the workspace. Results are kept: call it again to continue.
@@ -11,7 +13,7 @@ use clap::Parser;
 #[command(name = "ordalia-mutate")]
 pub struct Args {
     /// Crates with a mutations.toml, or files and directories in them
-    #[arg(required = true, value_name = "PATH", value_parser = inside)]
+    #[arg(required_unless_present = "benchmark", value_name = "PATH", value_parser = inside)]
     pub paths: Vec<PathBuf>,
     /// Number of seeds of each sweep, after which a mutant has survived
     #[arg(long, default_value_t = 1000, value_parser = clap::value_parser!(u64).range(1..=10_000_000))]
@@ -40,6 +42,18 @@ pub struct Args {
     /// Arguments of `ordalia sim` in place of the sweeps of mutations.toml, such as "TARGET --no-invariants"
     #[arg(long, value_name = "ARGUMENTS")]
     pub sweep: Vec<String>,
+    /// Measure the bugs of the benchmark instead of mutants of paths
+    #[arg(long, conflicts_with_all = ["paths", "seeds", "sample", "seed", "again", "sweep"])]
+    pub benchmark: bool,
+    /// Measure only this half of the benchmark
+    #[arg(long, requires = "benchmark")]
+    pub half: Option<Half>,
+    /// Measure only this bug of the benchmark; can be repeated
+    #[arg(long, value_name = "NAME", requires = "benchmark")]
+    pub bug: Vec<String>,
+    /// Processor time of each sweep of the benchmark, in seconds
+    #[arg(long, value_name = "SECONDS", default_value_t = 60, requires = "benchmark")]
+    pub cpu_time: u64,
     /// Directory for the changed copy, its build and the results
     #[arg(long, value_name = "DIR", default_value = "target/mutate")]
     pub directory: PathBuf,

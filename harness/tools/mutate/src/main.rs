@@ -8,9 +8,11 @@
 //! | `schemata`, `workspace`, `compile` | write all mutants into a copy of the sources, and build it once |
 //! | `sweep`, `work` | test the mutants |
 //! | `results`, `page` | store the results, and write the page |
+//! | `benchmark` | measures bugs that were written by hand, with the same build and the same sweeps |
 //! | `progress` | prints messages |
 
 mod args;
+mod benchmark;
 mod compile;
 mod crates;
 mod find;
@@ -40,7 +42,8 @@ fn main() -> ExitCode {
             return ExitCode::from(if error.use_stderr() { 254 } else { 0 });
         }
     };
-    match run(&args) {
+    let outcome = if args.benchmark { benchmark::run(&args) } else { run(&args) };
+    match outcome {
         Ok(is_enough) => ExitCode::from(u8::from(!is_enough)),
         Err(error) => {
             say(&format!("ordalia-mutate: {error:#}"));
