@@ -110,6 +110,8 @@ fn the_harness_names_no_target_and_no_term_of_a_workload() {
             && !file.ends_with("Cargo.lock")
             && !file.ends_with("external/src/system.rs")
     });
+    // The bugs of the benchmark are patches of the targets.
+    files.retain(|file| !file.starts_with(harness.join("tools/mutate/benchmark")));
     assert!(files.len() > 200, "{}", files.len());
     let mut found = Vec::new();
     for file in &files {
