@@ -26,8 +26,8 @@ fn from_a_new_file_to_a_violation_and_its_repair() {
     take("server.py");
     expect("target check my-kv.toml", 0, "an answer that never comes → outcome unknown");
     expect("sim my-kv.toml", 254, "only runs as real processes");
-    // n2 has only those keys in its cache that were used before the cut, so no key may be replaced during it.
-    let cut = "run my-kv.toml --schedule cut.json -t 5s --keys 2 --max-writes-per-key 100000";
+    // n2 has only those keys in its cache that were used before the cut, so the rate is too low for them to be replaced.
+    let cut = "run my-kv.toml --schedule cut.json -t 5s -r 60 --keys 2 --seed 2";
     expect(cut, 1, "linearizable (invalid)");
     assert_eq!(json(&here.join("results/latest/run.json"))["target"]["name"], "my-kv");
     take("fixed.py");
