@@ -87,7 +87,9 @@ pub(crate) struct Counters {
 }
 
 impl Counters {
-    pub fn read(&self) -> LinkCounters {
+    /// The counters of a link whose requests are counted here, and whose answers are counted in `answers`.
+    pub fn read(&self, answers: &Self) -> LinkCounters {
+        let (_, returned_bytes) = answers.delivered.read();
         let (delivered_messages, delivered_bytes) = self.delivered.read();
         let (dropped_messages, dropped_bytes) = self.dropped.read();
         let (duplicated_messages, duplicated_bytes) = self.duplicated.read();
@@ -108,7 +110,7 @@ impl Counters {
             discarded_bytes,
             held_messages,
             held_bytes,
-            returned_bytes: 0,
+            returned_bytes,
             connections_accepted: self.accepted.load(Relaxed),
             connections_open: self.open.load(Relaxed),
             connections_rejected: self.rejected.load(Relaxed),

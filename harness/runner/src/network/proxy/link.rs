@@ -50,8 +50,7 @@ impl Link {
 
     /// The traffic so far.
     pub fn counters(&self) -> LinkCounters {
-        let returned_bytes = self.answers.counters.read().delivered_bytes;
-        LinkCounters { returned_bytes, ..self.requests.counters.read() }
+        self.requests.counters.read(&self.answers.counters)
     }
 }
 
