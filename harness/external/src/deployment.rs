@@ -65,7 +65,7 @@ pub(crate) struct Deployment {
     pub etcd: Arc<Shared>,
     /// The directory of the file, on the controller's machine.
     directory: String,
-    placement: Weak<dyn Placement>,
+    placement: Option<Weak<dyn Placement>>,
 }
 
 /// One node of a deployment, with the values of its placeholders.
@@ -109,7 +109,7 @@ impl Deployment {
         common: &Values,
         site: &Site,
         places: &[NodePlace],
-        placement: Weak<dyn Placement>,
+        placement: Option<Weak<dyn Placement>>,
     ) -> Self {
         let cast = file.cast(places.len() as u16);
         let roles: BTreeMap<NodeId, &Role> =
@@ -248,7 +248,11 @@ impl Deployment {
 
     /// Runs a command to its end on the machine of a node, and returns its output. Fails unless its status is 0.
     pub async fn run(&self, member: &Member, command: &Words, limit: Duration) -> io::Result<String> {
-        let placement = self.placement.upgrade().ok_or_else(|| io::Error::other("the run has ended"))?;
+        let placement = self
+            .placement
+            .as_ref()
+            .and_then(Weak::upgrade)
+            .ok_or_else(|| io::Error::other("the run has ended"))?;
         run(placement.as_ref(), member.place.node, self.launch(member, command), limit).await
     }
 }

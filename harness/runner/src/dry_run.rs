@@ -2,14 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
-use std::sync::Weak;
 
 use ordalia_node::NodeId;
 use ordalia_store::plan::{Command, span};
 
-use crate::placement::{
-    HostDirectory, HostsPlan, LEASE, LaunchSpec, Local, Project, RunningPlan, Site, split_host,
-};
+use crate::placement::{HostDirectory, HostsPlan, LEASE, LaunchSpec, Project, RunningPlan, Site, split_host};
 use crate::target::{NodePlace, Ports, Target};
 use crate::world::wires::Wires;
 use crate::{RunError, TestSettings};
@@ -31,7 +28,7 @@ pub fn dry_run(target: &dyn Target, settings: &TestSettings) -> Result<Vec<Secti
     let site = target.info().site;
     let nodes = NodeId::all(settings.schedule.nodes);
     let places = stand_ins(target, &site, &nodes);
-    let companion = target.setup().start_companion(&places, Weak::<Local>::new());
+    let companion = target.setup().start_companion(&places, None);
     let _companion = companion.map_err(RunError::system("the companion of the nodes cannot be started"))?;
     let has_link_faults = settings.schedule.faults.iter().any(|timed| timed.fault.kind().is_of_links());
 

@@ -85,7 +85,11 @@ impl Setup for WithZookeeper {
         })
     }
 
-    fn start_companion(&self, places: &[NodePlace], _: Weak<dyn Placement>) -> io::Result<Option<Companion>> {
+    fn start_companion(
+        &self,
+        places: &[NodePlace],
+        _: Option<Weak<dyn Placement>>,
+    ) -> io::Result<Option<Companion>> {
         let places: Vec<EndpointPlace> = places
             .iter()
             .filter(|place| Self::is_server(place.node))

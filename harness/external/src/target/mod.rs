@@ -218,11 +218,10 @@ impl Setup for External {
     fn start_companion(
         &self,
         places: &[NodePlace],
-        placement: Weak<dyn Placement>,
+        placement: Option<Weak<dyn Placement>>,
     ) -> io::Result<Option<Companion>> {
-        // A dry run has no placement. Its addresses and files do not exist, so nothing can listen there.
-        let is_dry_run = placement.strong_count() == 0;
-        let stdio = if is_dry_run { None } else { self.stdio };
+        // In a dry run, nothing can listen at the addresses of the nodes.
+        let stdio = if placement.is_some() { self.stdio } else { None };
         let deployment =
             Arc::new(Deployment::new(&self.file, &self.common, &self.info.site, places, placement));
         self.deployment

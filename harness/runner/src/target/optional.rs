@@ -53,13 +53,14 @@ pub trait Setup: Sync {
 
     /// Starts a companion in this process, for nodes that do not speak the wire protocol themselves. It is dropped when
     /// the nodes have stopped. Process faults do not affect it. It can run commands through the placement until the run ends.
+    /// A dry run has no placement, and its addresses and files do not exist.
     ///
     /// # Errors
     /// Fails if the operating system refuses something that the companion needs.
     fn start_companion(
         &self,
         _places: &[NodePlace],
-        _placement: Weak<dyn Placement>,
+        _placement: Option<Weak<dyn Placement>>,
     ) -> io::Result<Option<Companion>> {
         Ok(None)
     }

@@ -124,7 +124,7 @@ impl<'t> World<'t> {
         let Wires { addresses, network, .. } = wires;
         let not_started = RunError::system("the companion of the nodes cannot be started");
         let companion =
-            target.setup().start_companion(&places, Arc::downgrade(&placement)).map_err(not_started)?;
+            target.setup().start_companion(&places, Some(Arc::downgrade(&placement))).map_err(not_started)?;
         let launches = places.iter().map(|place| (place.node, target.launch_spec(place))).collect();
         info.faults.retain(|kind| !(settings.plan.direct && kind.is_of_links()));
 
