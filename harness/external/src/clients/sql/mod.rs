@@ -101,8 +101,8 @@ impl<D: Database> Sql<D> {
         let ended = self.0.query(if result.is_ok() { "COMMIT" } else { "ROLLBACK" }).await?;
         let Err(SqlError(state, text)) = result.and(ended) else { return Ok(None) };
         let code = match state.as_str() {
-            // A standby. The next node may be the primary.
-            "25006" => {
+            // A standby refuses writes and serializable transactions. The next node may be the primary.
+            "25006" | "0A000" => {
                 return Ok(Some(Outcome::Redirect(
                     (usize::from(call.member.place.node.number()) % call.member.place.nodes.len() + 1)
                         .to_string(),
