@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ordalia_history::verdict::Judgement;
 use ordalia_history::verdict::TestVerdict;
 use ordalia_judge::WriteCounts;
 use ordalia_judge::{
@@ -61,6 +62,7 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Con
     lines.extend(loaded.verdict.as_ref().and_then(never_fired));
     lines.extend(loaded.verdict.as_ref().and_then(spared));
     lines.extend(loaded.verdict.as_ref().and_then(not_compared));
+    lines.extend(loaded.verdict.as_ref().map(checker_notes).unwrap_or_default());
     lines.extend(loaded.missing.iter().map(|missing| format!("note        {}", one_line(missing))));
     if let Some(finding) = explanation {
         lines.push(format!("\nfinding     INVALID\n{}", crate::Story::new(&finding, reporter)));
@@ -185,6 +187,17 @@ fn not_compared(verdict: &TestVerdict) -> Option<String> {
     })
 }
 
+/// What the checkers say about the limits of their verdicts.
+fn checker_notes(verdict: &TestVerdict) -> Vec<String> {
+    let mut lines = Vec::new();
+    for (name, judgement) in &verdict.checkers {
+        if let Some(note) = judgement.details.get(Judgement::NOTE).and_then(|note| note.as_str()) {
+            lines.push(format!("note        {}: {}", one_line(name), one_line(note)));
+        }
+    }
+    lines
+}
+
 /// The numbers of messages, if the harness has seen each of them.
 fn messages(loaded: &Loaded) -> Option<String> {
     let traffic = loaded.info.as_ref()?.traffic?;
@@ -204,7 +217,7 @@ fn commonest_error(loaded: &Loaded) -> Option<String> {
 }
 
 /// The judgements, the worst first.
-pub(crate) fn by_severity(verdict: &TestVerdict) -> Vec<(&String, &ordalia_history::verdict::Judgement)> {
+pub(crate) fn by_severity(verdict: &TestVerdict) -> Vec<(&String, &Judgement)> {
     let mut judgements: Vec<_> = verdict.checkers.iter().collect();
     judgements.sort_by_key(|(_, judgement)| std::cmp::Reverse(judgement.valid));
     judgements

@@ -23,6 +23,9 @@ pub struct Judgement {
 }
 
 impl Judgement {
+    /// The name of a detail with one sentence that limits what a valid verdict means. The summary of a run shows it.
+    pub const NOTE: &str = "note";
+
     /// A judgement without findings or details.
     pub fn new(valid: Verdict) -> Self {
         Self { valid, findings: Vec::new(), details: Map::new() }
