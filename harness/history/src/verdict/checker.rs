@@ -94,6 +94,12 @@ pub trait Checker: Send + Sync {
         false
     }
 
+    /// Whether a finding of this checker says only that something was still missing at the end. Such a finding is withdrawn if
+    /// the cluster had not recovered by then, and the system is not to blame for that.
+    fn relies_on_recovery(&self, _finding: &crate::verdict::Finding) -> bool {
+        false
+    }
+
     /// Whether operations of this name must succeed again at the end of a run, if the load invokes them.
     fn requires(&self, f: &str) -> bool {
         let _ = f;

@@ -26,6 +26,8 @@ enum Basis {
     Answers { from_ns: u64 },
     /// Something that the nodes did not do in time.
     Deadline,
+    /// Something that a cluster which has recovered would have by the end.
+    Recovery,
 }
 
 /// Replaces each finding about time that the record explains. A simulated run has no stalls, and only that of an async service has retries.
@@ -39,13 +41,16 @@ pub(super) fn withdraw_explained(
     }
     let evidence = Evidence::new(run.info, run.schedule, run.history);
     let load_end_ns = run.info.phases.first().map_or(0, |load| load.end_ns);
+    let has_not_recovered = run.info.heal.as_ref().is_some_and(|heal| !heal.problems.is_empty());
     for (name, judgement) in &mut verdict.checkers {
         let checker = checkers.iter().find(|checker| checker.name() == name);
         let basis = |finding: &Finding| match (name.as_str(), finding.kind.as_str()) {
             (LIVENESS, NOT_SETTLED | SETTLED_LATE) | ("run", NETWORK_NOT_HEALED) => Some(Basis::Heal),
             (LIVENESS | "recovery", _) => Some(Basis::Answers { from_ns: load_end_ns }),
             ("stats" | "availability" | REQUIRED_AVAILABILITY, _) => Some(Basis::Answers { from_ns: 0 }),
-            _ => checker.is_some_and(|checker| checker.is_about_time(finding)).then_some(Basis::Deadline),
+            _ if checker?.is_about_time(finding) => Some(Basis::Deadline),
+            _ if has_not_recovered && checker?.relies_on_recovery(finding) => Some(Basis::Recovery),
+            _ => None,
         };
         review(name, judgement, &evidence, basis);
     }
@@ -92,6 +97,7 @@ fn review(
 fn explain(finding: &Finding, basis: Basis, evidence: &Evidence<'_>) -> (Option<Cause>, bool) {
     match basis {
         Basis::Heal => (evidence.explain_heal(finding.kind == SETTLED_LATE), false),
+        Basis::Recovery => (evidence.explain_heal(false), false),
         Basis::Deadline => {
             let evident_ns = finding.facts.interval.map_or(evidence.end_ns(), |interval| interval.end_ns);
             (evidence.stalled_shortly_before(evident_ns).then_some(Cause::Stall), false)

@@ -64,8 +64,11 @@ impl Checker for Progress {
     fn judge(&self, _: &View<'_>, _: &Budget) -> Judgement {
         Judgement::new(Verdict::Valid)
     }
-    fn is_about_time(&self, _: &Finding) -> bool {
-        true
+    fn is_about_time(&self, finding: &Finding) -> bool {
+        finding.kind != "missing"
+    }
+    fn relies_on_recovery(&self, finding: &Finding) -> bool {
+        finding.kind == "missing"
     }
 }
 
@@ -100,6 +103,17 @@ fn a_stall_explains_the_failures_of_the_probe() {
     let probe = Some(ordalia_history::verdict::Probed { took_ns: 5_000 * MS, ..Default::default() });
     let info = RunInfo { probe, ..info(10_100, &[(20_200, 25_000)]) };
     assert_eq!(kind_after(&info, (LIVENESS, "node-not-recovered")), "controller-stalled");
+}
+
+#[test]
+fn what_is_missing_is_excused_only_with_the_failure_to_recover() {
+    let missing = ("progress", "missing");
+    let stalled = info(25_000, &[(10_000, 25_000)]);
+    assert_eq!(kind_after(&stalled, missing), "missing");
+
+    let heal = Some(HealInfo { problems: vec!["n1 is down".to_owned()], ..HealInfo::default() });
+    assert_eq!(kind_after(&RunInfo { heal: heal.clone(), ..stalled }, missing), "controller-stalled");
+    assert_eq!(kind_after(&RunInfo { heal, ..info(25_000, &[]) }, missing), "missing");
 }
 
 #[test]
