@@ -174,7 +174,20 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
             limit = limit.saturating_add(self.load_duration);
         }
         self.engine.run_operations(limit).await?;
-        Ok(self.engine.interpreter().take_reads())
+        let reads = self.engine.interpreter().take_reads();
+
+        // The limit has cut off the follow-ups. What is missing may only have been late, so it is asked for once more.
+        let end_ns = self.engine.now_ns();
+        let was_cut_off = end_ns.saturating_sub(now_ns) >= nanos(limit);
+        if was_cut_off
+            && self.has_recovered()
+            && !self.engine.is_stopping()
+            && let Some(follow_up) = self.workload.follow_up()
+        {
+            self.engine.interpreter().begin(follow_up, end_ns);
+            self.engine.run_operations(limit).await?;
+        }
+        Ok(reads)
     }
 
     /// Asks each node for each kind of operation, unless the run cannot be valid anyway.
