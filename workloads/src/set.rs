@@ -2,15 +2,20 @@
 //!
 //! A write that is late is not lost. So a key that a final read misses is read again at the same node, until it appears or the
 //! liveness limit has passed. That is how a system that is only eventually consistent passes without a setting for its lag.
+//!
+//! Each key is read at one node, because reading all keys at all nodes would take several times as long as the load. It is another
+//! node than the one that took the write, which would have the key even if nothing were replicated.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use ordalia_checker::wording::{at, by_key, describe, expected, key_prefix, wrong};
 use ordalia_checker::{
     Budget, Checker, CheckerInfo, Judgement, Measured, Message, Metric, Unit, Verdict, View, message,
 };
+use ordalia_generator::generators::ClientGenerator;
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
+use ordalia_history::verdict::Finding;
 use ordalia_history::verdict::text::{count, many, time};
 use ordalia_history::{Event, EventType, FaultWindow, Operation, Outcome, Value, fault_windows};
 use ordalia_judge::Stats;
@@ -26,6 +31,9 @@ pub(crate) const REQUIRES: &[&str] = &["read", "write"];
 const NAMED: usize = 5;
 /// The time that replicas have to catch up before the reads.
 const SETTLE_NS: u64 = 1_000_000_000;
+
+/// How often a thread asks for one key in a row of final reads, while the cluster answers for other keys.
+const MAX_ATTEMPTS: u32 = 10;
 
 /// The checker of this workload.
 pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
@@ -49,11 +57,28 @@ impl Set {
     fn keys(&self) -> MutexGuard<'_, Keys> {
         self.keys.lock().unwrap_or_else(PoisonError::into_inner)
     }
+
+    /// Divides keys among the threads. A key always gets the same thread, and so the same node.
+    fn by_reader(&self, numbers: impl IntoIterator<Item = usize>) -> Vec<Vec<usize>> {
+        let threads = self.settings.threads.max(1);
+        // Consecutive threads prefer consecutive nodes.
+        let other_nodes = usize::from(self.settings.nodes).min(threads).saturating_sub(1).max(1);
+        let keys = self.keys();
+        let mut by_reader = vec![Vec::new(); threads];
+        for number in numbers {
+            let writer = keys.writers.get(number).copied().unwrap_or(number);
+            let distance = 1 + number / threads % other_nodes;
+            by_reader[(writer + distance) % threads].push(number);
+        }
+        by_reader
+    }
 }
 
 /// What the clients know about the keys, by their numbers.
 #[derive(Default)]
 struct Keys {
+    /// The thread that has written each key.
+    writers: Vec<usize>,
     /// Whether the write of each key was acknowledged.
     is_acknowledged: Vec<bool>,
     /// The keys whose write was acknowledged, and whose last read found nothing.
@@ -61,6 +86,14 @@ struct Keys {
 }
 
 impl Keys {
+    fn note_writer(&mut self, op: &Op, thread: usize) {
+        let Some(number) = key_number(op) else { return };
+        if self.writers.len() <= number {
+            self.writers.resize(number + 1, 0);
+        }
+        self.writers[number] = thread;
+    }
+
     /// Takes note of an operation that has succeeded with this result.
     fn note(&mut self, op: &Op, result: &Value) {
         let Some(number) = key_number(op) else { return };
@@ -74,6 +107,38 @@ impl Keys {
         } else {
             self.missing.remove(&number);
         }
+    }
+}
+
+/// The final reads of one thread. A key whose read fails goes to the end, so that it does not hold up the others.
+struct Reader {
+    /// The keys that are left, each with the number of its failed reads. The first is being read.
+    left: VecDeque<(usize, u32)>,
+    has_answers: bool,
+}
+
+impl Reader {
+    fn new(numbers: &[usize]) -> Self {
+        Self { left: numbers.iter().map(|number| (*number, 0)).collect(), has_answers: false }
+    }
+}
+
+impl ClientGenerator for Reader {
+    fn next(&mut self, last: Option<&Event>) -> Option<Op> {
+        if let Some(last) = last
+            && let Some((number, failures)) = self.left.pop_front()
+        {
+            // Until its first answer, the cluster may still be recovering, so no key is given up.
+            if last.kind == EventType::Ok {
+                self.has_answers = true;
+            } else if !self.has_answers {
+                self.left.push_back((number, 0));
+            } else if failures + 1 < MAX_ATTEMPTS {
+                self.left.push_back((number, failures + 1));
+            }
+        }
+        let (number, _) = self.left.front()?;
+        Some(operation("read", *number as u64, Value::Null))
     }
 }
 
@@ -101,13 +166,9 @@ impl Workload for Set {
     }
 
     fn final_phase(&self, invoked: u64) -> Box<dyn Generator> {
-        let threads = self.settings.threads as u64;
+        let by_reader = self.by_reader(0..invoked as usize);
         let reads = generators::per_client(move |thread| {
-            let mut number = thread as u64;
-            move |last: Option<&Event>| {
-                number += if last.is_some_and(|last| last.kind == EventType::Ok) { threads } else { 0 };
-                (number < invoked).then(|| operation("read", number, Value::Null))
-            }
+            Reader::new(by_reader.get(thread).map_or(&[], Vec::as_slice))
         });
         Box::new(generators::then(generators::sleep(SETTLE_NS), reads))
     }
@@ -118,15 +179,17 @@ impl Workload for Set {
         if missing.is_empty() {
             return None;
         }
-        let threads = self.settings.threads.max(1);
+        let by_reader = self.by_reader(missing);
         Some(Box::new(generators::per_client(move |thread| {
-            let own_keys = missing.iter().copied().filter(|number| number % threads == thread);
-            let mut left = Vec::from_iter(own_keys).into_iter();
+            let mut left = by_reader.get(thread).cloned().unwrap_or_default().into_iter();
             move |_: Option<&Event>| left.next().map(|number| operation("read", number as u64, Value::Null))
         })))
     }
 
     fn request(&self, op: &Op, process: u64) -> Body {
+        if op.f == "write" {
+            self.keys().note_writer(op, process as usize % self.settings.threads.max(1));
+        }
         Register::new(&self.settings).request(op, process)
     }
 
@@ -158,6 +221,10 @@ struct Fates<'a> {
     late: usize,
     /// The number of writes that one node has missed, and that only another node was asked for later, which had them.
     disputed: usize,
+    /// The number of writes that a final read has missed, and that no later read has answered for. They may have arrived since.
+    unconfirmed: usize,
+    /// Whether a key was asked for again after a final read had missed it. A history from elsewhere may read each key only once.
+    has_second_reads: bool,
     /// The number of keys that were not written exactly once.
     unjudged: usize,
 }
@@ -168,7 +235,8 @@ impl<'a> Fates<'a> {
         let last_write_ns = writes.map(|write| write.invoked_ns).max().unwrap_or_default();
         let settled_ns = last_write_ns.saturating_add(SETTLE_NS);
 
-        let mut fates = Self::default();
+        let mut fates =
+            Self { has_second_reads: has_second_reads(operations, settled_ns), ..Self::default() };
         for of in by_key(operations) {
             if of.key.is_none() {
                 continue;
@@ -181,19 +249,39 @@ impl<'a> Fates<'a> {
             };
             fates.acknowledged += usize::from(write.outcome == Outcome::Ok);
 
-            // Only answers that were asked for after the write say something about it.
-            reads.retain(|read| read.outcome == Outcome::Ok && Some(read.invoked_ns) >= write.completed_ns);
-            // A read during the load may be stale. It counts only if the key has no final read.
+            let is_last_answered = reads.last().is_some_and(|read| read.outcome == Outcome::Ok);
+            reads.retain(|read| read.outcome == Outcome::Ok);
+
+            // A stale read finds nothing. So a wrong value is wrong at any time.
+            let mut values = reads.iter().filter(|read| !read.output.is_null());
+            if let Some(read) =
+                values.find(|read| write.outcome == Outcome::Fail || read.output != write.input)
+            {
+                fates.unexpected.push(read);
+                continue;
+            }
+
+            // Only answers that were asked for after the write say something about it. During the load, they may be stale.
+            reads.retain(|read| Some(read.invoked_ns) >= write.completed_ns);
+            reads.retain(|read| read.invoked_ns >= last_write_ns || !read.output.is_null());
+            // A read before the replicas have settled counts only if the key has no later one.
             let first_final = reads.iter().position(|read| read.invoked_ns >= settled_ns);
             let first_counted = first_final.unwrap_or(reads.len().saturating_sub(1));
-            fates.add(write, &reads[first_counted..], faults);
+            fates.add(write, &reads[first_counted..], is_last_answered, faults);
         }
         fates.lost.sort_by_key(|(write, _)| write.invoked_ns);
         fates
     }
 
-    /// Decides the fate of one write from the final reads of its key, which are in the order of their invocations.
-    fn add(&mut self, write: &'a Operation, reads: &[&'a Operation], faults: &[FaultWindow]) {
+    /// Decides the fate of one write from the answered final reads of its key, which are in the order of their invocations.
+    /// `is_last_answered` is false if the key was asked for once more, without an answer.
+    fn add(
+        &mut self,
+        write: &'a Operation,
+        reads: &[&'a Operation],
+        is_last_answered: bool,
+        faults: &[FaultWindow],
+    ) {
         if reads.is_empty() && write.outcome == Outcome::Ok {
             self.unread += 1;
         }
@@ -202,10 +290,6 @@ impl<'a> Fates<'a> {
         let mut is_disputed = false;
         for (index, &read) in reads.iter().enumerate() {
             if !read.output.is_null() {
-                if write.outcome == Outcome::Fail || read.output != write.input {
-                    self.unexpected.push(read);
-                    return;
-                }
                 was_seen = true;
                 continue;
             }
@@ -214,7 +298,14 @@ impl<'a> Fates<'a> {
             if write.outcome != Outcome::Ok && !was_seen {
                 continue;
             }
-            match catch_up(read, &reads[index + 1..], faults) {
+            let later_reads = &reads[index + 1..];
+            let is_never_found = later_reads.iter().all(|later| later.output.is_null());
+            let was_left_out = self.has_second_reads && reads.len() == 1;
+            if is_never_found && (was_left_out || !is_last_answered) {
+                self.unconfirmed += 1;
+                return;
+            }
+            match catch_up(read, later_reads, faults) {
                 Some(later) if later.node == read.node => is_late = true,
                 Some(_) => is_disputed = true,
                 None => {
@@ -228,15 +319,31 @@ impl<'a> Fates<'a> {
     }
 }
 
-/// The first of the `later` reads that finds what `miss` has missed. A read after another fault does not count: if the nodes lead in
+/// Whether some key was read again after a read from `settled_ns` on had missed it.
+fn has_second_reads(operations: &[Operation], settled_ns: u64) -> bool {
+    let mut missed = BTreeSet::new();
+    for read in
+        operations.iter().filter(|operation| operation.f == "read" && operation.invoked_ns >= settled_ns)
+    {
+        let Some(key) = read.key.as_ref().and_then(Value::as_str) else { continue };
+        if missed.contains(key) {
+            return true;
+        }
+        if read.outcome == Outcome::Ok && read.output.is_null() {
+            missed.insert(key);
+        }
+    }
+    false
+}
+
+/// The first of the `later` reads that finds what `miss` has missed, if possible at the same node. A read after another fault does not count: if the nodes lead in
 /// turn, it shows the state of another leader.
 fn catch_up<'a>(miss: &Operation, later: &[&'a Operation], faults: &[FaultWindow]) -> Option<&'a Operation> {
-    let found = *later.iter().find(|read| !read.output.is_null())?;
-    let between = miss.invoked_ns..=found.invoked_ns;
-    if faults.iter().any(|fault| between.contains(&fault.start_ns)) {
-        return None;
-    }
-    Some(found)
+    let starts = faults.iter().map(|fault| fault.start_ns);
+    let next_fault_ns = starts.filter(|start_ns| *start_ns >= miss.invoked_ns).min().unwrap_or(u64::MAX);
+    let found =
+        || later.iter().copied().filter(|read| !read.output.is_null() && read.invoked_ns < next_fault_ns);
+    found().find(|read| read.node == miss.node).or_else(|| found().next())
 }
 
 /// The position of the first fault that was active between a write and the read that misses it. A fault that was over
@@ -280,6 +387,24 @@ fn describe_unread(unread: usize, acknowledged: usize, operations: &[Operation])
     format!("{} of {writes} could not be read, and may be lost; {cause}", count(unread as u64))
 }
 
+/// What a valid verdict does not exclude. `late` is the number of writes that were late.
+fn limits(late: usize, operations: &[Operation]) -> Option<String> {
+    let mut parts = Vec::new();
+    if late > 0 {
+        parts.push(format!(
+            "a final read has missed {}, which the same node has shown later",
+            many(late, "write")
+        ));
+    }
+    let first_node = operations.first().map(|operation| &operation.node);
+    if operations.iter().any(|operation| Some(&operation.node) != first_node) {
+        parts.push(
+            "a key need not be read at every node, so one replica may lack a few writes unnoticed".to_owned(),
+        );
+    }
+    (!parts.is_empty()).then(|| parts.join("; "))
+}
+
 struct LostWrites;
 
 impl Checker for LostWrites {
@@ -289,7 +414,7 @@ impl Checker for LostWrites {
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
         let faults = fault_windows(seen.events);
-        let Fates { acknowledged, lost, unexpected, unread, late, disputed, unjudged } =
+        let Fates { acknowledged, lost, unexpected, unread, late, disputed, unconfirmed, unjudged, .. } =
             Fates::new(&seen.operations, &faults);
         let mut judgement = Judgement::new(Verdict::Valid);
 
@@ -341,6 +466,18 @@ impl Checker for LostWrites {
             let why = format!("a node has missed {writes} that another node has, and was not asked again");
             judgement.unknown("unread", why);
         }
+        if unconfirmed > 0 {
+            let writes = many(unconfirmed, "write");
+            let why = format!(
+                "a final read has missed {writes}, which may be late or lost, because no later read was answered"
+            );
+            judgement.unknown("unread", why);
+        }
+        if judgement.valid == Verdict::Valid
+            && let Some(note) = limits(late, &seen.operations)
+        {
+            judgement.detail(Judgement::NOTE, note);
+        }
         judgement.detail("acknowledged", acknowledged);
         judgement.detail("late_count", late);
         judgement.detail("lost_count", lost.len());
@@ -348,11 +485,15 @@ impl Checker for LostWrites {
         judgement
     }
 
+    fn relies_on_recovery(&self, finding: &Finding) -> bool {
+        finding.kind == "lost"
+    }
+
     fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
         let faults = fault_windows(&run.history.events);
-        let Fates { lost, unread, .. } = Fates::new(&run.history.operations, &faults);
+        let Fates { lost, unread, unconfirmed, .. } = Fates::new(&run.history.operations, &faults);
         let lost = Metric::cost("lost", "acknowledged writes that were lost", Unit::Count, lost.len() as f64);
-        with_unread(vec![lost], unread)
+        with_unread(vec![lost], unread + unconfirmed)
     }
 }
 
@@ -406,6 +547,76 @@ mod tests {
     #[test]
     fn a_write_that_only_another_node_shows_is_disputed() {
         assert_eq!(fates(&history(EventType::Ok, &[(2, "n2", false), (9, "n3", true)]), &[]), [0, 0, 1]);
+    }
+
+    #[test]
+    fn the_verdict_says_that_a_write_was_late() {
+        let history = history(EventType::Ok, &[(2, "n2", false), (9, "n2", true)]);
+        let judgement = LostWrites.check(&history, &Budget::default());
+        assert_eq!(judgement.valid, Verdict::Valid);
+        assert!(judgement.details[Judgement::NOTE].as_str().unwrap().contains("missed 1 write"));
+    }
+
+    #[test]
+    fn a_missing_write_is_not_lost_if_its_last_read_has_no_answer() {
+        let mut events = history(EventType::Ok, &[(2, "n2", false), (9, "n2", false)]).events;
+        events.last_mut().unwrap().kind = EventType::Info;
+        let judgement = LostWrites.check(&History::new(events).unwrap(), &Budget::default());
+        assert_eq!(judgement.valid, Verdict::Unknown);
+    }
+
+    #[test]
+    fn the_node_that_missed_a_write_may_show_it_after_another_node() {
+        let history = history(EventType::Ok, &[(2, "n2", false), (5, "n3", true), (9, "n2", true)]);
+        assert_eq!(fates(&history, &[]), [0, 1, 0]);
+    }
+
+    #[test]
+    fn a_single_miss_is_a_loss_only_if_no_key_was_read_again() {
+        let history = history(EventType::Ok, &[(2, "n2", false)]);
+        let [write, read] = &history.operations[..] else { panic!("{history:?}") };
+        for has_second_reads in [false, true] {
+            let mut fates = Fates { has_second_reads, ..Fates::default() };
+            fates.add(write, &[read], true, &[]);
+            assert_eq!((fates.lost.is_empty(), fates.unconfirmed == 1), (has_second_reads, has_second_reads));
+        }
+    }
+
+    #[test]
+    fn a_wrong_value_counts_before_the_final_phase_too() {
+        let mut events = history(EventType::Ok, &[(0, "n2", true), (9, "n2", true)]).events;
+        events[3].value = 99.into();
+        assert_eq!(
+            LostWrites.check(&History::new(events).unwrap(), &Budget::default()).kinds(),
+            ["unexpected"]
+        );
+    }
+
+    #[test]
+    fn a_key_is_read_at_another_node_than_it_was_written_at() {
+        let settings =
+            WorkloadSettings { seed: 0, threads: 6, nodes: 3, rate: None, shape: Default::default() };
+        let set = Set::new(&settings);
+        for number in 0..60 {
+            set.request(&operation("write", number, 1.into()), number * 5);
+        }
+        for (reader, numbers) in set.by_reader(0..60).into_iter().enumerate() {
+            assert!(numbers.iter().all(|number| number * 5 % 3 != reader % 3), "{reader}: {numbers:?}");
+        }
+    }
+
+    #[test]
+    fn a_key_that_cannot_be_read_does_not_hold_up_the_others() {
+        let mut reader = Reader::new(&[0, 1, 2]);
+        let mut asked = Vec::new();
+        let mut last = None;
+        while let Some(op) = reader.next(last.as_ref()) {
+            let number = key_number(&op).unwrap();
+            let kind = if number == 0 { EventType::Fail } else { EventType::Ok };
+            last = Some(Event::new(0, 0, Process::Client(0), kind, "read".into(), Value::Null));
+            asked.push(number);
+        }
+        assert_eq!((&asked[..3], asked.len()), (&[0, 1, 2][..], 3 + MAX_ATTEMPTS as usize));
     }
 
     #[test]
