@@ -207,8 +207,10 @@ pub fn inside(results: &Path, name: &str) -> Result<PathBuf, RecordError> {
 /// Fails if the file cannot be written.
 pub fn write_json(path: &ConfinedPath, value: &impl Serialize) -> Result<(), RecordError> {
     write_whole(path, |writer| {
-        serde_json::to_writer_pretty(&mut *writer, value)?;
-        writer.write_all(b"\n")
+        // One write for any length. In the deterministic engine, a longer schedule would otherwise change all later times.
+        let mut text = serde_json::to_vec_pretty(value)?;
+        text.push(b'\n');
+        writer.write_all(&text)
     })
 }
 
