@@ -374,6 +374,17 @@ fn lost_duplicated_and_missing_increments_are_found() {
     });
 }
 
+#[test]
+fn a_sensor_that_was_killed_has_forgotten_its_pass() {
+    let mut events = Simulation::run(0, 14, false);
+    let at = find(&events, "increment", EventType::Invoke, 4, Some("n2"));
+    let value = json!({"fault": 0, "label": "kill n2", "nodes": ["n2"], "effects": ["ends-process"], "phase": "start"});
+    events[at] = Event::new(0, events[at].time, Process::Nemesis, EventType::Info, "kill".into(), value);
+    events
+        .retain(|event| event.f != "increment" || event.value["round"] != 4 || event.value["sensor"] != "n2");
+    assert!(!judge("passes-counted", &settle(events)).kinds().contains(&"uncounted"));
+}
+
 /// The two events of an increment, with another outcome.
 fn increment(events: &[Event], round: u64, who: &str, kind: EventType) -> [Event; 2] {
     let [begun, ended] = [EventType::Invoke, EventType::Ok]

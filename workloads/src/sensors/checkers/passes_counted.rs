@@ -21,7 +21,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use ordalia_checker::wording::wrong;
 use ordalia_checker::{Budget, Checker, Findings, Inputs, Judgement, Message, Scope, View, message, wording};
-use ordalia_history::{Operation, Outcome};
+use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome, fault_windows};
 
 use super::node_events::{Location, NodeEvents, Step, location, name, sensor};
 use crate::shared::operations::{begun, ended, number};
@@ -80,7 +80,7 @@ impl Checker for PassesCounted {
         let observations = observations(&seen.operations, &passes);
         self.check_observations(&node_events, &observations, &mut findings);
         check_distinct(&increments, &mut findings);
-        check_counted(&node_events, &mut findings);
+        check_counted(&node_events, &fault_windows(seen.events), &mut findings);
         let ok = increments.iter().filter(|operation| operation.outcome == Outcome::Ok).count();
         let was_read = observations.iter().any(|observation| observation.operation.f == "counter_read");
         if ok == 0 {
@@ -318,8 +318,15 @@ struct Owed<'a> {
     failed: Option<&'a Operation>,
 }
 
+/// Whether a fault may have ended the process of a sensor between two times. The sensor's own events do not show that if it had
+/// neither a session nor an open operation.
+fn may_have_ended(sensor: &str, faults: &[FaultWindow], from_ns: u64, to_ns: u64) -> bool {
+    let mut ending = faults.iter().filter(|fault| fault.has(FaultEffect::EndsProcess));
+    ending.any(|fault| fault.nodes.iter().any(|node| node == sensor) && fault.overlaps(from_ns, to_ns))
+}
+
 /// Checks that each pass is counted before its sensor goes on to a later round.
-fn check_counted(node_events: &NodeEvents<'_>, findings: &mut Findings) {
+fn check_counted(node_events: &NodeEvents<'_>, faults: &[FaultWindow], findings: &mut Findings) {
     let mut owed: BTreeMap<&str, Owed<'_>> = BTreeMap::new();
     for step in &node_events.steps {
         let operation = step.operation;
@@ -339,7 +346,10 @@ fn check_counted(node_events: &NodeEvents<'_>, findings: &mut Findings) {
             "measure" => {
                 let Some(Owed { pass, failed }) = owed.remove(step.sensor) else { continue };
                 // A sensor whose process ended has forgotten the pass.
-                if node_events.restarted(step.sensor, pass.operation.invoked_ns, operation.invoked_ns) {
+                let from_ns = pass.operation.invoked_ns;
+                if node_events.restarted(step.sensor, from_ns, operation.invoked_ns)
+                    || may_have_ended(step.sensor, faults, from_ns, operation.invoked_ns)
+                {
                     continue;
                 }
                 findings.broken_at("uncounted", &[pass.location()], || {
