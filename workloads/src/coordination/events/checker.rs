@@ -14,7 +14,7 @@
 //! - a one-shot watch reports the next change and no other, and does not affect a persistent watch of the same node.
 //!
 //! Without this property a client waits for ever for a node that is already there again. If it is unknown whether a
-//! `watch` took effect, the session's events of this node are not checked.
+//! `watch` took effect, or an earlier `unwatch` may still take effect, the session's events of this node are not checked.
 
 use std::collections::BTreeMap;
 
@@ -176,7 +176,8 @@ impl<'a> Session<'a> {
                     zxid: 0,
                     loose,
                 };
-                self.watches.entry(path).or_insert_with(|| (outcome == Outcome::Ok).then(watch));
+                let is_certain = outcome == Outcome::Ok && !one_shots.has_stray_unwatch;
+                self.watches.entry(path).or_insert_with(|| is_certain.then(watch));
             }
             ("unwatch", _) => {
                 one_shots.unset(operation);
@@ -293,5 +294,48 @@ impl Watch<'_> {
                 message!("{} returned {}: {}, which began after {}", polled, shown(event), wrote, unset)
             });
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ordalia_checker::History;
+    use ordalia_history::{EventType, Process};
+    use serde_json::json;
+
+    use super::*;
+
+    /// The kinds of violation if a watch misses a write, after an `unwatch` with this outcome.
+    fn violations_after_unwatch(outcome: EventType) -> Vec<String> {
+        let steps = [
+            ("unwatch", json!([1]), outcome, json!([1])),
+            ("watch", json!([1]), EventType::Ok, Value::Null),
+            ("create", json!(7), EventType::Ok, json!([0, 5])),
+            ("poll", json!([1, 0]), EventType::Ok, json!([])),
+        ];
+        let mut events = Vec::new();
+        for (process, (f, input, outcome, output)) in (0..).zip(steps) {
+            for (kind, value) in [(EventType::Invoke, input), (outcome, output)] {
+                let index = events.len() as u64;
+                let mut event = ordalia_history::Event::new(
+                    index,
+                    index,
+                    Process::Client(process),
+                    kind,
+                    f.into(),
+                    value,
+                );
+                event.key = (f != "poll").then(|| "/a".into());
+                events.push(event);
+            }
+        }
+        let judgement = Events.check(&History::new(events).unwrap(), &Budget::default());
+        judgement.kinds().into_iter().map(str::to_owned).collect()
+    }
+
+    #[test]
+    fn only_an_unwatch_that_timed_out_may_remove_a_later_watch() {
+        assert_eq!(violations_after_unwatch(EventType::Ok), ["lost"]);
+        assert!(violations_after_unwatch(EventType::Info).is_empty());
     }
 }

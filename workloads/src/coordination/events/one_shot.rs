@@ -39,7 +39,7 @@ pub(super) struct OneShots<'a> {
     pub may_outlast: bool,
     has_unwatch: bool,
     /// Whether an `unwatch` has an unknown outcome, so that it may remove any later watch.
-    has_stray_unwatch: bool,
+    pub has_stray_unwatch: bool,
 }
 
 impl<'a> OneShots<'a> {
