@@ -12,9 +12,6 @@ use ordalia_node::{Group, NodeId};
 
 use crate::{Driver, Engine};
 
-/// The smallest number of nodes that can lead in turn. Of two nodes, neither can be elected while the other is cut off.
-const MIN_CANDIDATES: usize = 3;
-
 /// How often the leader is replaced for the sake of one node. Among three nodes, the other follower wins half of the elections.
 const MAX_ATTEMPTS: usize = 5;
 
@@ -32,8 +29,10 @@ impl<'a, E: Engine<'a>> Driver<'a, '_, E> {
         }
 
         let mut candidates = Group::electing(&self.groups);
+        let majority = candidates.len() / 2 + 1;
         candidates.retain(|node| self.engine.can_run(*node));
-        if candidates.len() < MIN_CANDIDATES {
+        // While the leader is cut off, the other nodes that run must be a majority.
+        if candidates.len() <= majority {
             return Ok(());
         }
         let Some(first) = self.engine.leader().await else {

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use ordalia_checker::{Budget, Verdict};
-use ordalia_nemesis::Schedule;
+use ordalia_nemesis::{Disk, DiskFault, Schedule, Targets, TimedFault};
+use ordalia_node::NodeId;
 use ordalia_raft_kv::RaftKv;
 use ordalia_sim::{SimSettings, Watch, simulate};
 
@@ -33,4 +34,13 @@ fn each_node_leads_and_the_final_reads_are_repeated() {
         // Each round has an invocation and a completion for two reads of at least 12 keys.
         assert!(many >= few + usize::from(nodes) * 48, "{few} and {many}");
     }
+}
+
+#[test]
+fn three_of_four_nodes_are_not_asked_to_replace_their_leader() {
+    let damage = Disk { targets: Targets::Nodes(vec![NodeId::new(2)]), fault: DiskFault::Flip };
+    let schedule = Schedule::new(4, None, vec![TimedFault::new(500, 100, damage)]);
+    let settings = SimSettings { leaders_in_turn: true, rate: Some(100.0), ..SimSettings::under(schedule) };
+    let workload = (ordalia_workloads::find("register").unwrap().make)(&settings.workload());
+    assert_eq!(simulate::<RaftKv>(&settings, workload.as_ref(), Watch::default()).info.ended_early, None);
 }
