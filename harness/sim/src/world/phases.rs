@@ -178,6 +178,12 @@ impl World<'_> {
             // A probe that was cut short shows nothing.
             info.probe = None;
         }
+        if self.has_changed_members_of_damaged_cluster()
+            && let Some(heal) = info.heal.take_if(|heal| !heal.problems.is_empty())
+        {
+            let excuse = "a node with a damaged disk stays down, so that may be no fault of the cluster";
+            info.ended_early.get_or_insert(format!("{}; {excuse}", heal.problems.join("; ")));
+        }
         info.invariants = self.invariants.names();
         info.assertions.clone_from(&self.assertions);
         info.findings = match self.invariants.violation() {

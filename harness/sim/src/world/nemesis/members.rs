@@ -43,6 +43,12 @@ impl World<'_> {
         administrator.open.as_ref().map(|_| administrator.number)
     }
 
+    /// Whether a change was requested, and a node has a damaged disk. That node cannot join again, and without it the members
+    /// that were left may be no majority.
+    pub(in crate::world) fn has_changed_members_of_damaged_cluster(&self) -> bool {
+        self.injectors.administrator.number > 0 && self.nodes.iter().any(|node| node.disk.is_damaged())
+    }
+
     /// Begins a change if other members are wanted now.
     fn begin_reconfiguration(&mut self) {
         let administrator = &mut self.injectors.administrator;
