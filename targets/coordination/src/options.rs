@@ -20,8 +20,8 @@ const ENSEMBLE: OptionInfo = OptionInfo {
     )
 };
 
-/// All options: the core's and the service's own.
-pub const INFO: &[OptionInfo] = joined!(ordalia_raft::options::INFO, &[ENSEMBLE]);
+/// All options: the core's and the service's own. Heartbeats are reads, so sessions expire if the leader admits too few.
+pub const INFO: &[OptionInfo] = joined!(ordalia_raft::options::INFO_FOR_TIMELY_READS, &[ENSEMBLE]);
 
 /// All defects: the core's and the service's own.
 pub const BUGS: &[BugInfo] = joined!(ordalia_raft::bugs::INFO, bugs::INFO);

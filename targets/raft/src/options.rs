@@ -77,8 +77,7 @@ const RULES: OptionInfo = OptionInfo {
     )
 };
 
-/// The options of the core on the command line.
-pub const INFO: &[OptionInfo] = &[
+const COMMON: &[OptionInfo] = &[
     READS,
     ELECTION_TIMEOUT,
     SNAPSHOT_EVERY,
@@ -88,9 +87,14 @@ pub const INFO: &[OptionInfo] = &[
     MAX_BYTES,
     MAX_IN_FLIGHT,
     MAX_REQUESTS,
-    MAX_READS,
-    RULES,
 ];
+
+/// The options of the core on the command line.
+pub const INFO: &[OptionInfo] = ordalia_node::joined!(COMMON, &[MAX_READS, RULES]);
+
+/// The same options for a service whose guarantees need its reads to be served in time. No seed draws a small `max-reads`.
+pub const INFO_FOR_TIMELY_READS: &[OptionInfo] =
+    ordalia_node::joined!(COMMON, &[OptionInfo { draw: None, ..MAX_READS }, RULES]);
 
 /// Reads the core's options, and its bugs, among those of a target.
 ///
