@@ -172,11 +172,7 @@ impl Timeline {
             let role = status.map(|status| (status.role, status.term));
             let has_changed = roles.insert(node, role.clone()).as_ref() != Some(&role);
             if let Some((role, term)) = role.filter(|(role, _)| has_changed && !role.is_empty()) {
-                let detail = "(as its status shows)".to_owned();
-                self.add(
-                    self.load_start_ns + time,
-                    Happened::Traced { node, event: format!("become-{role}"), detail, term },
-                );
+                self.add(self.load_start_ns + time, Happened::role(node, &role, term));
             }
         });
     }

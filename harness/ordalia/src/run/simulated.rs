@@ -168,7 +168,8 @@ impl SimTest {
     pub fn difference(&self) -> Result<Option<String>, Failure> {
         // The output is not compared, because it may contain addresses and process ids.
         let run = |trace| {
-            self.run(Watch { status: true, trace }).map(|run| SimRun { output: String::new(), ..run })
+            self.run(Watch { status: true, trace, outline: false })
+                .map(|run| SimRun { output: String::new(), ..run })
         };
         let compare = |trace| Ok::<_, Failure>(first_difference(&run(trace)?, &run(trace)?));
         if self.target.simulator.abilities().is_in_process {

@@ -175,7 +175,7 @@ impl<'a> World<'a> {
             faults: Vec::new(),
             status: Vec::new(),
             deaths: Vec::new(),
-            tracer: Tracer::new(watch.trace && !settings.is_large()),
+            tracer: Tracer::new(if settings.is_large() { Watch::default() } else { watch }),
             digest: Digest::default(),
             messages: 0,
             sent: MessageCounts::default(),
