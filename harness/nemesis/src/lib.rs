@@ -67,6 +67,7 @@ pub use generate::{Agenda, MAX_SUSPECTS, NeededTime, generate, generate_for, nee
 pub use injector::Injector;
 pub use kinds::*;
 pub use link_state::{LinkState, compose};
+pub use links::{all_links, both_ways, one_way};
 pub use machine::{Alarm, Handle, Input, Nemesis, Next, Polling, Step};
 pub use outcome::Outcome;
 pub use pace::Pace;

@@ -5,7 +5,7 @@ use ordalia_node::NodeId;
 use crate::Link;
 
 /// Every link from one group to another, in order.
-pub(crate) fn one_way(from: &[NodeId], to: &[NodeId]) -> Vec<Link> {
+pub fn one_way(from: &[NodeId], to: &[NodeId]) -> Vec<Link> {
     let mut links: Vec<Link> =
         from.iter().flat_map(|from| to.iter().map(|to| Link { from: *from, to: *to })).collect();
     links.sort_unstable();
@@ -13,7 +13,7 @@ pub(crate) fn one_way(from: &[NodeId], to: &[NodeId]) -> Vec<Link> {
 }
 
 /// Every link between two groups, in both directions, in order.
-pub(crate) fn both_ways(a: &[NodeId], b: &[NodeId]) -> Vec<Link> {
+pub fn both_ways(a: &[NodeId], b: &[NodeId]) -> Vec<Link> {
     let mut links = [one_way(a, b), one_way(b, a)].concat();
     links.sort_unstable();
     links
@@ -26,7 +26,7 @@ pub(crate) fn halves(links: &[Link]) -> Vec<Vec<Link>> {
 }
 
 /// All links among these nodes, in order.
-pub(crate) fn all_links(nodes: &[NodeId]) -> Vec<Link> {
+pub fn all_links(nodes: &[NodeId]) -> Vec<Link> {
     let mut links = one_way(nodes, nodes);
     links.retain(|link| link.from != link.to);
     links

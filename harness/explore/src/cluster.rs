@@ -1,0 +1,66 @@
+//! What the moves need to know about a system.
+
+use std::time::Duration;
+
+use ordalia_nemesis::Scope;
+use ordalia_node::{Group, NodeId};
+
+/// The time scale of a system that declares no election timeout, in milliseconds.
+const DEFAULT_ELECTION_MS: u64 = 300;
+
+/// The range of time scales, in milliseconds. Within it, no fraction of a timeout is zero, and no multiple overflows.
+const MIN_ELECTION_MS: u128 = 30;
+const MAX_ELECTION_MS: u128 = 3_600_000;
+
+/// The nodes of one test, and the faults that they tolerate.
+#[derive(Clone, Debug)]
+pub struct Cluster {
+    pub(crate) nodes: Vec<NodeId>,
+    /// The nodes that elect the main leader. Empty if the system has none.
+    pub(crate) voters: Vec<NodeId>,
+    /// The unit of most lengths of faults.
+    pub(crate) election_ms: u64,
+    pub(crate) scope: Scope,
+    /// The triggers that the engine sees in every system, besides a new leader.
+    pub(crate) triggers: &'static [&'static str],
+}
+
+impl Cluster {
+    /// Describes a cluster of `nodes` nodes, at least 1. Moves use only the faults that `scope` claims.
+    pub fn new(nodes: u16, groups: &[Group], election_timeout: Option<Duration>, scope: Scope) -> Self {
+        let election_ms = match election_timeout {
+            Some(timeout) => timeout.as_millis().clamp(MIN_ELECTION_MS, MAX_ELECTION_MS) as u64,
+            None => DEFAULT_ELECTION_MS,
+        };
+        Self {
+            nodes: NodeId::all(nodes.max(1)),
+            voters: Group::electing(groups),
+            election_ms,
+            scope,
+            triggers: &[],
+        }
+    }
+
+    /// Lets moves wait for those of [`TimedFault::SIMULATED_TRIGGERS`](ordalia_nemesis::TimedFault::SIMULATED_TRIGGERS) that the
+    /// engine sees.
+    #[must_use]
+    pub fn with_triggers(self, triggers: &'static [&'static str]) -> Self {
+        Self { triggers, ..self }
+    }
+
+    /// The nodes that do not vote, such as the agents of a coordination service.
+    pub(crate) fn non_voters(&self) -> Vec<NodeId> {
+        without(&self.nodes, &self.voters)
+    }
+
+    /// A cluster of voters with an election timeout of 300 ms, which tolerates all faults.
+    #[cfg(test)]
+    pub(crate) fn of_voters(nodes: u16) -> Self {
+        Self::new(nodes, &Group::all_electing(nodes), None, Scope::everything())
+    }
+}
+
+/// The nodes that are not among the `excluded` ones.
+pub(crate) fn without(nodes: &[NodeId], excluded: &[NodeId]) -> Vec<NodeId> {
+    nodes.iter().copied().filter(|node| !excluded.contains(node)).collect()
+}

@@ -1,0 +1,156 @@
+//! Collects the faults of moves, and chooses their nodes and their lengths.
+
+use ordalia_nemesis::{CutMode, Fault, Link, Partition, PartitionShape, TimedFault};
+use ordalia_node::NodeId;
+use rand::{RngExt, SeedableRng};
+use rand_chacha::ChaCha8Rng;
+
+use crate::cluster::without;
+use crate::{Cluster, Moment};
+
+/// The longest faults last at least this long, in milliseconds. Sessions and leases outlast even many short elections.
+pub(crate) const MIN_LONGEST_MS: u64 = 6_000;
+
+/// The time of a move.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Span {
+    pub start_ms: u64,
+    pub length_ms: u64,
+}
+
+impl Span {
+    /// The time between two points, or 1 ms if they are equal.
+    pub fn between(start_ms: u64, end_ms: u64) -> Self {
+        Self { start_ms, length_ms: end_ms.saturating_sub(start_ms).max(1) }
+    }
+
+    pub fn end_ms(self) -> u64 {
+        self.start_ms + self.length_ms
+    }
+
+    /// A fault that lasts for this time.
+    pub fn with(self, fault: impl Into<Fault>) -> TimedFault {
+        TimedFault::new(self.start_ms, self.length_ms.max(1), fault)
+    }
+}
+
+/// The faults of one continuation so far.
+pub(crate) struct MoveBuilder<'a> {
+    pub cluster: &'a Cluster,
+    pub rng: ChaCha8Rng,
+    /// `None` for a test that has only random moves.
+    moment: Option<Moment>,
+    /// The actor of all moves, if they are aimed at one node.
+    aim: Option<NodeId>,
+    /// The node that probably leads.
+    pub(super) leader: Option<NodeId>,
+    /// The node that the moves of this step will elect, if they last long enough.
+    pub(super) favourite: Option<NodeId>,
+    /// Whether cuts hold their messages or lose them.
+    mode: CutMode,
+    faults: Vec<TimedFault>,
+}
+
+impl<'a> MoveBuilder<'a> {
+    pub fn new(seed: u64, cluster: &'a Cluster, moment: Option<Moment>) -> Self {
+        let mut rng = ChaCha8Rng::seed_from_u64(seed);
+        let mode = if rng.random() { CutMode::Drop } else { CutMode::Reject };
+        let leader = moment.and_then(|moment| moment.leader);
+        Self { cluster, rng, moment, aim: None, leader, favourite: None, mode, faults: Vec::new() }
+    }
+
+    /// Makes this node the actor of all further moves.
+    pub fn aim_at(&mut self, node: NodeId) {
+        self.aim = Some(node);
+    }
+
+    /// Ends a step of this length.
+    pub fn end_step(&mut self, step_ms: u64) {
+        let favourite = self.favourite.take();
+        // A long sequence of random moves would soon be wrong about the leader, so it does not guess.
+        if self.moment.is_some() && step_ms > self.cluster.election_ms * 2 {
+            self.leader = favourite.or(self.leader);
+        }
+    }
+
+    pub fn into_faults(self) -> Vec<TimedFault> {
+        self.faults
+    }
+
+    /// A number between two bounds, of which each order of magnitude is as likely as the others. It is at least 1.
+    pub fn log_between(&mut self, min: u64, max: u64) -> u64 {
+        let min = min.max(1) as f64;
+        let max = min.max(max as f64);
+        (min * (max / min).powf(self.rng.random())) as u64
+    }
+
+    /// The length of a step: shorter than an election, long enough for one, or longer than most timeouts.
+    pub fn length_ms(&mut self) -> u64 {
+        let election_ms = self.cluster.election_ms;
+        // Nodes that do not vote usually hold sessions, which only long faults end.
+        let long_share = if self.cluster.non_voters().is_empty() { 0.04 } else { 0.2 };
+        let drawn: f64 = self.rng.random();
+        if drawn < 0.25 {
+            self.log_between(election_ms / 10, election_ms * 3 / 2)
+        } else if drawn < 1.0 - long_share {
+            self.log_between(election_ms * 3 / 2, election_ms * 5)
+        } else {
+            self.log_between(election_ms * 5, MIN_LONGEST_MS.max(election_ms * 10))
+        }
+    }
+
+    /// One of these nodes. `None` if there is none.
+    pub(super) fn one_of(&mut self, nodes: &[NodeId]) -> Option<NodeId> {
+        (!nodes.is_empty()).then(|| nodes[self.rng.random_range(0..nodes.len())])
+    }
+
+    /// The node that a move hits: mostly the suspect, and otherwise the leader, the sender or any node.
+    pub(super) fn actor(&mut self) -> NodeId {
+        if let Some(node) = self.aim {
+            return node;
+        }
+        let nodes = &self.cluster.nodes;
+        let any = nodes[self.rng.random_range(0..nodes.len())];
+        let Some(moment) = self.moment else { return any };
+        match self.rng.random_range(0..100) {
+            0..45 => moment.suspect,
+            45..70 => self.leader.unwrap_or(any),
+            70..80 => moment.peer.unwrap_or(any),
+            _ => any,
+        }
+    }
+
+    /// An actor that votes. `None` if no node does.
+    pub(super) fn voter(&mut self) -> Option<NodeId> {
+        let actor = self.actor();
+        let voters = &self.cluster.voters;
+        if voters.contains(&actor) { Some(actor) } else { self.one_of(voters) }
+    }
+
+    /// Whether a move hits the node that leads when it begins, because the builder does not know that node.
+    pub(super) fn hits_role(&mut self) -> bool {
+        let is_unknown = self.leader.is_none() && self.aim.is_none() && !self.cluster.voters.is_empty();
+        is_unknown && self.rng.random_bool(0.35)
+    }
+
+    /// All nodes but one.
+    pub(super) fn others(&self, node: NodeId) -> Vec<NodeId> {
+        without(&self.cluster.nodes, &[node])
+    }
+
+    pub(super) fn add(&mut self, timed: TimedFault) {
+        self.faults.push(timed);
+    }
+
+    /// A partition in the mode of this continuation.
+    pub(super) fn partition(&self, shape: PartitionShape, links: Vec<Link>) -> Partition {
+        Partition { shape, links, mode: self.mode, hub: None }
+    }
+
+    /// Cuts links, if there are any.
+    pub(super) fn cut(&mut self, span: Span, shape: PartitionShape, links: Vec<Link>) {
+        if !links.is_empty() {
+            self.add(span.with(self.partition(shape, links)));
+        }
+    }
+}

@@ -1,0 +1,101 @@
+//! Moves that delay, repeat or lose messages.
+
+use ordalia_nemesis::{
+    Delay, Duplicate, Hold, Link, Loss, PartitionShape, Replay, TimedFault, Until, all_links, both_ways,
+    one_way,
+};
+use ordalia_node::NodeId;
+use rand::RngExt;
+
+use super::{MoveBuilder, Span};
+
+/// The types of message that are held, by the order in which they appear on a link. Most links carry only two.
+const HELD_TYPES: [u8; 6] = [0, 0, 1, 1, 2, 3];
+
+impl MoveBuilder<'_> {
+    /// The links to a node, from it, or both; or all links of the cluster.
+    fn links_of(&mut self, node: NodeId) -> Vec<Link> {
+        let mut peers = self.others(node);
+        if self.rng.random_bool(0.3) {
+            peers = Vec::from_iter(self.one_of(&peers));
+        }
+        match self.rng.random_range(0..5) {
+            0..2 => one_way(&peers, &[node]),
+            2 => one_way(&[node], &peers),
+            3 => both_ways(&[node], &peers),
+            _ => all_links(&self.cluster.nodes),
+        }
+    }
+
+    fn links_of_actor(&mut self) -> Vec<Link> {
+        let actor = self.actor();
+        self.links_of(actor)
+    }
+
+    pub(super) fn lag(&mut self, span: Span) {
+        let links = self.links_of_actor();
+        let delay_ms = self.log_between(self.cluster.election_ms / 10, self.cluster.election_ms * 3);
+        self.add(span.with(Delay { links, delay_ms, jitter_ms: 0 }));
+    }
+
+    pub(super) fn slow(&mut self, span: Span) {
+        let links = all_links(&self.cluster.nodes);
+        let jitter_ms = self.log_between(self.cluster.election_ms / 30, self.cluster.election_ms / 2);
+        self.add(span.with(Delay { links, delay_ms: jitter_ms / 2 + 1, jitter_ms }));
+    }
+
+    pub(super) fn stale(&mut self, span: Span) {
+        let election_ms = self.cluster.election_ms;
+        let leader = self.leader.unwrap_or_else(|| self.actor());
+        let others = self.others(leader);
+        let delay_ms = self.log_between(election_ms / 2, election_ms * 3);
+        self.add(span.with(Delay { links: one_way(&others, &[leader]), delay_ms, jitter_ms: 0 }));
+
+        // The leader is heard for a little longer, so that there are answers to delay.
+        let heard_ms = self.log_between(election_ms / 10, election_ms).min(span.length_ms / 2);
+        let muted = Span::between(span.start_ms + heard_ms, span.end_ms());
+        self.cut(muted, PartitionShape::OneWay, one_way(&[leader], &others));
+    }
+
+    pub(super) fn unanswered(&mut self, span: Span) {
+        let actor = self.actor();
+        let timed = span.with(self.partition(PartitionShape::OneWay, one_way(&self.others(actor), &[actor])));
+        let sees_messages = self.cluster.triggers.contains(&TimedFault::MESSAGE);
+        self.add(if sees_messages { timed.on(TimedFault::MESSAGE, 0) } else { timed });
+    }
+
+    pub(super) fn hold(&mut self, span: Span) {
+        let links = self.links_of_actor();
+        let nth_type = HELD_TYPES[self.rng.random_range(0..HELD_TYPES.len())];
+        self.add(span.with(Hold { links, nth_type }));
+    }
+
+    pub(super) fn duplicate(&mut self, span: Span) {
+        let links = self.links_of_actor();
+        self.add(span.with(Duplicate { links, probability: 1.0 }));
+    }
+
+    pub(super) fn loss(&mut self, span: Span) {
+        let links = self.links_of_actor();
+        self.add(span.with(Loss { links, probability: 0.5 }));
+    }
+
+    pub(super) fn replay(&mut self, span: Span) {
+        let actor = self.actor();
+        let links = self.links_of(actor);
+
+        // If the fault begins before the moment, it also copies the message that has caused the moment.
+        let early_ms = if self.rng.random() { self.log_between(1, self.cluster.election_ms) } else { 0 };
+        let copying = Span::between(span.start_ms.saturating_sub(early_ms), span.end_ms());
+        let timed = copying.with(Replay { links, probability: 1.0 });
+
+        let timed = match self.rng.random_range(0..4) {
+            0 => timed.until(Until::at(actor, TimedFault::NEW_LEADER)),
+            1 if self.cluster.triggers.contains(&TimedFault::RESTART) => {
+                timed.until(Until::at(actor, TimedFault::RESTART))
+            }
+            _ => timed,
+        };
+        self.add(timed);
+    }
+}

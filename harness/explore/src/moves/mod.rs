@@ -1,0 +1,144 @@
+//! General moves: a few faults with one purpose, for any system.
+//!
+//! A move chooses its nodes by their part in the moment: the suspect, the sender of its message, and the leader. Its times are
+//! fractions and multiples of the election timeout.
+
+mod builder;
+mod messages;
+mod processes;
+mod quorums;
+
+pub(crate) use builder::{MIN_LONGEST_MS, MoveBuilder, Span};
+
+/// One move. The *actor* is the node that the builder chooses for it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Move {
+    /// The actor restarts so quickly that it stays in its term.
+    Restart,
+    /// The actor is down.
+    Kill,
+    /// The actor ends between two of its next writes and messages.
+    Crash,
+    /// The actor is paused.
+    Pause,
+    /// The leader is paused. When it resumes, it finds the requests of clients before the messages of its peers.
+    Freeze,
+    /// The next leader fails within its first few messages.
+    Depose,
+    /// Members are removed, and added again.
+    Remove,
+
+    /// The actor is cut off.
+    Isolate,
+    /// The actor only sends, or only receives.
+    OneWay,
+    /// The actor loses one peer.
+    CutLink,
+    /// Nodes that do not vote are cut off from those that do.
+    CutNonVoters,
+    /// Only the actor reaches a majority.
+    Elect,
+    /// A bare majority without the leader is left, so it needs the vote of the actor.
+    Decide,
+    /// The actor and the leader are cut off together.
+    WithLeader,
+    /// The leader needs the actor for its commits, and then the actor changes sides.
+    Pivot,
+
+    /// Messages of the actor are late.
+    Lag,
+    /// All messages take a random time, so that two nodes can campaign at once.
+    Slow,
+    /// The leader is no longer heard, and gets the last answers late.
+    Stale,
+    /// The actor sends a message, and from then on gets no answers.
+    Unanswered,
+    /// Messages of one type are held.
+    Hold,
+    /// Messages arrive twice.
+    Duplicate,
+    /// Messages arrive again much later, perhaps when the actor leads or has restarted.
+    Replay,
+    /// Half of the messages are lost.
+    Loss,
+}
+
+/// The moves of random steps, with their weights.
+pub(crate) const RANDOM: &[(Move, u32)] = &[
+    (Move::Restart, 4),
+    (Move::Kill, 2),
+    (Move::Crash, 1),
+    (Move::Pause, 2),
+    (Move::Freeze, 3),
+    (Move::Depose, 4),
+    (Move::Remove, 6),
+    (Move::Isolate, 4),
+    (Move::OneWay, 4),
+    (Move::CutLink, 2),
+    (Move::CutNonVoters, 4),
+    (Move::Elect, 6),
+    (Move::Decide, 6),
+    (Move::WithLeader, 4),
+    (Move::Pivot, 2),
+    (Move::Lag, 2),
+    (Move::Slow, 3),
+    (Move::Stale, 3),
+    (Move::Unanswered, 2),
+    (Move::Hold, 2),
+    (Move::Duplicate, 2),
+    (Move::Replay, 3),
+    (Move::Loss, 1),
+];
+
+/// The moves that make a suspect matter if it votes.
+pub(crate) const FOR_VOTER: &[(Move, u32)] = &[
+    (Move::Pivot, 8),
+    (Move::WithLeader, 4),
+    (Move::Elect, 4),
+    (Move::Stale, 3),
+    (Move::Decide, 2),
+    (Move::Isolate, 2),
+    (Move::Freeze, 2),
+];
+
+/// The moves for a suspect that does not vote. They leave it alone with what it believes.
+pub(crate) const FOR_NON_VOTER: &[(Move, u32)] = &[
+    (Move::Isolate, 3),
+    (Move::OneWay, 2),
+    (Move::CutNonVoters, 2),
+    (Move::Pause, 1),
+    (Move::Kill, 1),
+    (Move::Restart, 1),
+    (Move::Lag, 1),
+];
+
+impl MoveBuilder<'_> {
+    /// Adds the faults of a move. It has none if the cluster is too small for it.
+    pub(crate) fn make(&mut self, chosen: Move, span: Span) {
+        match chosen {
+            Move::Restart => self.restart(span),
+            Move::Kill => self.kill(span),
+            Move::Crash => self.crash(span),
+            Move::Pause => self.pause(span),
+            Move::Freeze => self.freeze(span),
+            Move::Depose => self.depose(span),
+            Move::Remove => self.remove(span),
+            Move::Isolate => self.isolate(span),
+            Move::OneWay => self.cut_one_way(span),
+            Move::CutLink => self.cut_link(span),
+            Move::CutNonVoters => self.cut_non_voters(span),
+            Move::Elect => self.elect(span),
+            Move::Decide => self.decide(span),
+            Move::WithLeader => self.cut_with_leader(span),
+            Move::Pivot => self.pivot(span),
+            Move::Lag => self.lag(span),
+            Move::Slow => self.slow(span),
+            Move::Stale => self.stale(span),
+            Move::Unanswered => self.unanswered(span),
+            Move::Hold => self.hold(span),
+            Move::Duplicate => self.duplicate(span),
+            Move::Replay => self.replay(span),
+            Move::Loss => self.loss(span),
+        }
+    }
+}

@@ -1,0 +1,80 @@
+//! Moves that end, stop or remove processes.
+
+use ordalia_nemesis::{
+    Crash, CutMode, Fault, Kill, Membership, Partition, PartitionShape, Pause, Role, Targets, TimedFault,
+};
+use rand::RngExt;
+use rand::seq::SliceRandom;
+
+use super::{MoveBuilder, Span};
+use crate::cluster::without;
+
+/// The numbers of members that are removed together. A number that is listed twice is chosen twice as often.
+const REMOVED_COUNTS: [usize; 6] = [1, 1, 1, 2, 2, 3];
+
+impl MoveBuilder<'_> {
+    fn targets(&mut self) -> Targets {
+        if self.hits_role() { Targets::Role(Role::Leader) } else { Targets::Nodes(vec![self.actor()]) }
+    }
+
+    pub(super) fn restart(&mut self, span: Span) {
+        let length_ms = self.log_between(1, self.cluster.election_ms / 10);
+        self.kill(Span { length_ms, ..span });
+    }
+
+    pub(super) fn kill(&mut self, span: Span) {
+        let targets = self.targets();
+        self.add(span.with(Kill { targets }));
+    }
+
+    pub(super) fn crash(&mut self, span: Span) {
+        let targets = self.targets();
+        let after = self.rng.random_range(0..4);
+        let length_ms = span.length_ms.min(self.cluster.election_ms);
+        self.add(Span { length_ms, ..span }.with(Crash { targets, after }));
+    }
+
+    pub(super) fn pause(&mut self, span: Span) {
+        let targets = self.targets();
+        self.add(span.with(Pause { targets }));
+    }
+
+    pub(super) fn freeze(&mut self, span: Span) {
+        // The cut ends just before the pause, so that the held messages queue up behind the requests of clients.
+        let cut =
+            Partition { shape: PartitionShape::Leader, links: Vec::new(), mode: CutMode::Drop, hub: None };
+        self.add(Span::between(span.start_ms, span.end_ms().saturating_sub(2)).with(cut));
+
+        let awake_ms = self.rng.random_range(0..=self.cluster.election_ms / 3).min(span.length_ms / 2);
+        let paused = Span::between(span.start_ms + awake_ms, span.end_ms());
+        self.add(paused.with(Pause { targets: Targets::Role(Role::Leader) }));
+    }
+
+    pub(super) fn depose(&mut self, span: Span) {
+        let election_ms = self.cluster.election_ms;
+        let fault: Fault = if self.rng.random() {
+            self.partition(PartitionShape::Leader, Vec::new()).into()
+        } else {
+            Kill { targets: Targets::Role(Role::Leader) }.into()
+        };
+        // The fault waits for the election, which may take longer than the step.
+        let length_ms = span.length_ms + election_ms * 3;
+        let delay_ms = self.log_between(1, election_ms / 3) - 1;
+        self.add(Span { length_ms, ..span }.with(fault).on(TimedFault::NEW_LEADER, delay_ms));
+    }
+
+    pub(super) fn remove(&mut self, span: Span) {
+        let Some(actor) = self.voter() else { return };
+        let voters = &self.cluster.voters;
+
+        // Either the actor is the first to leave, or it is sure to stay.
+        let mut removed = without(voters, &[actor]);
+        removed.shuffle(&mut self.rng);
+        if self.rng.random() {
+            removed.insert(0, actor);
+        }
+        let count = REMOVED_COUNTS[self.rng.random_range(0..REMOVED_COUNTS.len())];
+        removed.truncate(count.min(voters.len() - 1));
+        self.add(span.with(Membership { targets: Targets::Nodes(removed), replaces: false }));
+    }
+}

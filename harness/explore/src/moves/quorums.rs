@@ -1,0 +1,203 @@
+//! Partitions that are chosen by role. Most of them leave a majority that depends on the actor.
+
+use ordalia_nemesis::{CutMode, Partition, PartitionShape, all_links, both_ways, one_way};
+use ordalia_node::NodeId;
+use rand::RngExt;
+use rand::seq::SliceRandom;
+
+use super::{MIN_LONGEST_MS, MoveBuilder, Span};
+use crate::cluster::without;
+
+/// The shortest time for which the nodes that do not vote are cut off, in milliseconds.
+const MIN_NON_VOTER_CUT_MS: u64 = 500;
+
+impl MoveBuilder<'_> {
+    /// Cuts some voters off from the other voters.
+    fn split_voters(&mut self, span: Span, side: &[NodeId]) {
+        let links = both_ways(side, &without(&self.cluster.voters, side));
+        self.cut(span, PartitionShape::Minority, links);
+    }
+
+    /// A bare majority of the voters that begins with this node. It has the leader only if it needs all other voters.
+    fn majority_with(&mut self, node: NodeId) -> Vec<NodeId> {
+        let mut majority = without(&self.cluster.voters, &[node]);
+        majority.shuffle(&mut self.rng);
+        majority.sort_by_key(|voter| Some(*voter) == self.leader);
+        majority.truncate(self.cluster.voters.len() / 2);
+        majority.insert(0, node);
+        majority
+    }
+
+    pub(super) fn isolate(&mut self, span: Span) {
+        if self.hits_role() {
+            return self.add(span.with(self.partition(PartitionShape::Leader, Vec::new())));
+        }
+        let actor = self.actor();
+        self.cut(span, PartitionShape::One, both_ways(&[actor], &self.others(actor)));
+    }
+
+    pub(super) fn cut_one_way(&mut self, span: Span) {
+        let actor = self.actor();
+        let others = self.others(actor);
+        let links = if self.rng.random() { one_way(&[actor], &others) } else { one_way(&others, &[actor]) };
+        self.cut(span, PartitionShape::OneWay, links);
+    }
+
+    pub(super) fn cut_link(&mut self, span: Span) {
+        let actor = self.actor();
+        let second = self.actor();
+        let peer = if second == actor { self.one_of(&self.others(actor)) } else { Some(second) };
+        if let Some(peer) = peer {
+            self.cut(span, PartitionShape::Bridge, both_ways(&[actor], &[peer]));
+        }
+    }
+
+    pub(super) fn cut_non_voters(&mut self, span: Span) {
+        let mut side = self.cluster.non_voters();
+        if side.is_empty() {
+            return self.decide(span);
+        }
+        if self.rng.random() {
+            let actor = self.actor();
+            side.retain(|node| *node == actor || self.rng.random());
+        }
+
+        // The voters go on meanwhile, so this cut may outlast its step.
+        let length_ms = span.length_ms.max(self.log_between(MIN_NON_VOTER_CUT_MS, MIN_LONGEST_MS));
+        let voters = &self.cluster.voters;
+        let (shape, links) = match self.rng.random_range(0..4) {
+            0 => (PartitionShape::OneWay, one_way(&side, voters)),
+            1 => (PartitionShape::OneWay, one_way(voters, &side)),
+            _ => (PartitionShape::Minority, both_ways(&side, voters)),
+        };
+        self.cut(Span { length_ms, ..span }, shape, links);
+    }
+
+    pub(super) fn elect(&mut self, span: Span) {
+        let Some(actor) = self.voter() else { return };
+        let majority = self.majority_with(actor);
+        self.split_voters(span, &majority);
+        self.favour(span, &majority, actor);
+    }
+
+    pub(super) fn decide(&mut self, span: Span) {
+        let Some(actor) = self.voter() else { return };
+        let majority = self.majority_with(actor);
+        self.split_voters(span, &majority);
+        // In half of the moves the actor must vote for another node, and cannot win itself.
+        if majority.len() > 2 && self.rng.random() {
+            self.favour(span, &majority, majority[1]);
+        }
+    }
+
+    /// Cuts the links within a majority, so that only one of its nodes reaches all of it.
+    fn favour(&mut self, span: Span, majority: &[NodeId], favourite: NodeId) {
+        self.cut(span, PartitionShape::Star, all_links(&without(majority, &[favourite])));
+        self.favourite = Some(favourite);
+    }
+
+    pub(super) fn cut_with_leader(&mut self, span: Span) {
+        let Some(actor) = self.voter() else { return };
+        let leader = self.leader.filter(|leader| *leader != actor);
+        let partner = leader.or_else(|| self.one_of(&without(&self.cluster.voters, &[actor])));
+        if let Some(partner) = partner {
+            self.split_voters(span, &[actor, partner]);
+        }
+    }
+
+    /// Two majorities follow each other, and only the actor is in both. So all that the first has committed depends on what the
+    /// actor tells the second.
+    pub(super) fn pivot(&mut self, span: Span) {
+        let election_ms = self.cluster.election_ms;
+        let Some(actor) = self.voter() else { return };
+        let leader = self.leader.unwrap_or(actor);
+        let mut rest = without(&self.cluster.voters, &[actor, leader]);
+        rest.shuffle(&mut self.rng);
+        // The leader stays on the first side, so another node takes its place as the pivot.
+        let Some(pivot) = (if actor == leader { rest.pop() } else { Some(actor) }) else { return };
+
+        let followers = (self.cluster.voters.len() / 2).saturating_sub(1).min(rest.len());
+        let second_side = rest.split_off(followers);
+        let mut first_side = rest;
+        first_side.push(leader);
+
+        // The first majority commits either before the moment or after it.
+        let is_early = self.rng.random();
+        let early_ms = if is_early { self.log_between(election_ms / 3, election_ms) } else { 0 };
+        let start_ms = span.start_ms.saturating_sub(early_ms);
+        let mut switch_ms = span.start_ms;
+        if !is_early || self.rng.random_bool(0.3) {
+            switch_ms += self.log_between(election_ms / 10, election_ms).min(span.length_ms / 2);
+        }
+
+        let cuts = [
+            (Span::between(start_ms, span.end_ms()), both_ways(&first_side, &second_side)),
+            (Span::between(start_ms, switch_ms), both_ways(&[pivot], &second_side)),
+            (Span::between(switch_ms, span.end_ms()), both_ways(&[pivot], &first_side)),
+        ];
+        for (span, links) in cuts {
+            // Held messages would repair the second side.
+            self.add(span.with(Partition {
+                shape: PartitionShape::Minority,
+                links,
+                mode: CutMode::Reject,
+                hub: None,
+            }));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ordalia_nemesis::{Fault, Link, TimedFault};
+
+    use super::*;
+    use crate::moves::Move;
+    use crate::{Cluster, Moment};
+
+    const LEADER: NodeId = NodeId::new(1);
+    const SUSPECT: NodeId = NodeId::new(2);
+    const SPAN: Span = Span { start_ms: 1_000, length_ms: 1_000 };
+
+    /// The faults of a move that is aimed at the suspect, among five voters.
+    fn faults_of(chosen: Move, seed: u64) -> Vec<TimedFault> {
+        let cluster = Cluster::of_voters(5);
+        let moment = Moment { at_ms: 1_000, suspect: SUSPECT, peer: None, leader: Some(LEADER) };
+        let mut builder = MoveBuilder::new(seed, &cluster, Some(moment));
+        builder.aim_at(SUSPECT);
+        builder.make(chosen, SPAN);
+        builder.into_faults()
+    }
+
+    /// The nodes that a node reaches at a time, including itself.
+    fn reached(faults: &[TimedFault], from: NodeId, at_ms: u64) -> Vec<NodeId> {
+        let mut nodes = NodeId::all(5);
+        for timed in faults.iter().filter(|timed| (timed.at_ms..timed.end_ms()).contains(&at_ms)) {
+            if let Fault::Partition(partition) = &timed.fault {
+                nodes.retain(|to| !partition.links.contains(&Link { from, to: *to }));
+            }
+        }
+        nodes
+    }
+
+    #[test]
+    fn only_the_suspect_can_be_elected() {
+        for seed in 0..20 {
+            let faults = faults_of(Move::Elect, seed);
+            let mut candidates = NodeId::all(5);
+            candidates.retain(|node| reached(&faults, *node, SPAN.start_ms).len() >= 3);
+            assert_eq!(candidates, [SUSPECT]);
+        }
+    }
+
+    #[test]
+    fn the_majorities_of_a_pivot_share_only_the_suspect() {
+        for seed in 0..20 {
+            let faults = faults_of(Move::Pivot, seed);
+            let first = reached(&faults, LEADER, faults[0].at_ms);
+            let second = reached(&faults, SUSPECT, SPAN.end_ms() - 1);
+            assert_eq!([first.len(), second.len()], [3, 3]);
+            assert_eq!(Vec::from_iter(first.into_iter().filter(|node| second.contains(node))), [SUSPECT]);
+        }
+    }
+}
