@@ -17,6 +17,7 @@ mod list;
 mod manual;
 mod new;
 mod node;
+mod progress;
 mod report;
 mod results;
 mod run;

@@ -4,6 +4,7 @@
 
 mod aimed_reads;
 mod algorithms;
+mod branching;
 mod campaign;
 mod check;
 mod claims;

@@ -1,8 +1,10 @@
 //! One test with real processes.
 
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use ordalia_checker::{Budget, Criteria, TestVerdict, Verdict};
+use ordalia_explore::Cluster;
 use ordalia_external::programs::judged_by;
 use ordalia_generator::Workload;
 use ordalia_judge::judge_directory;
@@ -102,15 +104,8 @@ impl RealTest {
         fitting::fit_load(&mut plan, &default_plan, !target.info().programs.is_empty());
         let plan = plan.with_real_defaults();
 
-        // A short test need not have all default faults, but it needs each fault that the user has chosen.
-        let unspecified = entry.with_defaults(TestPlan { faults: None, ..given.clone() });
-        let default_names = unspecified.faults.unwrap_or_else(|| default_faults(&scope, plan.direct));
-        let unscheduled_faults = match &given.faults {
-            Some(names) if *names != default_names && !given.draw && given.schedule.is_none() => {
-                unscheduled(names, &schedule, &target.layout().groups(nodes))
-            }
-            _ => Vec::new(),
-        };
+        let unscheduled_faults =
+            unscheduled_choices(given, &entry, &scope, &plan, &schedule, target.as_ref());
 
         // With a time limit in its command, the faults would not decide when the load ends.
         let is_ended_by_faults = given.time_limit.is_none() && schedule.tail_ms.is_some();
@@ -164,6 +159,31 @@ impl RealTest {
     pub(crate) fn with_schedule(mut self, schedule: Schedule) -> Self {
         self.settings.schedule = schedule;
         self
+    }
+
+    /// The test of a path whose root is this test, and the time of its last point in milliseconds. Its command is still that of
+    /// the root.
+    pub(crate) fn branched(mut self, path: &ordalia_explore::Path) -> (Self, u64) {
+        let settings = &mut self.settings;
+        let nodes = settings.schedule.nodes;
+        let mut scope = real_scope(self.target.as_ref(), nodes, &settings.plan);
+        // A branch adds only kinds that the search could draw, or that the user has named.
+        let names =
+            if settings.has_drawn_kinds { "all" } else { settings.plan.faults.as_deref().unwrap_or("all") };
+        let kinds = Profile::parse_for(names, &scope).map(|profile| profile.kinds).unwrap_or_default();
+        scope
+            .claimed
+            .retain(|kind| kinds.contains_key(kind) && !(settings.plan.direct && kind.is_of_links()));
+
+        let election_timeout =
+            settings.plan.election_timeout(self.target.info().fault_model.election_timeout);
+        let cluster = Cluster::new(nodes, &self.target.layout().groups(nodes), election_timeout, scope);
+        let Some(continued) = path.faults(&settings.schedule, &cluster) else { return (self, 0) };
+
+        settings.plan.time_limit = Some(Duration::from_millis(continued.load_ms));
+        settings.schedule = continued.schedule;
+        settings.unscheduled_faults.clear();
+        (self, continued.from_ms)
     }
 
     /// The same test without its final phase. Its history can then not be judged.
@@ -482,6 +502,25 @@ fn has_inner_links(target: &dyn Target, nodes: u16, groups: &[Group]) -> bool {
     let is_linked =
         |node: &NodeId| target.layout().neighbours(*node, &node_ids).iter().any(|peer| first.contains(peer));
     first.iter().any(is_linked)
+}
+
+/// The faults that the user has chosen, and that the schedule lacks. A short test need not have all default faults.
+fn unscheduled_choices(
+    given: &TestPlan,
+    entry: &Startable,
+    scope: &Scope,
+    plan: &TestPlan,
+    schedule: &Schedule,
+    target: &dyn Target,
+) -> Vec<String> {
+    let unspecified = entry.with_defaults(TestPlan { faults: None, ..given.clone() });
+    let default_names = unspecified.faults.unwrap_or_else(|| default_faults(scope, plan.direct));
+    match &given.faults {
+        Some(names) if *names != default_names && !given.draw && given.schedule.is_none() => {
+            unscheduled(names, schedule, &target.layout().groups(schedule.nodes))
+        }
+        _ => Vec::new(),
+    }
 }
 
 #[cfg(test)]

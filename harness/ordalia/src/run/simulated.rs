@@ -3,9 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::Context;
 use ordalia_checker::{Budget, History, TestVerdict};
+use ordalia_explore::{Cluster, Root};
 use ordalia_generator::Workload;
 use ordalia_nemesis::{FaultKind, Profile, Schedule, TimedFault};
 use ordalia_sim::{Effort, SimRun, SimSettings, Swarm, Watch, first_difference};
@@ -195,7 +197,7 @@ impl SimTest {
     ///
     /// # Errors
     /// Fails if the simulator recorded no history.
-    pub(super) fn judged(
+    pub(crate) fn judged(
         &self,
         watch: Watch,
         budget: &Budget,
@@ -231,6 +233,9 @@ const RARE: u64 = 8;
 /// The approximate number of operations in a test of a rare workload, unless the plan gives a rate. The limit on the rate
 /// that follows from this number is never below 30 operations a second.
 const RARE_OPERATIONS: f64 = 900.0;
+
+/// The highest rate of most tests with random moves, in operations per second.
+const MOVES_RATE: f64 = 40.0;
 
 /// The simulated tests of a plan, one for each seed.
 pub struct SimTests {
@@ -360,12 +365,56 @@ impl SimTests {
         self.workloads.iter().chain(&self.rare).map(|workload| workload.name.as_str()).collect()
     }
 
-    /// Runs and checks the test of a seed, and returns the verdict and the run without its events.
-    ///
-    /// # Errors
-    /// Fails if the simulator recorded no history.
-    pub fn check(&self, seed: u64, budget: &Budget) -> Result<(TestVerdict, SimRun), Failure> {
-        self.test(seed).judged(Watch::default(), budget).map(|(verdict, run, _)| (verdict, run))
+    /// Whether tests can branch from these. The error says what prevents that.
+    pub(crate) fn check_branching(&self) -> Result<(), &'static str> {
+        if !self.target.simulator.abilities().is_in_process {
+            return Err("the simulator of this target records no outline of its runs");
+        }
+        if self.swarm.schedule.is_some() {
+            return Err("a given schedule leaves no faults to choose");
+        }
+        if self.plan().nodes.is_some_and(|nodes| nodes > TestPlan::MAX_PROCESSES) {
+            return Err("a cluster of this size has no trace");
+        }
+        if self.swarm.scope_of(&self.test(0).settings).claimed.is_empty() {
+            return Err("the tests have no kind of fault that a branch could add");
+        }
+        Ok(())
+    }
+
+    /// Whether the nodes of the target elect a leader.
+    pub(crate) fn has_elections(&self) -> bool {
+        (self.swarm.fault_model)(&self.plan().options).election_timeout.is_some()
+    }
+
+    /// The test of a path, and the time of its last point in milliseconds.
+    pub(crate) fn test_of_path(&self, path: &ordalia_explore::Path) -> (SimTest, u64) {
+        let root = self.test(path.root.seed());
+        let mut settings = root.settings.clone();
+        let options = &settings.target.options;
+        let groups = (self.swarm.groups)(settings.nodes, options);
+        let election_timeout = (self.swarm.fault_model)(options).election_timeout;
+        let cluster = Cluster::new(settings.nodes, &groups, election_timeout, self.swarm.scope_of(&settings))
+            .with_triggers(self.target.simulator.abilities().triggers);
+        let Some(continued) = path.faults(&settings.schedule, &cluster) else { return (root, 0) };
+        settings.schedule = continued.schedule;
+        settings.time_limit = Duration::from_millis(continued.load_ms);
+
+        // Operations cost more than anything else, and few bugs need many. The loads that aim their reads are made for those.
+        let plan = self.plan();
+        if matches!(path.root, Root::Moves(_)) && !settings.aimed_reads {
+            if plan.rate.is_none() {
+                limit_rate(&mut settings, MOVES_RATE);
+            }
+            if plan.value_size.is_none() {
+                settings.shape.value_bytes = None;
+            }
+        }
+        // A branch makes its suspect matter by itself. More elections at its end would almost double its cost.
+        if !path.points.is_empty() {
+            settings.leaders_in_turn = plan.leaders_in_turn;
+        }
+        (root.with(&settings), continued.from_ms)
     }
 
     /// The test of a seed.

@@ -1,8 +1,10 @@
 //! Runs many short tests with real processes, several at a time, until one has a finding.
 //!
-//! Each is the test that `run --draw` makes from its seed, and consecutive seeds take turns with the profiles.
+//! Each is the test that `run --draw` makes from its seed, and consecutive seeds take turns with the profiles. In the
+//! deterministic engine, further tests can [branch](ordalia_explore) from the rare moments of these.
 
 mod admission;
+mod branches;
 mod settings;
 mod shards;
 mod source;
@@ -44,6 +46,8 @@ pub struct Search<'a> {
     has_given_jobs: bool,
     /// No test begins after this time. That of earlier processes counts.
     time: Duration,
+    /// Whether tests branch from the rare moments of earlier ones.
+    branches: bool,
 }
 
 /// How the caller follows and stops a search.
@@ -96,7 +100,23 @@ impl<'a> Search<'a> {
             has_given_jobs: jobs.is_some(),
             first,
             time,
+            branches: false,
         })
+    }
+
+    /// Lets more than half of the effort go to tests with random moves, and to branches from their rare moments.
+    ///
+    /// # Errors
+    /// Fails if the tests are not deterministic, or if their schedule is given.
+    pub fn branching(self) -> Result<Self, Failure> {
+        let wrong = |why| Err(Failure::wrong("branching", format!("--branching on: {why}")));
+        if !self.plan.deterministic {
+            return wrong("only a test with --deterministic can return to a moment of an earlier one");
+        }
+        if self.plan.schedule.is_some() {
+            return wrong("a given schedule leaves no faults to choose");
+        }
+        Ok(Self { branches: true, ..self })
     }
 
     /// Gives all tests the timing of the system, which is measured first unless it is given or cached.

@@ -11,17 +11,19 @@ use std::time::{Duration, Instant};
 use ordalia_campaign::Checkpoint;
 use ordalia_campaign::pool::{self, JobSource};
 use ordalia_checker::{TestVerdict, Verdict};
+use ordalia_explore::{Explorer, Finished, Shares};
 use ordalia_history::verdict::text::many;
 use ordalia_nemesis::FaultKind;
 use ordalia_runner::Observer;
 use ordalia_store::plan::span;
 use tokio::sync::watch;
 
+use super::branches::{self, Job, Watched};
 use super::summary::Expected;
 use super::{Search, SearchWatcher, Tested};
 use crate::Failure;
+use crate::branching::StateFile;
 use crate::resume::Resume;
-use crate::run::RealTest;
 
 /// How many unknown runs are kept.
 const MAX_KEPT_UNKNOWN: usize = 10;
@@ -48,6 +50,8 @@ pub(super) struct TestSource<'a> {
     started: Instant,
     /// Tells the running tests to stop.
     cancel: watch::Sender<bool>,
+    /// `None` unless the search branches.
+    explorer: Option<(Explorer, StateFile)>,
 }
 
 /// A search that has found nothing in its time. One with more time goes on from it.
@@ -62,6 +66,9 @@ pub(super) struct Ended {
     /// The directory of its run, which may exist even if the test has failed.
     run: Option<PathBuf>,
     verdict: Result<TestVerdict, Failure>,
+    /// Empty unless the search branches.
+    watched: Watched,
+    test_time: Duration,
 }
 
 impl<'a> TestSource<'a> {
@@ -96,12 +103,21 @@ impl<'a> TestSource<'a> {
             ));
         }
         // Without a given seed, this process has drawn another first seed than the earlier ones.
-        let next_seed = match tests.iter().map(|tested| tested.seed).min() {
+        let plain_seeds = tests.iter().filter(|tested| tested.branch.is_none()).map(|tested| tested.seed);
+        let next_seed = match plain_seeds.min() {
             Some(lowest) if search.plan.seeds.is_empty() => lowest,
             _ => first_seed,
         };
+        let mut explorer = None;
+        if search.branches {
+            // The timing decides the schedules of the seeds, so the moments are only valid with it.
+            let timing = serde_json::to_string(&search.first.given().with_seed(0))?;
+            let (file, earlier) = StateFile::open(resume, &"search", &search.plan, &timing, watcher.note)?;
+            explorer = Some((earlier.unwrap_or_else(|| Explorer::new(first_seed, Shares::REAL)), file));
+        }
         Ok(Self {
             search,
+            explorer,
             directory: resume.directory,
             watcher,
             checkpoint,
@@ -122,7 +138,8 @@ impl<'a> TestSource<'a> {
     pub fn run(mut self) -> Result<(Vec<Tested>, Expected), Failure> {
         let cancelled = self.cancel.subscribe();
         let threads = self.search.jobs;
-        let ran = pool::run(&mut self, threads, |test| run_test(test, &cancelled));
+        let branches = self.search.branches;
+        let ran = pool::run(&mut self, threads, |job| run_test(job, branches, &cancelled));
         crate::results::repair_links(self.directory)?;
         ran?;
         if let Some(failure) = self.first_failure.take() {
@@ -138,6 +155,9 @@ impl<'a> TestSource<'a> {
             }
             // `removed.jsonl` still has the command of each test whose run was not kept.
             self.checkpoint.finish()?;
+            if let Some((_, file)) = self.explorer {
+                file.remove()?;
+            }
         }
         Ok((self.tests, expected))
     }
@@ -158,6 +178,7 @@ impl<'a> TestSource<'a> {
             profiles: BTreeSet::new(),
             triggers: info.own_triggers,
             left_out: first.left_out().to_vec(),
+            progress: self.explorer.as_ref().map(|(explorer, _)| explorer.progress()),
         };
         if first.settings().has_drawn_kinds && has_faults {
             expected.profiles = self.profiles.iter().map(|name| (*name).to_owned()).collect();
@@ -165,8 +186,35 @@ impl<'a> TestSource<'a> {
         expected
     }
 
+    /// The next seed that has no result. Tests that were running when an earlier process ended are run again.
+    fn take_seed(&mut self) -> u64 {
+        while self.tests.iter().any(|tested| tested.seed == self.next_seed) {
+            self.next_seed = self.next_seed.wrapping_add(1);
+        }
+        let seed = self.next_seed;
+        self.next_seed = seed.wrapping_add(1);
+        seed
+    }
+
+    /// Gives the explorer the outcome of a test, if the search branches.
+    fn learn_from(&mut self, job: &Job, ended: &Ended) -> Result<(), Failure> {
+        let Some((explorer, file)) = &mut self.explorer else { return Ok(()) };
+        let verdict = ended.verdict.as_ref().ok();
+        let checkers = verdict.map(ordalia_campaign::not_valid).unwrap_or_default();
+        explorer.finish(&Finished {
+            path: &job.path,
+            verdict: verdict.map_or(Verdict::Unknown, |verdict| verdict.valid),
+            checker: Some(checkers.first().map_or("harness", |worst| &worst.checker)),
+            observation: &ended.watched.observation,
+            effort: ended.watched.events,
+            virtual_time: ended.watched.virtual_time,
+            test_time: ended.test_time,
+        });
+        Ok(file.save(explorer)?)
+    }
+
     /// Removes the run of a test. Without a verdict, the test was stopped early.
-    fn discard(&self, test: &RealTest, run: Option<&Path>, verdict: Option<Verdict>) -> Result<(), Failure> {
+    fn discard(&self, job: &Job, run: Option<&Path>, verdict: Option<Verdict>) -> Result<(), Failure> {
         let Some(name) = run.and_then(|run| run.strip_prefix(self.directory).ok()) else {
             return Ok(());
         };
@@ -174,14 +222,14 @@ impl<'a> TestSource<'a> {
             Some(_) => "a search found no violation in it",
             None => "a search stopped it early",
         };
-        let command = Some(test.settings().command.clone());
+        let command = job.path.is_plain().then(|| job.test.settings().command.clone());
         crate::results::remove(self.directory, &name.to_string_lossy(), verdict, command, why)?;
         Ok(())
     }
 }
 
 impl JobSource for TestSource<'_> {
-    type Job = Box<RealTest>;
+    type Job = Box<Job>;
     type Outcome = Ended;
     type Error = Failure;
 
@@ -198,20 +246,18 @@ impl JobSource for TestSource<'_> {
         if self.admission.as_mut().is_some_and(|admission| !admission.admits(self.running)) {
             return Ok(None);
         }
-        // Tests that were running when an earlier process ended are run again, and the finished ones are skipped.
-        while self.tests.iter().any(|tested| tested.seed == self.next_seed) {
-            self.next_seed = self.next_seed.wrapping_add(1);
-        }
-        let plan = self.search.first.given().with_seed(self.next_seed);
-        self.next_seed = self.next_seed.wrapping_add(1);
+        let chosen = self.explorer.as_mut().and_then(|(explorer, _)| explorer.next_path());
+        let path = chosen.unwrap_or_else(|| ordalia_explore::Path::of_seed(self.take_seed()));
+        let plan = self.search.first.given().with_seed(path.root.seed());
+        let root = self.search.first.with_plan(self.search.catalog, &plan)?.stored_in(self.directory);
+        self.profiles.extend(root.allowed_profiles());
 
-        let test = self.search.first.with_plan(self.search.catalog, &plan)?.stored_in(self.directory);
-        self.profiles.extend(test.allowed_profiles());
+        let (test, from_ms) = if path.is_plain() { (root, 0) } else { root.branched(&path) };
         self.running += 1;
-        Ok(Some(Box::new(test)))
+        Ok(Some(Box::new(Job { test, path, from_ms })))
     }
 
-    fn finish(&mut self, test: Self::Job, ended: Ended) -> Result<(), Failure> {
+    fn finish(&mut self, job: Self::Job, ended: Ended) -> Result<(), Failure> {
         if let Some(admission) = &mut self.admission
             && ended.run.as_deref().is_some_and(has_suffered)
             && let Some(limit) = admission.note_overload(self.running)
@@ -226,12 +272,17 @@ impl JobSource for TestSource<'_> {
         // A test that was cancelled proves nothing, unless it has found a violation all the same.
         let is_invalid = ended.verdict.as_ref().is_ok_and(|verdict| verdict.valid == Verdict::Invalid);
         if *self.cancel.borrow() && !is_invalid {
-            return self.discard(&test, ended.run.as_deref(), None);
+            return self.discard(&job, ended.run.as_deref(), None);
         }
+        self.learn_from(&job, &ended)?;
 
+        let test = &job.test;
         let settings = test.settings();
         let profile = test.profile().unwrap_or_default();
         let mut tested = Tested::new(settings.seed(), profile, span::in_ms(self.elapsed()));
+        if !job.path.is_plain() {
+            tested.branch = Some(job.path.points.last().map_or(0, |point| point.seed));
+        }
         match ended.verdict {
             Ok(verdict) => {
                 tested.add_verdict(&verdict, &settings.schedule);
@@ -249,16 +300,23 @@ impl JobSource for TestSource<'_> {
             }
         }
 
-        let unknown_before = self.tests.iter().filter(|earlier| earlier.verdict == Verdict::Unknown).count();
+        let unknown_before = self
+            .tests
+            .iter()
+            .filter(|earlier| earlier.counts() && earlier.verdict == Verdict::Unknown)
+            .count();
         let is_kept = match tested.verdict {
             Verdict::Valid => false,
-            Verdict::Unknown => unknown_before < MAX_KEPT_UNKNOWN,
+            Verdict::Unknown => tested.counts() && unknown_before < MAX_KEPT_UNKNOWN,
             Verdict::Invalid => true,
         };
         if is_kept {
+            if let Some(run) = ended.run.as_deref().filter(|_| tested.branch.is_some()) {
+                branches::name_command(run, self.search.catalog.program())?;
+            }
             tested.run = ended.run;
         } else {
-            self.discard(&test, ended.run.as_deref(), Some(tested.verdict))?;
+            self.discard(&job, ended.run.as_deref(), Some(tested.verdict))?;
         }
 
         // A resumed search must not take a broken target file for one that has worked.
@@ -289,11 +347,16 @@ impl Observer for DirectoryObserver {
     }
 }
 
-fn run_test(test: &RealTest, cancelled: &watch::Receiver<bool>) -> Ended {
+fn run_test(job: &Job, branches: bool, cancelled: &watch::Receiver<bool>) -> Ended {
+    let started = Instant::now();
+    let test = &job.test;
     let observer = DirectoryObserver(OnceLock::new());
     let verdict = match pool::catch_panic(|| test.run(&observer, cancelled)) {
         Ok(ran) => ran.map(|(_, verdict)| verdict),
         Err(why) => Err(anyhow::Error::msg(why).into()),
     };
-    Ended { run: observer.0.into_inner(), verdict }
+    let run = observer.0.into_inner();
+    let traced_run = run.as_deref().filter(|_| branches);
+    let watched = traced_run.and_then(|run| branches::watch(run, job));
+    Ended { run, verdict, watched: watched.unwrap_or_default(), test_time: started.elapsed() }
 }

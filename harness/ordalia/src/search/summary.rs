@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_campaign::junit::TestCase;
 use ordalia_checker::Verdict;
+use ordalia_explore::Progress;
 use serde::{Deserialize, Serialize};
 
 use super::Tested;
@@ -13,7 +14,7 @@ use super::Tested;
 pub struct Searched {
     /// The worst verdict of a test. It is at least unknown if something was not tested, or if the search was interrupted.
     pub verdict: Verdict,
-    /// The number of tests.
+    /// The number of tests, without the branches that have found nothing.
     pub tests: usize,
     /// The first invalid test.
     pub finding: Option<Tested>,
@@ -33,6 +34,9 @@ pub struct Searched {
     pub never_fired: BTreeSet<String>,
     /// The triggers of the target file for which no fault has waited.
     pub not_awaited: BTreeSet<String>,
+    /// The branches and the behaviours over time, if the search has branched.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub progress: Option<Progress>,
     /// The time until the last test ended, in milliseconds.
     pub wall_ms: u64,
     /// Whether the search was interrupted before a finding. The same search then goes on.
@@ -48,6 +52,9 @@ pub(super) struct Expected {
     pub left_out: Vec<String>,
     /// The triggers that the target file declares.
     pub triggers: Vec<String>,
+    /// How far its branching has come. `None` if it does not branch.
+    #[serde(default)]
+    pub progress: Option<Progress>,
 }
 
 impl Searched {
@@ -73,7 +80,9 @@ impl Searched {
         case
     }
 
-    pub(super) fn new(tests: &[Tested], expected: &Expected, is_interrupted: bool) -> Self {
+    pub(super) fn new(all_tests: &[Tested], expected: &Expected, is_interrupted: bool) -> Self {
+        let tests = &Vec::from_iter(all_tests.iter().filter(|tested| tested.counts()).cloned())[..];
+
         // Count the tests of each profile and the effective faults of each kind, and note which triggers have ever fired.
         let mut profiles = BTreeMap::new();
         let mut effective = BTreeMap::<_, u64>::new();
@@ -118,7 +127,8 @@ impl Searched {
                 .filter(|(_, has_fired)| !has_fired)
                 .map(|(name, _)| name.clone())
                 .collect(),
-            wall_ms: tests.last().map_or(0, |last| last.after_ms),
+            progress: expected.progress.clone(),
+            wall_ms: all_tests.last().map_or(0, |last| last.after_ms),
             is_interrupted,
         }
     }
@@ -163,6 +173,7 @@ mod tests {
 
     fn searched(tests: &[Tested], is_interrupted: bool) -> Searched {
         let expected = Expected {
+            progress: None,
             left_out: Vec::new(),
             profiles: ["mixed".to_owned()].into(),
             triggers: vec!["elected".into(), "other".into()],

@@ -15,6 +15,9 @@ use serde::{Deserialize, Serialize};
 pub struct Tested {
     /// The seed from which its settings were drawn.
     pub seed: u64,
+    /// For a branch, the seed of its last point; 0 for a test of random moves. `None` for the plain test of the seed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub branch: Option<u64>,
     /// The name of its profile.
     pub profile: String,
     /// The verdict. A test that could not be completed is unknown.
@@ -42,6 +45,7 @@ impl Tested {
     pub(super) fn new(seed: u64, profile: &str, after_ms: u64) -> Self {
         Self {
             seed,
+            branch: None,
             profile: profile.to_owned(),
             verdict: Verdict::Unknown,
             why: None,
@@ -53,6 +57,11 @@ impl Tested {
             triggers: BTreeMap::new(),
             has_compared_states: None,
         }
+    }
+
+    /// Whether its verdict counts for that of the search. A branch can find a violation, but is often too short to prove anything.
+    pub(super) fn counts(&self) -> bool {
+        self.branch.is_none() || self.verdict == Verdict::Invalid
     }
 
     /// Takes over the verdict on a run with this schedule, and its evidence of what was tested.
@@ -83,10 +92,10 @@ impl Tested {
 }
 
 impl TestResult for Tested {
-    type Id = u64;
+    type Id = (u64, Option<u64>);
 
-    fn id(&self) -> u64 {
-        self.seed
+    fn id(&self) -> Self::Id {
+        (self.seed, self.branch)
     }
 
     fn verdict(&self) -> Verdict {

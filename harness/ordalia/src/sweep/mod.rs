@@ -2,29 +2,43 @@
 //!
 //! A seed takes milliseconds, and a durable line for each would slow the sweep down. So the journal gets a line for all seeds of
 //! a second. A killed sweep loses that second, whose seeds give the same results when they run again.
+//!
+//! A sweep that [branches](ordalia_explore) runs further tests between its seeds. They can find a violation, but only the seeds are
+//! evidence of a pass.
+
+mod branches;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
+pub use branches::{BranchFinding, Branched};
+use branches::{Brancher, Watched};
 use ordalia_campaign::junit::TestCase;
 use ordalia_campaign::pool::{self, JobSource};
 use ordalia_campaign::shard::Gap;
 use ordalia_campaign::{CheckerVerdict, Checkpoint, not_valid};
 use ordalia_checker::Verdict;
+use ordalia_explore::{Observation, Path};
 use ordalia_history::verdict::text::many;
 use ordalia_node::Assertions;
+use ordalia_sim::Watch;
+use ordalia_store::plan::{TestPlan, span};
 use serde::{Deserialize, Serialize};
 
 use crate::Failure;
+use crate::branching::StateFile;
 use crate::resume::{Note, Resume};
-use crate::run::SimTests;
+use crate::run::{SimTest, SimTests};
 
 /// The least time between two lines of the journal.
 const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How many seeds of each verdict a test case describes.
 const MAX_DESCRIBED: usize = 20;
+
+/// The latest moment from which a test branches, in milliseconds. Each branch runs everything before its moment again.
+const LATEST_MOMENT_MS: u64 = 15_000;
 
 /// A range of seeds to run.
 pub struct Sweep<'a> {
@@ -42,6 +56,8 @@ pub struct Sweep<'a> {
     pub check_determinism: bool,
     /// Whether the sweep is valid only if it reached every coverage point of the nodes.
     pub requires_points: bool,
+    /// Whether tests with random moves, and branches from rare moments, run between the seeds.
+    pub branches: bool,
     /// Where the sweep keeps its journal. Without a journal it cannot be resumed.
     pub resume: Option<Resume<'a>>,
 }
@@ -74,6 +90,9 @@ pub struct Swept {
     pub seeds: [u64; 2],
     /// The number of seeds that were run.
     pub ran: u64,
+    /// The number of tests that were run between the seeds.
+    #[serde(skip)]
+    pub further: u64,
     /// The number of valid runs.
     pub valid: u64,
     /// The number of unknown runs.
@@ -86,12 +105,15 @@ pub struct Swept {
     pub virtual_s: f64,
     /// The number of messages that nodes received.
     pub messages: u64,
-    /// For each checker, the number of seeds whose runs it did not accept.
+    /// For each checker, the number of seeds whose runs it did not accept, and of branches in which it found a violation.
     pub by_checker: BTreeMap<String, u64>,
-    /// The invalid seeds in ascending order, each with a checker and its reason.
+    /// The invalid seeds in ascending order, each with a checker and its reason. A branch has the seed of its root.
     pub failures: Vec<(u64, String, String)>,
     /// The seeds with an unknown verdict in ascending order, each with a checker and its reason.
     pub unknowns: Vec<(u64, String, String)>,
+    /// The result of the tests between the seeds, if the sweep has branched. The numbers of runs do not include these tests.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub branched: Option<Branched>,
     /// What the nodes asserted in all runs together.
     pub assertions: Assertions,
     /// Whether all coverage points must be reached.
@@ -115,6 +137,14 @@ pub(crate) struct SeedResult {
     messages: u64,
 }
 
+/// What a worker returns for a test.
+struct Outcome {
+    result: SeedResult,
+    assertions: Assertions,
+    /// `None` unless the sweep branches.
+    watched: Option<Watched>,
+}
+
 /// A line of the journal: the seeds that were finished since the last line.
 #[derive(Default, Serialize, Deserialize)]
 struct Chunk {
@@ -129,6 +159,16 @@ pub fn processors() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)
 }
 
+/// Whether a sweep with a time limit branches if the user does not say. `given` is the plan as the user has given it.
+///
+/// Branching has been measured to win for targets that elect a leader. It chooses the faults and the length of its tests, so it is
+/// not used if the user has chosen any of these.
+pub fn branches_by_default(tests: &SimTests, given: &TestPlan) -> bool {
+    let has_free_times =
+        given.time_limit.is_none() && given.fault_interval.is_none() && given.fault_duration.is_none();
+    has_free_times && given.faults.is_none() && tests.has_elections() && tests.check_branching().is_ok()
+}
+
 /// The checker name for tests that are not deterministic.
 pub const DETERMINISM: &str = "determinism";
 
@@ -136,7 +176,8 @@ impl Sweep<'_> {
     /// Runs and checks all seeds that no earlier process has finished.
     ///
     /// # Errors
-    /// Fails if a test recorded no history, if the threads cannot be started, or if the journal is damaged.
+    /// Fails if a test recorded no history, if the threads cannot be started, if the journal is damaged, or if the sweep is to
+    /// branch and cannot.
     pub fn run(&self, watcher: SweepWatcher<'_>) -> Result<Swept, Failure> {
         self.run_each(watcher, &mut |_| {})
     }
@@ -158,6 +199,11 @@ impl Sweep<'_> {
         watcher: SweepWatcher<'_>,
         on_result: &mut dyn FnMut(&SeedResult),
     ) -> Result<Swept, Failure> {
+        if self.branches {
+            self.tests
+                .check_branching()
+                .map_err(|why| Failure::wrong("branching", format!("--branching on: {why}")))?;
+        }
         let mut source = SeedSource {
             sweep: self,
             watcher,
@@ -170,30 +216,45 @@ impl Sweep<'_> {
             checkpoint: None,
             chunk: Chunk::default(),
             chunk_started: Instant::now(),
+            brancher: self.branches.then(|| Brancher::new(self.seeds.start)),
         };
         if let Some(resume) = self.resume {
             source.resume(resume)?;
         }
-        pool::run(&mut source, self.jobs, |seed| self.run_test(*seed))?;
+        pool::run(&mut source, self.jobs, |path| self.run_test(path))?;
         source.conclude()
     }
 
-    /// Runs and checks the test of a seed.
-    fn run_test(&self, seed: u64) -> Result<(SeedResult, Assertions), Failure> {
-        if self.check_determinism
-            && let Some(why) = self.tests.test(seed).difference()?
-        {
-            let verdict = Verdict::Invalid;
-            let not_valid = vec![CheckerVerdict::new(DETERMINISM, verdict, why)];
-            let result = SeedResult { seed, verdict, not_valid, virtual_ns: 0, messages: 0 };
-            return Ok((result, Assertions::default()));
+    /// Runs and checks a test.
+    fn run_test(&self, path: &Path) -> Result<Outcome, Failure> {
+        let started = Instant::now();
+        let seed = path.root.seed();
+        let (test, from_ms) =
+            if path.is_plain() { (self.tests.test(seed), 0) } else { self.tests.test_of_path(path) };
+        let difference = if self.check_determinism { test.difference()? } else { None };
+
+        let watch = Watch { outline: self.branches, ..Watch::default() };
+        let (verdict, run, _) = test.judged(watch, &self.tests.plan().budget())?;
+        let mut result = SeedResult {
+            seed,
+            verdict: verdict.valid,
+            not_valid: not_valid(&verdict),
+            virtual_ns: run.effort.virtual_ns,
+            messages: run.effort.messages,
+        };
+        if let Some(why) = difference {
+            result.verdict = Verdict::Invalid;
+            result.not_valid = vec![CheckerVerdict::new(DETERMINISM, Verdict::Invalid, why)];
         }
-        let (verdict, run) = self.tests.check(seed, &self.tests.plan().budget())?;
-        let not_valid = not_valid(&verdict);
-        let verdict = verdict.valid;
-        let virtual_ns = run.effort.virtual_ns;
-        let messages = run.effort.messages;
-        Ok((SeedResult { seed, verdict, not_valid, virtual_ns, messages }, run.info.assertions))
+
+        let end_ms = span::in_ms(test.settings.time_limit).min(LATEST_MOMENT_MS);
+        let watched = self.branches.then(|| Watched {
+            observation: Observation::new(&run.trace, run.load_start_ns, from_ms..end_ms),
+            events: run.effort.events,
+            virtual_time: Duration::from_nanos(run.effort.virtual_ns),
+            test_time: started.elapsed(),
+        });
+        Ok(Outcome { result, assertions: run.info.assertions, watched })
     }
 }
 
@@ -212,12 +273,14 @@ struct SeedSource<'a> {
     /// The results that are not in the journal yet.
     chunk: Chunk,
     chunk_started: Instant,
+    /// `None` unless the sweep branches.
+    brancher: Option<Brancher>,
 }
 
 impl SeedSource<'_> {
     /// Takes over the results of earlier processes.
     fn resume(&mut self, resume: Resume<'_>) -> Result<(), Failure> {
-        let settings = (&self.sweep.seeds, self.sweep.check_determinism);
+        let settings = (&self.sweep.seeds, self.sweep.check_determinism, self.sweep.branches);
         let plans = [self.sweep.tests.plan().clone()];
         let (checkpoint, chunks) = resume.open::<Chunk>("sim", &settings, &plans)?;
         self.checkpoint = Some(checkpoint);
@@ -230,6 +293,10 @@ impl SeedSource<'_> {
             }
             self.swept.assertions.merge(&chunk.assertions);
             self.time_before = Duration::from_millis(chunk.elapsed_ms);
+        }
+        if let Some(brancher) = &mut self.brancher {
+            let (file, earlier) = StateFile::open(resume, &settings, &plans[0], "", self.watcher.note)?;
+            brancher.resume(file, earlier);
         }
         if self.swept.ran > 0 {
             (self.watcher.note)(&format!(
@@ -247,13 +314,15 @@ impl SeedSource<'_> {
     /// True if the time is over, or if the sweep has the failure at which it stops.
     fn is_over(&self) -> bool {
         let is_out_of_time = self.sweep.time.is_some_and(|time| self.elapsed() >= time);
-        is_out_of_time || (self.sweep.fail_fast && self.swept.invalid > 0)
+        let has_failure =
+            self.swept.invalid > 0 || self.brancher.as_ref().is_some_and(|brancher| brancher.invalid() > 0);
+        is_out_of_time || (self.sweep.fail_fast && has_failure)
     }
 
     /// Writes the waiting results to the journal. If that fails, the sweep goes on without a journal.
     fn write_chunk(&mut self) {
         let mut chunk = std::mem::take(&mut self.chunk);
-        chunk.elapsed_ms = ordalia_store::plan::span::in_ms(self.elapsed());
+        chunk.elapsed_ms = span::in_ms(self.elapsed());
         self.chunk_started = Instant::now();
         if let Some(checkpoint) = &mut self.checkpoint
             && let Err(error) = checkpoint.add(&chunk)
@@ -273,6 +342,10 @@ impl SeedSource<'_> {
             // Seeds are begun in order, and all that were begun were finished.
             self.swept.seeds[1] = seeds.start + self.swept.ran;
         }
+        if let Some(brancher) = self.brancher.take() {
+            let branched = brancher.conclude(self.swept.interrupted, self.watcher.note)?;
+            self.swept.set_branched(branched);
+        }
         // The tests finish in any order, but the output must not depend on it.
         self.swept.failures.sort();
         self.swept.unknowns.sort();
@@ -287,11 +360,11 @@ impl SeedSource<'_> {
 }
 
 impl JobSource for SeedSource<'_> {
-    type Job = u64;
-    type Outcome = Result<(SeedResult, Assertions), Failure>;
+    type Job = Path;
+    type Outcome = Result<Outcome, Failure>;
     type Error = Failure;
 
-    fn next_job(&mut self) -> Result<Option<u64>, Failure> {
+    fn next_job(&mut self) -> Result<Option<Path>, Failure> {
         while self.done_before.remove(&self.next_seed) {
             self.next_seed += 1;
         }
@@ -304,20 +377,32 @@ impl JobSource for SeedSource<'_> {
         {
             return Ok(None);
         }
+        if !is_hole && let Some(path) = self.brancher.as_mut().and_then(Brancher::next_path) {
+            return Ok(Some(path));
+        }
         self.next_seed += 1;
-        Ok(Some(self.next_seed - 1))
+        Ok(Some(Path::of_seed(self.next_seed - 1)))
     }
 
-    fn finish(&mut self, _: u64, outcome: Self::Outcome) -> Result<(), Failure> {
-        let (result, assertions) = outcome?;
-        self.swept.add(&result);
+    fn finish(&mut self, path: Path, outcome: Self::Outcome) -> Result<(), Failure> {
+        let Outcome { result, assertions, watched } = outcome?;
+        if let (Some(brancher), Some(watched)) = (&mut self.brancher, &watched) {
+            brancher.finish(&path, result.not_valid.first(), watched, self.watcher.note);
+        }
+        if path.is_plain() {
+            self.swept.add(&result);
+            (self.on_result)(&result);
+        } else {
+            self.swept.add_further(&result);
+        }
         self.swept.assertions.merge(&assertions);
         self.swept.wall_s = self.elapsed().as_secs_f64();
-        (self.on_result)(&result);
         (self.watcher.on_progress)(&self.swept);
 
         if self.checkpoint.is_some() {
-            self.chunk.results.push(result);
+            if path.is_plain() {
+                self.chunk.results.push(result);
+            }
             self.chunk.assertions.merge(&assertions);
             if self.chunk_started.elapsed() >= CHECKPOINT_INTERVAL {
                 self.write_chunk();
@@ -333,7 +418,10 @@ impl Swept {
         let mut case = TestCase::new(&format!("sim {}", tests.plan().target_words()), self.wall_s);
         for (verdict, list) in [(Verdict::Invalid, &self.failures), (Verdict::Unknown, &self.unknowns)] {
             for (seed, checker, why) in list.iter().take(MAX_DESCRIBED) {
-                let command = tests.test(*seed).command.unwrap_or_default();
+                let command = self.test_of(tests, *seed).command;
+                let command = command.unwrap_or(
+                    "`sim --repeat` with the stored run, because this test is a branch".to_owned(),
+                );
                 let title = format!("{checker} is {verdict} with seed {seed}");
                 case.add_problem(verdict, &title, &format!("{why}\nto repeat: {command}"));
             }
@@ -359,16 +447,54 @@ impl Swept {
             Verdict::Invalid => (&mut self.failures, &mut self.invalid),
         };
         *count += 1;
-        for CheckerVerdict { checker, .. } in not_valid {
+        list.extend(not_valid.first().map(|worst| (*seed, worst.checker.clone(), worst.why.clone())));
+        self.count_checkers(result);
+    }
+
+    /// Adds a test that is not a plain seed. Only a violation counts for the verdict.
+    fn add_further(&mut self, result: &SeedResult) {
+        self.further += 1;
+        self.virtual_s += Duration::from_nanos(result.virtual_ns).as_secs_f64();
+        self.messages = self.messages.saturating_add(result.messages);
+        if result.verdict == Verdict::Invalid {
+            self.count_checkers(result);
+        }
+    }
+
+    fn count_checkers(&mut self, result: &SeedResult) {
+        for CheckerVerdict { checker, .. } in &result.not_valid {
             *self.by_checker.entry(checker.clone()).or_default() += 1;
         }
-        list.extend(not_valid.first().map(|worst| (*seed, worst.checker.clone(), worst.why.clone())));
+    }
+
+    /// Takes over the result of the branches, and lists their findings among the failures.
+    pub(crate) fn set_branched(&mut self, branched: Branched) {
+        for (seed, finding) in &branched.findings {
+            self.failures.push((*seed, finding.checker.clone(), finding.why.clone()));
+        }
+        self.failures.sort();
+        self.further = branched.progress.branches.saturating_add(branched.progress.move_tests);
+        self.branched = Some(branched);
+    }
+
+    /// The path of a failure, if it is not the test of a plain seed.
+    pub fn path_of(&self, seed: u64) -> Option<&Path> {
+        Some(&self.branched.as_ref()?.findings.get(&seed)?.path)
+    }
+
+    /// The test of a seed in [`failures`](Self::failures) or [`unknowns`](Self::unknowns).
+    pub fn test_of(&self, tests: &SimTests, seed: u64) -> SimTest {
+        match self.path_of(seed) {
+            Some(path) => tests.test_of_path(path).0,
+            None => tests.test(seed),
+        }
     }
 
     /// The worst verdict of all seeds; unknown if none was run.
     pub fn verdict(&self) -> Verdict {
         match (self.invalid, self.unknown, self.ran) {
             (1.., ..) => Verdict::Invalid,
+            _ if !self.failures.is_empty() => Verdict::Invalid,
             (_, 1.., _) | (.., 0) => Verdict::Unknown,
             _ if self.interrupted || !self.gaps.is_empty() => Verdict::Unknown,
             _ if self.requires_points && self.assertions.missing().next().is_some() => Verdict::Unknown,

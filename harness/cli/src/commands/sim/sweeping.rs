@@ -9,7 +9,7 @@ use ordalia::Failure;
 use ordalia::resume::Resume;
 use ordalia::run::{SimTest, SimTests, fault_lines, shrink};
 use ordalia::shard::{SweepSettings, merge_sweep, sweep_shard};
-use ordalia::sweep::{DETERMINISM, Sweep, SweepWatcher, Swept};
+use ordalia::sweep::{Branched, DETERMINISM, Sweep, SweepWatcher, Swept};
 use ordalia_campaign::shard::Shards;
 use ordalia_history::verdict::text::{count, many};
 use ordalia_node::Assertions;
@@ -21,7 +21,7 @@ use ordalia_store::record::read_json;
 use super::{Storing, record, repeat};
 use crate::args::SimArgs;
 use crate::commands::batch::{self, Outputs, Size, Submitter, print_note};
-use crate::commands::interrupt;
+use crate::commands::{interrupt, progress};
 use crate::exit::Outcome;
 use crate::streams::{note, print_json, stdout};
 use crate::view::{Tally, View, waiting};
@@ -41,6 +41,7 @@ pub fn sweep(catalog: &Catalog, tests: &SimTests, seeds: Range<u64>, args: &SimA
         fail_fast: args.fails_fast(),
         check_determinism: args.check_determinism,
         requires_points: args.require_points,
+        branches: args.branches(tests),
         resume: Some(Resume { directory: &outputs.results, fresh: limits.fresh }),
     };
     let swept = with_progress(&sweep.seeds, args, |watcher| sweep.run(watcher))?;
@@ -62,6 +63,7 @@ pub fn distribute(catalog: &Catalog, tests: &SimTests, seeds: Range<u64>, args: 
         fail_fast: args.fails_fast(),
         check_determinism: args.check_determinism,
         requires_points: args.require_points,
+        branches: args.branches(tests),
         shrink_time: args.shrink_time,
     };
     if let Some(assignment) = batch::assignment(&args.batch, &outputs, size)? {
@@ -116,10 +118,19 @@ fn conclude(
     outputs.write_junit(|| vec![swept.test_case(tests)])?;
     if let Some((seed, checker, _)) = swept.failures.first().filter(|(_, checker, _)| checker != DETERMINISM)
     {
-        note!("shrinking the test of seed {seed} while {checker} still fails");
-        shrink_and_store(catalog, &tests.test(*seed), checker, storing)?;
+        note!("shrinking the test of {} while {checker} still fails", name(swept, *seed));
+        shrink_and_store(catalog, &swept.test_of(tests, *seed), checker, storing)?;
     }
     Ok(Some(swept.verdict()))
+}
+
+/// What a failing test is called: `seed 7`, or `seed 7 (a branch)`.
+fn name(swept: &Swept, seed: u64) -> String {
+    match swept.path_of(seed) {
+        None => format!("seed {seed}"),
+        Some(path) if path.points.is_empty() => format!("seed {seed} (random moves)"),
+        Some(_) => format!("seed {seed} (a branch)"),
+    }
 }
 
 /// Shrinks a test as long as the same checker fails, and stores it.
@@ -173,7 +184,10 @@ fn print_shrunk(shrunk: &Shrunk, operations: u64) {
 /// The progress of a sweep.
 fn line(swept: &Swept) -> String {
     let Swept { invalid, unknown, ran, wall_s, .. } = swept;
-    format!("{invalid} invalid, {unknown} unknown, {} runs/min", per_minute(*ran, *wall_s))
+    format!(
+        "{invalid} invalid, {unknown} unknown, {} runs/min",
+        per_minute(ran.saturating_add(swept.further), *wall_s)
+    )
 }
 
 fn per_minute(number: u64, wall_s: f64) -> String {
@@ -188,15 +202,22 @@ fn print(tests: &SimTests, swept: &Swept, json: bool) -> anyhow::Result<()> {
     let Swept { ran, valid, unknown, invalid, wall_s, virtual_s, messages, .. } = swept;
     let verdict = swept.verdict();
     let seeds = many(*ran, "seed");
-    writeln!(out, "{verdict}: {seeds}, {valid} valid, {unknown} unknown, {invalid} invalid")?;
+    write!(out, "{verdict}: {seeds}, {valid} valid, {unknown} unknown, {invalid} invalid")?;
+    if let Some(Branched { invalid, .. }) = &swept.branched {
+        write!(out, "; {}, {invalid} invalid", many(swept.further, "further test"))?;
+    }
+    writeln!(out)?;
     writeln!(
         out,
         "{wall_s:.1} s for {} s of virtual time; {} runs/min, {} messages/s",
         count(*virtual_s as u64),
-        per_minute(*ran, *wall_s),
+        per_minute(ran.saturating_add(swept.further), *wall_s),
         count((*messages as f64 / wall_s) as u64)
     )?;
     crate::commands::note_if_unoptimised();
+    for line in swept.branched.iter().flat_map(|branched| progress::lines(&branched.progress)) {
+        writeln!(out, "{line}")?;
+    }
     for gap in &swept.gaps {
         writeln!(out, "incomplete: {gap}")?;
     }
@@ -214,8 +235,8 @@ fn print(tests: &SimTests, swept: &Swept, json: bool) -> anyhow::Result<()> {
             if *count > LISTED {
                 continue;
             }
-            writeln!(out, "  seed {seed} {what}: {checker}: {why}")?;
-            writeln!(out, "    with {}", tests.test(*seed).described())?;
+            writeln!(out, "  {} {what}: {checker}: {why}", name(swept, *seed))?;
+            writeln!(out, "    with {}", swept.test_of(tests, *seed).described())?;
         }
         for (checker, total) in counts.into_iter().filter(|(_, total)| *total > LISTED) {
             writeln!(
@@ -226,7 +247,7 @@ fn print(tests: &SimTests, swept: &Swept, json: bool) -> anyhow::Result<()> {
         }
     }
     // A finding ends its run, so much is not reached then.
-    if *invalid > 0 { Ok(()) } else { print_missing(&swept.assertions, &mut out) }
+    if !swept.failures.is_empty() { Ok(()) } else { print_missing(&swept.assertions, &mut out) }
 }
 
 /// Prints which coverage points in the code of the nodes no run reached. Bugs hide there.
