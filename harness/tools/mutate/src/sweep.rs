@@ -27,6 +27,11 @@ const CLOCK_TICK: Duration = Duration::from_millis(10);
 /// More seeds than any limit of processor time allows.
 const MANY_SEEDS: u64 = 1_000_000;
 
+/// The exit statuses of the program for its verdicts.
+const VALID: i32 = 0;
+const INVALID: i32 = 1;
+const UNKNOWN: i32 = 2;
+
 /// The exit status of the program for wrong arguments.
 const WRONG_USAGE: i32 = 254;
 
@@ -80,13 +85,23 @@ impl<'a> Hunter<'a> {
     /// Runs one sweep with a mutant, from seed 0 on, until a run is invalid or the processor time is used up.
     ///
     /// # Errors
-    /// Fails like [`Hunter::hunt`], and if the unchanged program fails with the same seed.
+    /// Fails like [`Hunter::hunt`], and if the unchanged program fails in the same test.
     pub fn detect(&self, mutant: u32, sweep: &str, limit: Duration) -> anyhow::Result<Option<Detection>> {
         let detection = self.run_within(mutant, sweep, &(0..MANY_SEEDS), Limit::CpuTime(limit))?;
-        if let Some(seed) = detection.as_ref().and_then(|detection| detection.finding.seed)
-            && let Some(alarm) = self.run_within(0, sweep, &(seed..seed + 1), Limit::CpuTime(limit))?
+        if let Some(Finding { seed: Some(seed), why, .. }) =
+            detection.as_ref().map(|detection| &detection.finding)
         {
-            bail!("sim {sweep} --seed {seed} fails without a bug: {}", alarm.finding.why);
+            // A branch has no seed of its own, so the control repeats the stored run.
+            let results = self.directory.join("results");
+            let mut control = Command::new(self.program);
+            control.args(["sim", "--repeat"]).arg(results.join("latest")).arg("--results").arg(&results);
+            let output = control.env(CHOICE, "0").output().context("cannot start the program")?;
+            let errors = String::from_utf8_lossy(&output.stderr);
+            match output.status.code() {
+                Some(VALID | UNKNOWN) => {}
+                Some(INVALID) => bail!("sim {sweep}: seed {seed} fails without a bug too: {why}"),
+                _ => bail!("sim {sweep}: the run of seed {seed} cannot be repeated: {errors}"),
+            }
         }
         Ok(detection)
     }
@@ -136,7 +151,7 @@ impl<'a> Hunter<'a> {
             .arg("sim")
             .args(sweep.split_whitespace())
             .args(["--seeds", &format!("{}..{}", seeds.start, seeds.end)])
-            .args(["--fail-fast", "--json", "--plain", "--jobs", "1", "--results"])
+            .args(["--fail-fast", "--json", "--plain", "--jobs", "1", "--shrink-time", "1ms", "--results"])
             .arg(self.directory.join("results"))
             .env(CHOICE, mutant.to_string())
             .stdin(Stdio::null())
@@ -145,8 +160,11 @@ impl<'a> Hunter<'a> {
             .spawn()
             .context("cannot start the program")?;
         let end = self.wait(&mut program, &output, seeds, limit);
-        // After its result, the program only shrinks and stores the failing run.
-        let _ = program.kill();
+        // After its result, the program only stores the failing run. The control of a detection needs that run.
+        let needs_run = matches!((&end, limit), (Ok((End::Swept(_), _)), Limit::CpuTime(_)));
+        if !needs_run {
+            let _ = program.kill();
+        }
         program.wait()?;
         let finding = |seed, by: &str, why| Finding { sweep: sweep.to_owned(), seed, by: by.to_owned(), why };
         let (end, cpu_time) = end?;
