@@ -7,7 +7,6 @@ use std::path::Path;
 use anyhow::Context;
 use ordalia::Catalog;
 use ordalia::Failure;
-use ordalia_external::StarterSection;
 use ordalia_store::plan::TestPlan;
 
 use crate::exit::Outcome;
@@ -20,15 +19,14 @@ pub fn section(catalog: &Catalog, file: &Path) -> Outcome {
     if !TestPlan::is_compose_file(&path) {
         return Err(Failure::usage(format!("--from: expected a file such as compose.yaml, found {path}")));
     }
-    let StarterSection { text: section, has_protocol } =
-        (catalog.files()?.add_section)(file).map_err(Failure::usage)?;
+    let starter = (catalog.files()?.add_section)(file).map_err(Failure::usage)?;
     let next = format!("{program} target check {path}\n  {program} run {path}");
-    let advice = if has_protocol {
+    let advice = if starter.has_protocol {
         "It is a guess from the images and ports, so read it"
     } else {
         "The protocol of these services is not known, so replace `unknown` first"
     };
-    writeln!(stdout(), "{section}\nadded this to {path}. {advice}. Then:\n  {next}")?;
+    writeln!(stdout(), "{}\nadded this to {path}. {advice}. Then:\n  {next}", starter.text)?;
     Ok(None)
 }
 
