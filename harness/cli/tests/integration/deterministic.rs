@@ -132,8 +132,8 @@ fn removing_a_late_fault_does_not_change_what_came_before() {
         let events = history.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
         Vec::from_iter(events.take_while(|event| event["time"].as_u64().unwrap() < 2_900_000_000))
     };
-    // So many faults that the file of the schedule is longer than a buffer.
-    let late_kills = (1..100).map(|id| kill(id, 3000));
-    let all = Vec::from_iter([kill(0, 500)].into_iter().chain(late_kills));
-    assert_eq!(before_the_late_fault(&all), before_the_late_fault(&all[..1]));
+    // The origin makes the file of the schedule longer than a buffer.
+    let mut late = kill(1, 3000);
+    late["origin"] = "x".repeat(10_000).into();
+    assert_eq!(before_the_late_fault(&[kill(0, 500), late]), before_the_late_fault(&[kill(0, 500)]));
 }
