@@ -48,7 +48,7 @@ impl Cluster {
         Self { triggers, ..self }
     }
 
-    /// The nodes that do not vote, such as the agents of a coordination service.
+    /// The nodes that do not vote, such as proxies, or programs that only hold sessions.
     pub(crate) fn non_voters(&self) -> Vec<NodeId> {
         without(&self.nodes, &self.voters)
     }
