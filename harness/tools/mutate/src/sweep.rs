@@ -265,6 +265,8 @@ done
 fail() {
   [ "$1" -ge "$start" ] && [ "$1" -lt "$end" ] && echo "{\"failures\":[[$1,\"$2\",\"why\"]]}" && exit 1
 }
+# Each stored run fails without a mutant too.
+[ "$2" != --repeat ] || exit 1
 case "$ORDALIA_MUTANT" in
   1) fail 3 linearizable; fail 42 linearizable ;;
   2) echo "a message" >&2; exit 101 ;;
@@ -300,7 +302,7 @@ echo '{"failures":[]}'
         let hunter =
             Hunter { program: &program, directory: directory.path().join("run"), seed_time: Duration::ZERO };
         let error = hunter.detect(1, "store", Duration::from_secs(60)).unwrap_err();
-        assert!(error.to_string().contains("--seed 3 fails without a bug"), "{error}");
+        assert!(error.to_string().contains("seed 3 fails without a bug"), "{error}");
     }
 
     #[test]
