@@ -161,8 +161,8 @@ pub fn processors() -> usize {
 
 /// Whether a sweep with a time limit branches if the user does not say. `given` is the plan as the user has given it.
 ///
-/// Branching has been measured to win for targets that elect a leader. It chooses the faults and the length of its tests, so it is
-/// not used if the user has chosen any of these.
+/// Its moves are made for targets that elect a leader, and it has found slightly more than plain seeds in three of them. It chooses
+/// the faults and the length of its tests, so it is not used if the user has chosen any of these.
 pub fn branches_by_default(tests: &SimTests, given: &TestPlan) -> bool {
     let has_free_times =
         given.time_limit.is_none() && given.fault_interval.is_none() && given.fault_duration.is_none();
