@@ -55,7 +55,7 @@ impl Cluster {
 
     /// A cluster of voters with an election timeout of 300 ms, which tolerates all faults.
     #[cfg(test)]
-    pub(crate) fn of_voters(nodes: u16) -> Self {
+    pub(crate) fn with_voters(nodes: u16) -> Self {
         Self::new(nodes, &Group::all_electing(nodes), None, Scope::everything())
     }
 }

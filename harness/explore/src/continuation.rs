@@ -75,8 +75,12 @@ struct Ends {
 fn add_exposure(builder: &mut MoveBuilder<'_>, point: &Point, from_ms: u64) -> Ends {
     let election_ms = builder.cluster.election_ms;
     // The sender of a rare message may be the node that is wrong.
-    let sender = point.moment.peer.filter(|_| builder.rng.random_ratio(1, 4));
-    let suspect = sender.unwrap_or(point.moment.suspect);
+    let mut suspect = point.moment.suspect;
+    if let Some(sender) = point.moment.peer
+        && builder.rng.random_ratio(1, 4)
+    {
+        suspect = sender;
+    }
     builder.aim_at(suspect);
 
     // What matters about a voter shows within an election. Other nodes have timeouts of an unknown length.
@@ -201,7 +205,7 @@ mod tests {
     #[test]
     fn each_size_of_cluster_gets_valid_schedules() {
         for nodes in 1..=7 {
-            let cluster = Cluster::of_voters(nodes);
+            let cluster = Cluster::with_voters(nodes);
             for seed in SEEDS {
                 let root = from_start(seed, &cluster).schedule;
                 let branch = from_point(&root, &point(1_500, seed), &cluster);
@@ -216,7 +220,7 @@ mod tests {
     fn a_branch_keeps_the_faults_before_its_point_and_drops_the_later_ones() {
         let earlier = Schedule::new(3, None, vec![kill(100), kill(900_000)]);
         for seed in SEEDS {
-            let schedule = from_point(&earlier, &point(2_000, seed), &Cluster::of_voters(3)).schedule;
+            let schedule = from_point(&earlier, &point(2_000, seed), &Cluster::with_voters(3)).schedule;
             assert_eq!(schedule.faults.first(), earlier.faults.first());
             assert!(schedule.end_ms() < 900_000);
         }
@@ -224,7 +228,7 @@ mod tests {
 
     #[test]
     fn moves_use_only_the_faults_that_the_system_tolerates() {
-        let mut cluster = Cluster::of_voters(5);
+        let mut cluster = Cluster::with_voters(5);
         cluster.scope.claimed = vec![FaultKind::Pause];
         let faults = Vec::from_iter(SEEDS.flat_map(|seed| from_start(seed, &cluster).schedule.faults));
         assert!(!faults.is_empty());

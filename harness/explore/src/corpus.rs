@@ -154,24 +154,24 @@ pub(crate) mod tests {
     fn a_rare_behaviour_is_chosen_more_often() {
         let mut corpus = Corpus::default();
         for _ in 0..1_000 {
-            corpus.add(&Path::of_seed(1), &observation([1]), 1.0, &mut rng());
+            corpus.add(&Path::plain(1), &observation([1]), 1.0, &mut rng());
         }
-        corpus.add(&Path::of_seed(2), &observation([2]), 1.0, &mut rng());
+        corpus.add(&Path::plain(2), &observation([2]), 1.0, &mut rng());
         assert!(branches_from(&mut corpus, 2) >= 15);
     }
 
     #[test]
     fn a_cheap_moment_is_chosen_more_often() {
         let mut corpus = Corpus::default();
-        corpus.add(&Path::of_seed(1), &observation([1]), 100_000.0, &mut rng());
-        corpus.add(&Path::of_seed(2), &observation([2]), 1.0, &mut rng());
+        corpus.add(&Path::plain(1), &observation([1]), 100_000.0, &mut rng());
+        corpus.add(&Path::plain(2), &observation([2]), 1.0, &mut rng());
         assert!(branches_from(&mut corpus, 2) >= 15);
     }
 
     #[test]
     fn a_forgotten_root_has_no_branches() {
         let mut corpus = Corpus::default();
-        corpus.add(&Path::of_seed(1), &observation([1]), 1.0, &mut rng());
+        corpus.add(&Path::plain(1), &observation([1]), 1.0, &mut rng());
         corpus.forget(Root::Seed(1));
         assert_eq!(corpus.branch(&mut rng()), None);
     }
@@ -179,14 +179,14 @@ pub(crate) mod tests {
     #[test]
     fn the_number_of_behaviours_is_bounded() {
         let mut corpus = Corpus::default();
-        corpus.add(&Path::of_seed(1), &observation(0..2 * MAX_BEHAVIOURS as u32), 1.0, &mut rng());
+        corpus.add(&Path::plain(1), &observation(0..2 * MAX_BEHAVIOURS as u32), 1.0, &mut rng());
         assert_eq!(corpus.behaviours(), MAX_BEHAVIOURS);
     }
 
     #[test]
     fn the_length_of_paths_is_bounded() {
         let mut corpus = Corpus::default();
-        let mut path = Path::of_seed(1);
+        let mut path = Path::plain(1);
         let mut rng = rng();
         for behaviour in 0..200 {
             corpus.add(&path, &observation([behaviour]), 1.0, &mut rng);

@@ -176,7 +176,7 @@ mod tests {
     fn run(explorer: &mut Explorer, tests: u32, verdict: Verdict) -> Vec<Path> {
         let mut paths = Vec::new();
         for number in 0..tests {
-            let path = explorer.next_path().unwrap_or(Path::of_seed(number.into()));
+            let path = explorer.next_path().unwrap_or(Path::plain(number.into()));
             explorer.finish(&Finished {
                 path: &path,
                 verdict,

@@ -45,7 +45,7 @@ pub struct Path {
 
 impl Path {
     /// The test of a seed, without any change.
-    pub fn of_seed(seed: u64) -> Self {
+    pub fn plain(seed: u64) -> Self {
         Self { root: Root::Seed(seed), points: Vec::new() }
     }
 

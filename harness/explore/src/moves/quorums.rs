@@ -161,7 +161,7 @@ mod tests {
 
     /// The faults of a move that is aimed at the suspect, among five voters.
     fn faults_of(chosen: Move, seed: u64) -> Vec<TimedFault> {
-        let cluster = Cluster::of_voters(5);
+        let cluster = Cluster::with_voters(5);
         let moment = Moment { at_ms: 1_000, suspect: SUSPECT, peer: None, leader: Some(LEADER) };
         let mut builder = MoveBuilder::new(seed, &cluster, Some(moment));
         builder.aim_at(SUSPECT);

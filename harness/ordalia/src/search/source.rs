@@ -247,7 +247,7 @@ impl JobSource for TestSource<'_> {
             return Ok(None);
         }
         let chosen = self.explorer.as_mut().and_then(|(explorer, _)| explorer.next_path());
-        let path = chosen.unwrap_or_else(|| ordalia_explore::Path::of_seed(self.take_seed()));
+        let path = chosen.unwrap_or_else(|| ordalia_explore::Path::plain(self.take_seed()));
         let plan = self.search.first.given().with_seed(path.root.seed());
         let root = self.search.first.with_plan(self.search.catalog, &plan)?.stored_in(self.directory);
         self.profiles.extend(root.allowed_profiles());
@@ -311,7 +311,9 @@ impl JobSource for TestSource<'_> {
             Verdict::Invalid => true,
         };
         if is_kept {
-            if let Some(run) = ended.run.as_deref().filter(|_| tested.branch.is_some()) {
+            if tested.branch.is_some()
+                && let Some(run) = &ended.run
+            {
                 branches::name_command(run, self.search.catalog.program())?;
             }
             tested.run = ended.run;
@@ -356,7 +358,9 @@ fn run_test(job: &Job, branches: bool, cancelled: &watch::Receiver<bool>) -> End
         Err(why) => Err(anyhow::Error::msg(why).into()),
     };
     let run = observer.0.into_inner();
-    let traced_run = run.as_deref().filter(|_| branches);
-    let watched = traced_run.and_then(|run| branches::watch(run, job));
+    let mut watched = None;
+    if branches && let Some(run) = &run {
+        watched = branches::watch(run, job);
+    }
     Ended { run, verdict, watched: watched.unwrap_or_default(), test_time: started.elapsed() }
 }

@@ -108,7 +108,10 @@ impl Brancher {
         });
 
         let mut is_due = self.file.as_ref().is_some_and(StateFile::is_due);
-        if let Some(worst) = worst.filter(|_| verdict == Verdict::Invalid && !path.is_plain()) {
+        if let Some(worst) = worst
+            && verdict == Verdict::Invalid
+            && !path.is_plain()
+        {
             self.state.invalid = self.state.invalid.saturating_add(1);
             if self.state.findings.len() < MAX_FINDINGS {
                 let finding = BranchFinding {

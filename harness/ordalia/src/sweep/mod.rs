@@ -381,7 +381,7 @@ impl JobSource for SeedSource<'_> {
             return Ok(Some(path));
         }
         self.next_seed += 1;
-        Ok(Some(Path::of_seed(self.next_seed - 1)))
+        Ok(Some(Path::plain(self.next_seed - 1)))
     }
 
     fn finish(&mut self, path: Path, outcome: Self::Outcome) -> Result<(), Failure> {
