@@ -68,7 +68,7 @@ pub use injector::Injector;
 pub use kinds::*;
 pub use link_state::{LinkState, compose};
 pub use links::{all_links, both_ways, one_way};
-pub use machine::{Alarm, Handle, Input, Nemesis, Next, Polling, Step};
+pub use machine::{Alarm, Handle, Input, Nemesis, Next, Polling, Step, Turn};
 pub use outcome::Outcome;
 pub use pace::Pace;
 pub use parts::{CutMode, Injection, Link, LinkChange, Role, Roles, Targets};

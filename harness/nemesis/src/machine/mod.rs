@@ -36,6 +36,17 @@ pub struct Nemesis {
     polling: Polling,
 }
 
+/// When a planned fault needs its first step. A driver may also give all faults their first step at once.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Turn {
+    /// At this time since the start of the load, in milliseconds.
+    AtMs(u64),
+    /// When all earlier faults are over, because this fault waits for them.
+    AfterEarlier,
+    /// Together with the previous fault, because the time of this fault depends on a wait.
+    WithPrevious,
+}
+
 /// How a [`Nemesis`] learns of roles and triggers from the status of the nodes.
 #[derive(Clone, Debug)]
 pub struct Polling {
@@ -160,6 +171,20 @@ impl Nemesis {
     /// The faults of the schedule, in order of time, without those that were added.
     pub fn planned(&self) -> impl Iterator<Item = Handle> + use<> {
         (0..self.planned).map(Handle)
+    }
+
+    /// When a planned fault needs its first step at the latest.
+    ///
+    /// # Panics
+    /// Panics if the handle is that of another nemesis.
+    pub fn turn(&self, handle: Handle) -> Turn {
+        if self.stages.begin_at(handle.0) {
+            Turn::AfterEarlier
+        } else if self.stages.holds(handle.0) {
+            Turn::WithPrevious
+        } else {
+            Turn::AtMs(self.faults[handle.0].timed.at_ms)
+        }
     }
 
     /// Advances a fault at the time `now_ns`.

@@ -58,6 +58,11 @@ impl Stages {
         self.0.first().is_some_and(|stage| stage.first <= position)
     }
 
+    /// True if the fault at this position is the first of a stage.
+    pub(super) fn begin_at(&self, position: usize) -> bool {
+        self.0.binary_search_by_key(&position, |stage| stage.first).is_ok()
+    }
+
     /// Decides on the held fault at `position`. Only the first fault of a stage opens it. The others look again later.
     pub(super) fn decide(
         &mut self,

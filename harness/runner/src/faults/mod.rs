@@ -21,14 +21,15 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
-use futures_util::future::join_all;
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
 use host::HostFaults;
 use membership::Membership;
 use ordalia_history::nanos;
 use ordalia_host::HostFault;
 use ordalia_nemesis::{
     Alarm, ClusterView, Fault, Handle, Injection, Input, Nemesis, Next, Outcome, Polling, Role, Schedule,
-    Step, TimedFault, Upgrade,
+    Step, TimedFault, Turn, Upgrade,
 };
 use ordalia_node::NodeId;
 use ordalia_node::byzantine::Order;
@@ -50,6 +51,9 @@ const ROLE_TIMEOUT: Duration = Duration::from_millis(100);
 /// The same for nodes elsewhere, where a request may need several round trips. Local nodes get it too if no leader has answered in
 /// time: on a busy machine, the leader is the slowest node.
 const PATIENT_ROLE_TIMEOUT: Duration = Duration::from_millis(400);
+
+/// How long before its time a fault gets its first step, so that its own timer decides when it begins.
+const LEAD_TIME: Duration = Duration::from_millis(10);
 
 /// Lets the injectors amend the launch of every node. Fails if the faults could harm files that are no data.
 pub(crate) async fn prepare(world: &mut World<'_>, schedule: &Schedule) -> Result<(), RunError> {
@@ -117,6 +121,25 @@ async fn check_data(world: &World<'_>) -> Result<(), RunError> {
     Ok(())
 }
 
+/// Runs faults until all are over, also after an error, so that each is healed. `outcome` keeps the first error.
+async fn finish_all(
+    running: &mut FuturesUnordered<impl Future<Output = io::Result<()>>>,
+    outcome: &mut io::Result<()>,
+) {
+    while let Some(ended) = running.next().await {
+        if outcome.is_ok() {
+            *outcome = ended;
+        }
+    }
+}
+
+/// Even a sleep of no time lasts until the next millisecond, which would add up for many faults that begin together.
+async fn sleep_unless_zero(wait: Duration) {
+    if !wait.is_zero() {
+        sleep(wait).await;
+    }
+}
+
 /// Carries out what the nemesis of a real run decides.
 pub(crate) struct Driver<'a> {
     pub world: &'a World<'a>,
@@ -174,16 +197,47 @@ impl<'a> Driver<'a> {
 
     /// Executes the planned faults. Each is healed at its end, or when `stop` becomes true.
     pub(crate) async fn run(&self, stop: watch::Receiver<bool>) -> io::Result<()> {
-        let planned = self.nemesis.borrow().planned();
-        let faults = join_all(planned.map(|fault| self.run_fault(fault, stop.clone())));
         let is_disturbed = || self.is_disturbed();
-        // An unbiased select draws a random number at each poll. In the deterministic engine, the other selects of this thread would
-        // then depend on whether a later fault keeps this one alive.
         tokio::select! {
             biased;
-            ended = faults => ended.into_iter().collect(),
+            ended = self.run_planned(stop) => ended,
             never = self.membership.administrate(&is_disturbed) => match never {},
         }
+    }
+
+    /// Starts each planned fault when it is its turn, and returns when all are over.
+    ///
+    /// Until its turn, a fault has no memory and no timer. So in the deterministic engine it cannot change what happens before.
+    async fn run_planned(&self, mut stop: watch::Receiver<bool>) -> io::Result<()> {
+        let planned = self.nemesis.borrow().planned();
+        let mut running = FuturesUnordered::new();
+        let mut outcome = Ok(());
+        for fault in planned {
+            let turn = self.nemesis.borrow().turn(fault);
+            match turn {
+                Turn::WithPrevious => {}
+                Turn::AfterEarlier => finish_all(&mut running, &mut outcome).await,
+                Turn::AtMs(at_ms) => {
+                    let wait = Duration::from_millis(at_ms).saturating_sub(self.start.elapsed() + LEAD_TIME);
+                    let run_earlier = async {
+                        finish_all(&mut running, &mut outcome).await;
+                        std::future::pending().await
+                    };
+                    tokio::select! {
+                        biased;
+                        () = run_earlier => {}
+                        _ = stop.wait_for(|stop| *stop) => {}
+                        () = sleep_unless_zero(wait) => {}
+                    }
+                }
+            }
+            if *stop.borrow() {
+                break;
+            }
+            running.push(self.run_fault(fault, stop.clone()));
+        }
+        finish_all(&mut running, &mut outcome).await;
+        outcome
     }
 
     /// Whether a fault is in force that will end whatever the cluster does. Others may wait for its end.

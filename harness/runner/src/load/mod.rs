@@ -83,10 +83,11 @@ impl Load<'_> {
             // Once the phase is ending, nothing more is invoked, so only completions are awaited.
             let wake_at = until.map_or(end, |until| until.min(end));
             tokio::select! {
-                done = self.clients.done() => self.complete_all(done)?,
-                () = sleep_until(wake_at), if !ending => {}
+                biased;
                 // If the sender is dropped, this branch is disabled.
                 Ok(_) = stop.wait_for(|stop| *stop), if !ending => ending = true,
+                done = self.clients.done() => self.complete_all(done)?,
+                () = sleep_until(wake_at), if !ending => {}
             }
         }
     }

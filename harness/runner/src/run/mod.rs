@@ -394,8 +394,10 @@ impl Test<'_> {
         let mut engine = ProcessEngine::new(self, load);
         let phases = Box::pin(Driver::new(&mut engine, workload, &schedule, groups, election_timeout).run());
 
-        // The other futures watch the cluster while the phases run, and end only with an error.
+        // The other futures watch the cluster while the phases run, and end only with an error. This and the selects below it
+        // are biased. Otherwise each poll would draw a random number, and one more poll would change a deterministic run.
         tokio::select! {
+            biased;
             Err(error) = mark_logs(world, recorder, &directory) => Err(recording(directory.root())(error)),
             Err(error) = monitor.watch() => Err(recording(&path)(error)),
             never = world.probe_stopped() => match never {},

@@ -58,9 +58,10 @@ impl Test<'_> {
         let tail_end_ms = Cell::new(None);
         let loading = async {
             let outcome = tokio::select! {
-                outcome = load.run(limit, &mut load_ended) => outcome.map(ControlFlow::Continue),
+                biased;
                 // The open operations stay without a completion, because each could take until its timeout.
                 () = self.wait_for_violation() => Ok(ControlFlow::Break(())),
+                outcome = load.run(limit, &mut load_ended) => outcome.map(ControlFlow::Continue),
             };
             stop_faults.send_replace(true);
             outcome.map_err(recording(&history))
@@ -116,10 +117,13 @@ impl Test<'_> {
             }
         };
 
-        // The progress is reported for ever, so only the first branch can complete.
+        // The progress is reported for ever, so only the last branch can complete. The load comes last, because at a high
+        // rate it can use up tokio's budget for one poll.
+        let reporting = self.report_progress(&recorder, counts, &driver, view);
         let flow = tokio::select! {
-            outcome = async { tokio::try_join!(loading, faulting, obeying) } => outcome?.0,
-            _ = async { tokio::join!(interrupting, self.report_progress(&recorder, counts, &driver, view)) } => ControlFlow::Continue(()),
+            biased;
+            _ = async { tokio::join!(biased; interrupting, reporting) } => ControlFlow::Continue(()),
+            outcome = async { tokio::try_join!(biased; faulting, obeying, loading) } => outcome?.2,
         };
 
         journal.sync().map_err(recording(&faults))?;
