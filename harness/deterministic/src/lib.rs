@@ -43,7 +43,7 @@ pub use engine::{Engine, Event, copy_directory, copy_new_lines};
 pub use failure::{Failure, Guest};
 pub use inputs::Inputs;
 pub use protocol::{Ending, GUEST_DIRECTORY, GUEST_OUTPUT, Host, Settings, Summary};
-pub use records::{Output, Records, Transmission};
+pub use records::{FileWrite, Output, Records, Transmission};
 
 /// The whole work of the process that [`Engine::start`] starts. The process must not have a second thread.
 ///

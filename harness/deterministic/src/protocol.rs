@@ -47,6 +47,8 @@ pub struct Settings {
     pub files: BTreeMap<String, String>,
     /// An existing directory for the [`Records`](crate::Records).
     pub records: PathBuf,
+    /// All writes to files whose names begin like this are [recorded](crate::FileWrite), with their text.
+    pub quoted_files: Option<String>,
     /// The [trace](crate::Records::trace) of an earlier run. The run fails at the first call that differs from it.
     pub expected_trace: Option<PathBuf>,
     /// A time on the monotonic clock of the guests at which the run stops, and leaves [core files](crate::Records::cores).

@@ -21,6 +21,11 @@ impl Records<'_> {
         self.0.join("output.jsonl")
     }
 
+    /// One [`FileWrite`] on each line.
+    pub fn file_writes(self) -> PathBuf {
+        self.0.join("writes.jsonl")
+    }
+
     /// One [`Transmission`] on each line.
     pub fn traffic(self) -> PathBuf {
         self.0.join("traffic.jsonl")
@@ -41,6 +46,22 @@ pub struct Output {
     pub host: Host,
     /// What was written. It may be several lines, or a part of a line.
     pub text: String,
+}
+
+/// A write to a regular file that is not the output of its writer.
+///
+/// Only the first write to a file is recorded, and each write after a second without any. So a snapshot or a stored vote shows, and
+/// the steady appends to a log do not. The exception are [quoted files](crate::Settings::quoted_files).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FileWrite {
+    /// When it was written.
+    pub time_ns: u64,
+    /// The host of the writer. It is never the first host.
+    pub host: Host,
+    /// The name of the file, without its directory.
+    pub name: String,
+    /// What was written; `None` unless the file is quoted.
+    pub text: Option<String>,
 }
 
 /// A packet with data between two hosts, of which neither is the first.

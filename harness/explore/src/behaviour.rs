@@ -6,8 +6,10 @@
 //! - a node in some role logs some kind of line, while its term is or is not the latest;
 //! - a node logs some kind of line after another kind.
 //!
-//! A start counts as a line. The kind of a text is its first words, without those that contain digits. So no behaviour names a
-//! node, a term or a key, and none needs an assertion or any knowledge of the system.
+//! A start counts as a line. In the deterministic engine, so do a write to a file and a `sometimes` assertion that has passed.
+//!
+//! The kind of a text is its first words, without those that contain digits. So no behaviour names a
+//! node, a term or a key, and none needs any knowledge of the system.
 //!
 //! # Why behaviours are coarse
 //! A search has only a few thousand tests in a minute. With finer behaviours, such as the roles of all nodes together, there were

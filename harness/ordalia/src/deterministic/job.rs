@@ -79,6 +79,7 @@ impl Job {
             visible,
             files: [(TEST_FILE.to_owned(), test)].into(),
             records: std::path::absolute(records)?,
+            quoted_files: Some(ordalia_node::assertion::FILES.to_owned()),
             ..Settings::default()
         })
     }

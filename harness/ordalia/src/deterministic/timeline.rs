@@ -5,11 +5,12 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use ordalia_deterministic::{Host, Output, Records, Transmission};
+use ordalia_deterministic::{FileWrite, Host, Output, Records, Transmission};
 use ordalia_history::verdict::text::{many, shorten};
 use ordalia_history::{Event, EventType, FaultPhase, Process};
 use ordalia_nemesis::Injection;
 use ordalia_node::NodeId;
+use ordalia_node::assertion::{AssertType, AssertionLine};
 use ordalia_store::record::{
     ConfinedPath, Forwarded, Happened, RecordError, RunDirectory, RunInfo, StatusSample, TraceEvent,
     each_json_line, read_fault_records, write_json_lines,
@@ -36,12 +37,14 @@ pub(super) fn write(run: &RunDirectory, info: &RunInfo) -> Result<(), RecordErro
     let file_of = |path: PathBuf| directory.join(path.file_name().unwrap_or_default());
     let output = file_of(Records(directory.path()).output());
     let traffic = file_of(Records(directory.path()).traffic());
+    let file_writes = file_of(Records(directory.path()).file_writes());
     let forwarded = run.file(Forwarded::FILE);
 
     // Without a load there is nothing to relate the logs to.
     if let Some(load_start_ns) = info.determinism.as_ref().and_then(|determinism| determinism.load_start_ns) {
         let mut timeline = Timeline { events: Vec::new(), load_start_ns, messages: 0 };
         timeline.add_logs(&output);
+        timeline.add_file_writes(&file_writes);
         timeline.add_traffic(&traffic);
         timeline.add_forwarded(&forwarded);
         timeline.add_operations(run, info.concurrency());
@@ -55,7 +58,10 @@ pub(super) fn write(run: &RunDirectory, info: &RunInfo) -> Result<(), RecordErro
         timeline.events.sort_by_key(|event| event.at);
         write_json_lines(&run.trace(), timeline.events)?;
     }
-    [output, traffic, forwarded].iter().try_for_each(|file| file.remove().map_err(RecordError::at(file)))
+    for file in [output, file_writes, traffic, forwarded] {
+        file.remove().map_err(RecordError::at(&file))?;
+    }
+    Ok(())
 }
 
 /// Visits the lines of a file as far as they can be read. After a failure of the engine, the last one may be torn.
@@ -65,6 +71,20 @@ fn each<T: DeserializeOwned>(file: &ConfinedPath, visit: impl FnMut(T)) {
 
 fn node_of(host: Host) -> NodeId {
     NodeId::new(host.0)
+}
+
+/// The messages of the `sometimes` and `reachable` assertions that have passed, in lines of Antithesis's SDK.
+fn reached_points(text: &str) -> Vec<String> {
+    let mut messages = Vec::new();
+    for line in text.lines() {
+        let Ok(AssertionLine { antithesis_assert: asserted, .. }) = serde_json::from_str(line) else {
+            continue;
+        };
+        if asserted.assert_type != AssertType::Always && asserted.assertion().passed {
+            messages.push(asserted.message);
+        }
+    }
+    messages
 }
 
 impl Timeline {
@@ -82,6 +102,23 @@ impl Timeline {
                 self.add(time_ns, Happened::Logged { node: node_of(host), line: shorten(line, MAX_TEXT) });
             }
             unfinished.insert(host, shorten(rest, MAX_TEXT));
+        });
+    }
+
+    /// Adds the files that the nodes have written, and what they have reached according to their files of assertions.
+    fn add_file_writes(&mut self, file: &ConfinedPath) {
+        each(file, |FileWrite { time_ns, host, name, text }| {
+            let events = match text {
+                Some(assertions) => reached_points(&assertions),
+                None => vec![format!("writes {name}")],
+            };
+            for event in events {
+                let event = shorten(&event, MAX_TEXT);
+                self.add(
+                    time_ns,
+                    Happened::Traced { node: node_of(host), event, detail: String::new(), term: None },
+                );
+            }
         });
     }
 

@@ -56,9 +56,14 @@ impl Tracer {
         }
         call.checksum = hasher.finalize();
         self.identities.note_write(&file.stat, self.now_ns);
-        if call.host != Host::FIRST && self.is_log(call, file) {
+        if call.host == Host::FIRST {
+            return Ok(Action::Kernel);
+        }
+        if self.is_log(call, file) {
             let text = String::from_utf8_lossy(&bytes).into_owned();
             self.journal.note_output(&Output { time_ns: self.now_ns, host: call.host, text })?;
+        } else {
+            self.journal.note_write(self.now_ns, call.host, file, &bytes)?;
         }
         Ok(Action::Kernel)
     }
