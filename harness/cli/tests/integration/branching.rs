@@ -1,11 +1,12 @@
 //! `sim --branching` and `search --branching`.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
 
 use ordalia_tiers::second_tier;
 use serde_json::Value;
 
-use crate::support::{command_in, expect_in, ordalia, results};
+use crate::support::{command_in, eventually, expect_in, json, ordalia, results};
 
 /// A small test whose plain seeds are too short for an election.
 const SHORT_SEEDS: &str = "sim raft-kv -w register -n 3 -r 100 --keys 1 -t 300ms --no-invariants -j 1";
@@ -54,6 +55,42 @@ fn the_branches_of_all_shards_are_merged() {
     }
     let merged = swept(directory.path(), "results merge shards");
     assert_eq!(merged["branched"]["progress"]["branches"], branches, "{merged:#}");
+}
+
+#[second_tier]
+#[test]
+fn the_branches_of_a_killed_sweep_are_kept() {
+    let directory = results();
+    let sweep = "sim raft-kv --seeds 0..100000 --branching on -j 1 --plain";
+    let start = || {
+        ordalia().current_dir(directory.path()).args(sweep.split(' ')).stderr(Stdio::null()).spawn().unwrap()
+    };
+    let mut first = start();
+    let before = wait_for_state(directory.path(), &Value::Null);
+    first.kill().unwrap();
+    first.wait().unwrap();
+
+    // A sweep that began anew would not count these.
+    let mut marked = before;
+    marked["state"]["invalid"] = 1000.into();
+    std::fs::write(state_file(directory.path()).unwrap(), marked.to_string()).unwrap();
+    let mut second = start();
+    let after = wait_for_state(directory.path(), &marked);
+    second.kill().unwrap();
+    second.wait().unwrap();
+    assert_eq!(after["state"]["invalid"], 1000);
+}
+
+fn state_file(directory: &Path) -> Option<PathBuf> {
+    let paths =
+        std::fs::read_dir(directory.join("results/unfinished")).ok()?.map(|entry| entry.unwrap().path());
+    let mut states = paths.filter(|path| path.extension().is_some_and(|extension| extension == "json"));
+    states.find(|path| path.file_name().unwrap().to_string_lossy().starts_with("branches-"))
+}
+
+/// Waits until a sweep has written another state than `known`.
+fn wait_for_state(directory: &Path, known: &Value) -> Value {
+    eventually("a new state", || state_file(directory).map(|path| json(&path)).filter(|state| state != known))
 }
 
 #[test]

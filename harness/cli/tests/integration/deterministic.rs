@@ -9,7 +9,7 @@ use ordalia_tiers::needs;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::support::{ROOT, expect_in, json, results};
+use crate::support::{ROOT, command_in, expect_in, json, results};
 
 const STALE_READ: &str = "run raft-kv -n 3 --bug stale-read --faults partition:leader --fault-duration 1s --client-timeout 200ms \
                           -t 3s --seed 1 --deterministic --plain";
@@ -113,27 +113,104 @@ fn an_unsupported_call_gives_unknown_and_keeps_the_history() {
     assert_eq!(verdict["checkers"].as_object().unwrap().len(), 1, "{verdict}");
 }
 
+fn kill(id: u64, at_ms: u64) -> Value {
+    json!({"id": id, "at_ms": at_ms, "for_ms": 400, "kind": "kill", "targets": {"nodes": ["n1"]}})
+}
+
+/// The history of the first 2.9 s of a run with these faults.
+fn beginning(here: &Path, faults: &[Value]) -> Vec<Value> {
+    let schedule = json!({"version": 1, "nodes": 3, "faults": faults});
+    fs::write(here.join("faults.json"), schedule.to_string()).unwrap();
+    expect_in(here, "run raft-kv --schedule faults.json -t 4s -r 50 --seed 1 --deterministic", 0, "VALID");
+    let history = latest(here, "history.jsonl");
+    let events = history.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
+    Vec::from_iter(events.take_while(|event| event["time"].as_u64().unwrap() < 2_900_000_000))
+}
+
 #[needs("namespaces")]
 #[test]
-fn removing_a_late_fault_does_not_change_what_came_before() {
+fn removing_late_faults_does_not_change_what_came_before() {
     let directory = results();
-    let here = directory.path();
-    let kill = |id: u64, at_ms: u64| json!({"id": id, "at_ms": at_ms, "for_ms": 400, "kind": "kill", "targets": {"nodes": ["n1"]}});
-    let before_the_late_fault = |faults: &[Value]| {
-        fs::write(here.join("faults.json"), json!({"version": 1, "nodes": 3, "faults": faults}).to_string())
-            .unwrap();
-        expect_in(
-            here,
-            "run raft-kv --schedule faults.json -t 4s -r 50 --seed 1 --deterministic",
-            0,
-            "VALID",
-        );
-        let history = latest(here, "history.jsonl");
-        let events = history.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
-        Vec::from_iter(events.take_while(|event| event["time"].as_u64().unwrap() < 2_900_000_000))
-    };
-    // The origin makes the file of the schedule longer than a buffer.
-    let mut late = kill(1, 3000);
-    late["origin"] = "x".repeat(10_000).into();
-    assert_eq!(before_the_late_fault(&[kill(0, 500), late]), before_the_late_fault(&[kill(0, 500)]));
+    let mut faults = vec![kill(0, 500)];
+    for id in 1..=40 {
+        let mut late =
+            json!({"id": id, "at_ms": 3000 + id, "for_ms": 400, "kind": "partition", "shape": "one"});
+        late["links"] = json!([["n1", "n2"], ["n2", "n1"]]);
+        // The origin makes the file of the schedule longer than a buffer.
+        late["origin"] = "x".repeat(300).into();
+        faults.push(late);
+    }
+    assert_eq!(beginning(directory.path(), &faults), beginning(directory.path(), &faults[..1]));
+}
+
+#[needs("namespaces")]
+#[test]
+fn a_fault_that_waits_changes_nothing_before_the_earlier_faults_are_over() {
+    let directory = results();
+    let mut waiting = kill(2, 3200);
+    waiting["wait"] = json!({"recovery": {"limit_ms": 1000}});
+    let faults = [kill(0, 500), kill(1, 2700), waiting];
+    assert_eq!(beginning(directory.path(), &faults), beginning(directory.path(), &faults[..2]));
+}
+
+/// The events in the trace of a short run of the example's server, whose first line is `line`.
+fn traced_events(line: &str) -> Vec<String> {
+    let directory = log_kv();
+    prepend(directory.path(), line);
+    expect_in(
+        directory.path(),
+        "run log-kv.toml --faults none -t 2s -r 20 --seed 1 --deterministic",
+        0,
+        "VALID",
+    );
+    let mut events = Vec::new();
+    for line in latest(directory.path(), "trace.jsonl").lines() {
+        let event: Value = serde_json::from_str(line).unwrap();
+        events.extend(event["event"].as_str().map(str::to_owned));
+    }
+    events
+}
+
+#[needs("python3 namespaces")]
+#[test]
+fn the_trace_has_a_file_that_is_written_all_the_time_only_once() {
+    let events = traced_events("");
+    assert_eq!(events.iter().filter(|event| event.starts_with("writes log")).count(), 1, "{events:?}");
+}
+
+#[needs("python3 namespaces")]
+#[test]
+fn the_trace_has_the_sometimes_assertions_that_have_passed() {
+    let mut program = "import os; sdk = open(os.environ['ANTITHESIS_SDK_LOCAL_OUTPUT'], 'w')".to_owned();
+    for (message, condition) in [("it rains", false), ("it snows", true)] {
+        let fields = json!({"assert_type": "sometimes", "hit": true, "must_hit": true, "message": message, "condition": condition});
+        program += &format!("; print('{}', file=sdk, flush=True)", json!({"antithesis_assert": fields}));
+    }
+    let events = traced_events(&program);
+    assert_eq!(Vec::from_iter(events.iter().filter(|event| event.starts_with("it "))), ["it snows"]);
+}
+
+/// Searches the example's server for a moment, lets `change` act on its directory, and expects a text from a search with more time.
+fn expect_from_second_search(change: impl Fn(&Path), text: &str) {
+    let directory = log_kv();
+    let search = "search log-kv.toml --faults kill -t 3s -r 20 --deterministic --branching on -j 1 --seed 1 --plain --budget";
+    command_in(directory.path(), &format!("{search} 500ms"));
+    change(directory.path());
+    let (_, output) = command_in(directory.path(), &format!("{search} 501ms"));
+    assert!(output.contains(text), "{output}");
+}
+
+#[needs("python3 namespaces")]
+#[test]
+fn a_search_that_branches_goes_on_with_more_time() {
+    expect_from_second_search(|_| {}, "resuming after");
+}
+
+#[needs("python3 namespaces")]
+#[test]
+fn a_search_that_branches_begins_anew_if_its_program_has_changed() {
+    expect_from_second_search(
+        |here| prepend(here, "# Another version."),
+        "server.py has changed, so the tests",
+    );
 }

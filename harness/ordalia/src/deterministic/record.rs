@@ -18,7 +18,12 @@ use crate::Failure;
 use crate::run::{as_usage, runtime};
 
 /// The file of the [`Inputs`](ordalia_deterministic::Inputs), in the directory of the engine.
-pub(super) const INPUTS: &str = "inputs.json";
+const INPUTS: &str = "inputs.json";
+
+/// Reads what a stored run depends on.
+pub(crate) fn read_inputs(run: &RunDirectory) -> Result<engine::Inputs, RecordError> {
+    read_json(&engine_directory(run).join(INPUTS), "the inputs of the run")
+}
 
 /// Runs a test without checking it. With an `original`, that run's job is used, and the two runs are compared.
 ///

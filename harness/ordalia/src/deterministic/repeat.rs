@@ -7,7 +7,7 @@ use std::{env, fs};
 
 use anyhow::Context;
 use ordalia_checker::TestVerdict;
-use ordalia_deterministic::{Ending, Inputs, Records, Settings, copy_directory};
+use ordalia_deterministic::{Ending, Records, Settings, copy_directory};
 use ordalia_report::Story;
 use ordalia_runner::Observer;
 use ordalia_store::plan::{TestPlan, span};
@@ -15,7 +15,7 @@ use ordalia_store::record::{RecordError, Repetition, RunDirectory, create_direct
 use tokio::sync::watch;
 
 use super::job::{Job, engine_directory};
-use super::record::INPUTS;
+use super::record::read_inputs;
 use super::session::Session;
 use crate::Failure;
 use crate::run::info_of;
@@ -78,7 +78,7 @@ impl Original {
         };
         let records = engine_directory(&run);
         let mut job: Job = read_json(&records.join(Job::FILE), "the job of the engine")?;
-        let inputs: Inputs = read_json(&records.join(INPUTS), "the inputs of the run")?;
+        let inputs = read_inputs(&run)?;
 
         // The user has agreed to the programs of the plan, and so must get no others.
         let stored = &job.test.plan;

@@ -3,14 +3,43 @@
 use std::path::Path as FilePath;
 use std::time::Duration;
 
-use ordalia_explore::{Observation, Path};
+use ordalia_deterministic::Inputs;
+use ordalia_explore::{Explorer, Observation, Path, Shares};
 use ordalia_store::plan::Command;
 use ordalia_store::record::{RunDirectory, TraceEvent, read_json_lines};
+use serde::{Deserialize, Serialize};
 
 use crate::Failure;
 use crate::run::{RealTest, info_of};
 
 const NANOS_PER_MS: u64 = 1_000_000;
+
+/// All that an interrupted search needs to go on with its branches.
+#[derive(Serialize, Deserialize)]
+pub(super) struct BranchState {
+    pub explorer: Explorer,
+    /// The machine, and the files of all tests so far. With other files, a branch would not return to its moment.
+    pub inputs: Option<Inputs>,
+}
+
+impl BranchState {
+    pub fn new(first_seed: u64) -> Self {
+        Self { explorer: Explorer::new(first_seed, Shares::REAL), inputs: None }
+    }
+
+    /// Adds the inputs of another test. The first checksum of each file stays.
+    pub fn add_inputs(&mut self, inputs: &Inputs) {
+        let known = self.inputs.get_or_insert_with(|| inputs.clone());
+        for (path, checksum) in &inputs.files {
+            known.files.entry(path.clone()).or_insert(*checksum);
+        }
+    }
+
+    /// The first thing that has changed since the tests, such as `/usr/bin/server has changed`.
+    pub fn first_change(&self) -> Option<String> {
+        self.inputs.as_ref()?.changes().into_iter().next()
+    }
+}
 
 /// One test of a search.
 pub(super) struct Job {
@@ -27,6 +56,7 @@ pub(super) struct Watched {
     /// The number of events in its trace.
     pub events: u64,
     pub virtual_time: Duration,
+    pub inputs: Option<Inputs>,
 }
 
 /// Reads the behaviours of a test after its last point. `None` if the run has no trace, because it has ended before its load.
@@ -47,7 +77,8 @@ pub(super) fn watch(run: &FilePath, job: &Job) -> Option<Watched> {
         observation = Observation::new(&trace, load_start_ns, job.from_ms..load_ms);
     }
     let virtual_time = Duration::from_nanos(info.phases.last()?.end_ns);
-    Some(Watched { observation, events: trace.len() as u64, virtual_time })
+    let inputs = crate::deterministic::read_inputs(&run).ok();
+    Some(Watched { observation, events: trace.len() as u64, virtual_time, inputs })
 }
 
 /// Gives the stored run of a branch the command that repeats it. The command of its root has other faults.

@@ -11,14 +11,14 @@ use std::time::{Duration, Instant};
 use ordalia_campaign::Checkpoint;
 use ordalia_campaign::pool::{self, JobSource};
 use ordalia_checker::{TestVerdict, Verdict};
-use ordalia_explore::{Explorer, Finished, Shares};
+use ordalia_explore::Finished;
 use ordalia_history::verdict::text::many;
 use ordalia_nemesis::FaultKind;
 use ordalia_runner::Observer;
 use ordalia_store::plan::span;
 use tokio::sync::watch;
 
-use super::branches::{self, Job, Watched};
+use super::branches::{self, BranchState, Job, Watched};
 use super::summary::Expected;
 use super::{Search, SearchWatcher, Tested};
 use crate::Failure;
@@ -51,7 +51,7 @@ pub(super) struct TestSource<'a> {
     /// Tells the running tests to stop.
     cancel: watch::Sender<bool>,
     /// `None` unless the search branches.
-    explorer: Option<(Explorer, StateFile)>,
+    branching: Option<(BranchState, StateFile)>,
 }
 
 /// A search that has found nothing in its time. One with more time goes on from it.
@@ -76,9 +76,25 @@ impl<'a> TestSource<'a> {
     pub fn new(
         search: &'a Search<'a>,
         first_seed: u64,
-        resume: Resume<'a>,
+        mut resume: Resume<'a>,
         watcher: SearchWatcher<'a>,
     ) -> Result<Self, Failure> {
+        let mut state_file = None;
+        let mut earlier_state: Option<BranchState> = None;
+        if search.branches {
+            // The timing decides the schedules of the seeds, so the moments are only valid with it.
+            let timing = serde_json::to_string(&search.first.given().with_seed(0))?;
+            let (file, earlier) = StateFile::open(resume, &"search", &search.plan, &timing, watcher.note)?;
+            state_file = Some(file);
+            earlier_state = earlier;
+        }
+        if let Some(change) = earlier_state.as_ref().and_then(BranchState::first_change) {
+            (watcher.note)(&format!(
+                "{change}, so the tests and moments of the earlier search are discarded"
+            ));
+            resume.fresh = true;
+        }
+
         let (mut checkpoint, mut tests) =
             resume.open::<Tested>("search", &(), std::slice::from_ref(&search.plan))?;
         checkpoint.lock()?;
@@ -108,16 +124,15 @@ impl<'a> TestSource<'a> {
             Some(lowest) if search.plan.seeds.is_empty() => lowest,
             _ => first_seed,
         };
-        let mut explorer = None;
-        if search.branches {
-            // The timing decides the schedules of the seeds, so the moments are only valid with it.
-            let timing = serde_json::to_string(&search.first.given().with_seed(0))?;
-            let (file, earlier) = StateFile::open(resume, &"search", &search.plan, &timing, watcher.note)?;
-            explorer = Some((earlier.unwrap_or_else(|| Explorer::new(first_seed, Shares::REAL)), file));
+        // The moments belong to the tests that have shown them.
+        if tests.is_empty() {
+            earlier_state = None;
         }
+        let branching =
+            state_file.map(|file| (earlier_state.unwrap_or_else(|| BranchState::new(first_seed)), file));
         Ok(Self {
             search,
-            explorer,
+            branching,
             directory: resume.directory,
             watcher,
             checkpoint,
@@ -153,11 +168,14 @@ impl<'a> TestSource<'a> {
             if !self.has_finding() {
                 exhausted.add(&Exhausted { time: self.search.time, tests: self.tests.clone() })?;
             }
-            // `removed.jsonl` still has the command of each test whose run was not kept.
-            self.checkpoint.finish()?;
-            if let Some((_, file)) = self.explorer {
+            // Without a finding, a search with more time goes on from the moments.
+            if self.has_finding()
+                && let Some((_, file)) = self.branching.take()
+            {
                 file.remove()?;
             }
+            // `removed.jsonl` still has the command of each test whose run was not kept.
+            self.checkpoint.finish()?;
         }
         Ok((self.tests, expected))
     }
@@ -178,7 +196,7 @@ impl<'a> TestSource<'a> {
             profiles: BTreeSet::new(),
             triggers: info.own_triggers,
             left_out: first.left_out().to_vec(),
-            progress: self.explorer.as_ref().map(|(explorer, _)| explorer.progress()),
+            progress: self.branching.as_ref().map(|(state, _)| state.explorer.progress()),
         };
         if first.settings().has_drawn_kinds && has_faults {
             expected.profiles = self.profiles.iter().map(|name| (*name).to_owned()).collect();
@@ -198,10 +216,10 @@ impl<'a> TestSource<'a> {
 
     /// Gives the explorer the outcome of a test, if the search branches.
     fn learn_from(&mut self, job: &Job, ended: &Ended) -> Result<(), Failure> {
-        let Some((explorer, file)) = &mut self.explorer else { return Ok(()) };
+        let Some((state, file)) = &mut self.branching else { return Ok(()) };
         let verdict = ended.verdict.as_ref().ok();
         let checkers = verdict.map(ordalia_campaign::not_valid).unwrap_or_default();
-        explorer.finish(&Finished {
+        state.explorer.finish(&Finished {
             path: &job.path,
             verdict: verdict.map_or(Verdict::Unknown, |verdict| verdict.valid),
             checker: Some(checkers.first().map_or("harness", |worst| &worst.checker)),
@@ -210,7 +228,10 @@ impl<'a> TestSource<'a> {
             virtual_time: ended.watched.virtual_time,
             test_time: ended.test_time,
         });
-        Ok(file.save(explorer)?)
+        if let Some(inputs) = &ended.watched.inputs {
+            state.add_inputs(inputs);
+        }
+        Ok(file.save(state)?)
     }
 
     /// Removes the run of a test. Without a verdict, the test was stopped early.
@@ -246,7 +267,7 @@ impl JobSource for TestSource<'_> {
         if self.admission.as_mut().is_some_and(|admission| !admission.admits(self.running)) {
             return Ok(None);
         }
-        let chosen = self.explorer.as_mut().and_then(|(explorer, _)| explorer.next_path());
+        let chosen = self.branching.as_mut().and_then(|(state, _)| state.explorer.next_path());
         let path = chosen.unwrap_or_else(|| ordalia_explore::Path::plain(self.take_seed()));
         let plan = self.search.first.given().with_seed(path.root.seed());
         let root = self.search.first.with_plan(self.search.catalog, &plan)?.stored_in(self.directory);
