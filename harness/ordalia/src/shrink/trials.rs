@@ -203,7 +203,7 @@ impl<'a> RealTrials<'a> {
     ) -> Result<Outcome, Failure> {
         let name = run.root().strip_prefix(&self.directory).unwrap_or(run.root()).display().to_string();
         let is_alike =
-            |finding: &&Finding| finding.valid == Verdict::Invalid && finding.kind == self.shrink.kind;
+            |finding: &&Finding| finding.valid == Verdict::Invalid && is_of_kind(finding, &self.shrink.kind);
         if let Some(finding) = verdict
             .checkers
             .get(&self.shrink.checker)
@@ -350,4 +350,10 @@ pub(super) fn failing(
         begun,
         finding,
     })
+}
+
+/// Whether a finding of a smaller test is that of the run. A violation that had no simple explanation in the run often has one in
+/// a smaller test, such as a stale read.
+fn is_of_kind(finding: &Finding, kind: &str) -> bool {
+    finding.kind == kind || kind == ordalia_history::verdict::Failure::UNEXPLAINED
 }
