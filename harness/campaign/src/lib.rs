@@ -54,7 +54,7 @@ pub use error::CampaignError;
 pub use executor::{JobExecutor, JobOutcome};
 pub use expectation::Expectation;
 #[cfg(feature = "files")]
-pub use file::{FileError, parse_plan, read_plan, read_schedulers};
+pub use file::{FileError, file_schema, parse_plan, read_plan, read_schedulers};
 pub use journal::{JobId, Journal, Line, Past, open_journal};
 pub use plan::{FailFast, Plan, PlanRecord};
 pub use result::{CheckerVerdict, JobResult, not_valid, storable};

@@ -44,7 +44,7 @@ pub use gate::{GateArgs, GateOutputArgs};
 pub use hosts::HostArgs;
 pub use import::ImportArgs;
 pub use list::{ClaimsArgs, ListArgs, Listing};
-pub use manual::ManualCommand;
+pub use manual::{FileKind, ManualCommand};
 pub use merge::MergeArgs;
 pub use node::NodeArgs;
 pub use parse::{parse, parse_without_targets, parser};

@@ -92,6 +92,7 @@ pub fn catalog() -> Catalog {
         .with_files(Files {
             load: ordalia_external::load,
             template: ordalia_external::TEMPLATE,
+            schema: ordalia_external::SCHEMA,
             add_section: ordalia_external::add_section,
         })
         .mixed(SENSORS_ON_ZOOKEEPER);

@@ -47,6 +47,9 @@ pub use system::{from_built_in, load};
 /// The file that `ordalia target new` writes.
 pub const TEMPLATE: &str = include_str!("../template.toml");
 
+/// The JSON Schema of a target file, for editors.
+pub const SCHEMA: &str = include_str!("../target.schema.json");
+
 /// The beginning of a text from a program, in one line.
 fn excerpt(text: &str) -> String {
     let mut letters = text.trim().chars().map(|letter| if letter.is_whitespace() { ' ' } else { letter });

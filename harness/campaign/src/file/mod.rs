@@ -6,6 +6,7 @@
 mod error;
 mod product;
 mod scheduled;
+mod schema;
 mod setting;
 #[cfg(test)]
 mod tests;
@@ -17,6 +18,7 @@ use std::time::Duration;
 pub use error::FileError;
 use error::Source;
 use product::{Choices, ParsedCell};
+pub use schema::file_schema;
 use setting::{Choice, Key, Reader, integer};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};

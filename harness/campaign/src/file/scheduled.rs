@@ -9,10 +9,12 @@ use crate::{KubernetesSettings, SlurmSettings, Workers};
 use ordalia_store::plan::{bytes, span, unknown};
 
 /// The keys of both tables.
-const WORKER_KEYS: [&str; 5] = ["shards", "parallel", "cpus", "memory", "time"];
+pub(super) const WORKER_KEYS: [&str; 5] = ["shards", "parallel", "cpus", "memory", "time"];
+pub(super) const SLURM_KEYS: [&str; 1] = ["options"];
+pub(super) const KUBERNETES_KEYS: [&str; 3] = ["image", "secret", "namespace"];
 
 pub(super) fn slurm(reader: &Reader<'_>, value: &Value<'_>) -> Result<SlurmSettings, FileError> {
-    let table = Table::new(reader, value, "slurm", &["options"])?;
+    let table = Table::new(reader, value, "slurm", &SLURM_KEYS)?;
     let expected = "a list of options of sbatch, such as [\"--partition=batch\"]";
     let option = |value: &Value<'_>| {
         let text = value.get_ref().as_str();
@@ -27,7 +29,7 @@ pub(super) fn slurm(reader: &Reader<'_>, value: &Value<'_>) -> Result<SlurmSetti
 }
 
 pub(super) fn kubernetes(reader: &Reader<'_>, value: &Value<'_>) -> Result<KubernetesSettings, FileError> {
-    let table = Table::new(reader, value, "kubernetes", &["image", "secret", "namespace"])?;
+    let table = Table::new(reader, value, "kubernetes", &KUBERNETES_KEYS)?;
     let name = |key| {
         table.parsed(key, |text| {
             match text.is_empty() || text.starts_with('-') || text.contains(char::is_whitespace) {

@@ -127,6 +127,7 @@ const OTHERS: &[Example] = &[
         "manual completions bash > ~/.local/share/bash-completion/completions/PROGRAM",
     ),
     ("Install the pages", "manual man ~/.local/share/man/man1"),
+    ("Write the schema of campaign files", "manual schema campaign > campaign.schema.json"),
     ("Write the reference", "manual markdown > reference.md"),
 ];
 

@@ -19,4 +19,16 @@ pub enum ManualCommand {
         /// The shell
         shell: clap_complete::Shell,
     },
+    /// Print the JSON Schema of a kind of file, for an editor
+    Schema {
+        /// The kind of file
+        file: FileKind,
+    },
+}
+
+/// A kind of file that users write.
+#[derive(Clone, Copy, Debug, clap::ValueEnum)]
+pub enum FileKind {
+    Target,
+    Campaign,
 }

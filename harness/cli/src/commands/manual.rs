@@ -9,7 +9,7 @@ use clap_complete::Shell;
 use ordalia::Catalog;
 
 use super::list;
-use crate::args::parser;
+use crate::args::{FileKind, parser};
 use crate::exit::Outcome;
 use crate::streams::stdout;
 
@@ -45,6 +45,15 @@ pub fn man(catalog: &Catalog, directory: Option<&Path>) -> Outcome {
             .and_then(|()| clap_mangen::generate_to(parser, directory))
             .with_context(|| directory.display().to_string())?,
         None => clap_mangen::Man::new(parser).render(&mut stdout())?,
+    }
+    Ok(None)
+}
+
+/// Prints the JSON Schema of a kind of file.
+pub fn schema(catalog: &Catalog, file: FileKind) -> Outcome {
+    match file {
+        FileKind::Target => write!(stdout(), "{}", catalog.files()?.schema)?,
+        FileKind::Campaign => writeln!(stdout(), "{:#}", ordalia_campaign::file_schema())?,
     }
     Ok(None)
 }

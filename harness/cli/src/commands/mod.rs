@@ -74,6 +74,7 @@ pub fn execute(catalog: &Catalog, command: Command) -> Outcome {
         Command::Explain { name } => explain::explain(catalog, &name),
         Command::List(args) => waiting("testing", || list::list(catalog, &args)),
         Command::Manual(ManualCommand::Man { directory }) => manual::man(catalog, directory.as_deref()),
+        Command::Manual(ManualCommand::Schema { file }) => manual::schema(catalog, file),
         Command::Manual(ManualCommand::Markdown) => manual::markdown(catalog),
         Command::Manual(ManualCommand::Completions { shell }) => manual::completions(catalog, shell),
         Command::Node(args) => node::node(catalog, args),

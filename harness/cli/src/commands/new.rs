@@ -12,6 +12,9 @@ use ordalia_store::plan::TestPlan;
 use crate::exit::Outcome;
 use crate::streams::stdout;
 
+/// The file that the first line of the template names.
+const SCHEMA_FILE: &str = "target.schema.json";
+
 /// Adds a description to a Compose file, and shows it.
 pub fn section(catalog: &Catalog, file: &Path) -> Outcome {
     let program = catalog.program();
@@ -30,24 +33,32 @@ pub fn section(catalog: &Catalog, file: &Path) -> Outcome {
     Ok(None)
 }
 
-/// Writes `NAME.toml`, unless it exists.
+/// Writes `NAME.toml`, and the JSON Schema beside it. It replaces neither file.
 pub fn target(catalog: &Catalog, name: &str) -> Outcome {
-    let template = catalog.files()?.template;
+    let files = catalog.files()?;
     let program = catalog.program();
     let name = name.strip_suffix(".toml").unwrap_or(name);
     if name.is_empty() || name.ends_with('/') {
         return Err(Failure::usage(format!("expected a name such as my-kv, found {name:?}")));
     }
     let path = format!("{name}.toml");
-    match File::create_new(&path) {
-        Err(error) if error.kind() == ErrorKind::AlreadyExists => {
-            return Err(Failure::usage(format!("{path} exists already; choose another name")));
-        }
-        file => file.and_then(|mut file| file.write_all(template.as_bytes())).context(path.clone())?,
+    if !create(Path::new(&path), files.template)? {
+        return Err(Failure::usage(format!("{path} exists already; choose another name")));
     }
+    create(&Path::new(&path).with_file_name(SCHEMA_FILE), files.schema)?;
     writeln!(
         stdout(),
         "wrote {path}. Edit its command and its requests. Then:\n  {program} target check {path}\n  {program} run {path}"
     )?;
     Ok(None)
+}
+
+/// Writes a new file. Returns false if the file exists.
+fn create(path: &Path, text: &str) -> anyhow::Result<bool> {
+    let written = File::create_new(path).and_then(|mut file| file.write_all(text.as_bytes()));
+    match written {
+        Ok(()) => Ok(true),
+        Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(false),
+        Err(error) => Err(error).with_context(|| path.display().to_string()),
+    }
 }

@@ -7,15 +7,22 @@ use serde::Deserialize;
 use super::{Pointer, Words};
 
 #[derive(Debug, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ClientSpec {
+    /// The protocol of the requests.
     pub protocol: Protocol,
+    /// The types of request that a client program understands.
     pub operations: Option<Vec<String>>,
+    /// Further headers of each HTTP request.
     #[serde(default)]
     pub headers: BTreeMap<String, String>,
+    /// The client program of the protocol `exec`.
     pub command: Option<Words>,
+    /// Whether a Maelstrom program uses its standard input and output.
     #[serde(default)]
     pub stdio: bool,
+    /// Whether reads are fast and may be stale.
     #[serde(default)]
     pub local_reads: bool,
     /// Whether the holder of a lock believes the lock service, and does not check that it still has the lock.
@@ -34,6 +41,7 @@ pub(crate) struct ClientSpec {
 
 /// Where a password or a token comes from. It cannot be written in the target file, which runs store and show.
 #[derive(Debug, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(
     untagged,
     deny_unknown_fields,
@@ -46,6 +54,7 @@ pub(crate) enum Secret {
 
 /// The table `[client.tls]`. The files are in PEM format.
 #[derive(Debug, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct TlsSpec {
     pub ca: String,
@@ -55,6 +64,7 @@ pub(crate) struct TlsSpec {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Protocol {
     Http,
@@ -70,17 +80,25 @@ pub(crate) enum Protocol {
 
 /// The answers that are not a success, by their meaning.
 #[derive(Debug, Default, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Errors {
+    /// The outcome is unknown, even if a later list has the answer too.
     pub unknown: Vec<Pattern>,
+    /// Another node must be asked.
     pub redirect: Vec<Pattern>,
+    /// There is no such key.
     pub absent: Vec<Pattern>,
+    /// A cas has found another value, or another client holds the lock.
     pub mismatch: Vec<Pattern>,
+    /// Nothing has happened, and nothing will.
     pub definite: Vec<Pattern>,
+    /// Where a redirect has the node to ask.
     pub leader: Option<Pointer>,
 }
 
 #[derive(Debug, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(untagged, expecting = "expected a status such as 404, or a text that the answer contains")]
 pub(crate) enum Pattern {
     /// An HTTP status, or an integer reply of Redis.
@@ -89,22 +107,31 @@ pub(crate) enum Pattern {
 }
 
 #[derive(Debug, Default, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct RequestSpec {
+    /// The method of HTTP.
     pub method: Option<String>,
+    /// The path of HTTP, with placeholders such as `{key}`.
     pub path: Option<String>,
+    /// The body of HTTP, with placeholders such as `{value}`.
     pub body: Option<String>,
+    /// The command of Redis.
     pub command: Option<Words>,
     pub confirm: Option<Confirm>,
+    /// Where the answer has the result. The default is the whole answer.
     pub value: Option<Pointer>,
     /// Where the answer of a read has the version of the key, which a cas sends as `{version}`.
     pub version: Option<Pointer>,
+    /// Whether the result is encoded.
     pub base64: bool,
+    /// As `[errors]`, for this request only.
     pub errors: Errors,
 }
 
 /// A second command of Redis, without whose answer the outcome is unknown.
 #[derive(Debug, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Confirm {
     pub command: Words,

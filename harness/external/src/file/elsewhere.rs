@@ -8,6 +8,7 @@ use super::Words;
 
 /// The nodes are services of a Compose file.
 #[derive(Debug, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ComposeSpec {
     pub file: String,
@@ -18,6 +19,7 @@ pub(crate) struct ComposeSpec {
 
 /// `NAME`, or `NAME:PORT` for a service whose clients do not use the `port` of the description.
 #[derive(Debug, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(try_from = "String")]
 pub(crate) struct ServiceSpec {
     pub name: String,
@@ -38,6 +40,7 @@ impl TryFrom<String> for ServiceSpec {
 
 /// The nodes run already. All commands run on the controller's machine.
 #[derive(Debug, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct RunningSpec {
     pub addresses: Vec<String>,

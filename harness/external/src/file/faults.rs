@@ -20,6 +20,7 @@ pub(crate) struct Faults {
 
 /// `[faults.NAME]`.
 #[derive(Debug, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct CustomSpec {
     pub start: Words,
@@ -29,19 +30,23 @@ pub(crate) struct CustomSpec {
     #[serde(default)]
     pub exits: bool,
     #[serde(default)]
+    #[cfg_attr(test, schemars(schema_with = "super::schema::selection"))]
     pub nodes: Selection,
 }
 
 /// The damage to its data that a system claims to detect.
 #[derive(Debug, Default, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct DiskSpec {
+    #[cfg_attr(test, schemars(with = "Vec<String>", skip_serializing))]
     pub files: FilePatterns,
     pub damaged_nodes: Option<u16>,
 }
 
 /// What a system assumes of its file system.
 #[derive(Debug, Default, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct PowerLossSpec {
     /// `false` if it relies on a file system that saves names without a sync of their directory.
@@ -50,6 +55,7 @@ pub(crate) struct PowerLossSpec {
 
 /// How nodes leave and join. The commands have the placeholders of that node, and as `peer_…` those of the member that is asked.
 #[derive(Debug, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct MembershipSpec {
     pub list: Words,
@@ -67,6 +73,7 @@ pub(crate) struct MembershipSpec {
 
 /// The second version.
 #[derive(Debug, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct UpgradeSpec {
     pub command: Option<Words>,

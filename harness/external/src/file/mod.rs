@@ -5,6 +5,8 @@ mod client;
 mod elsewhere;
 mod faults;
 mod programs;
+#[cfg(test)]
+mod schema;
 mod source;
 mod values;
 
@@ -25,67 +27,107 @@ pub(crate) use values::{Pointer, Selector, Span, Words};
 
 /// A whole file, with the `[when]` tables of the chosen options merged into it.
 #[derive(Debug, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Description {
+    /// The name in reports. The default is the name of the file.
     pub name: Option<String>,
+    /// A description for reports.
     pub about: Option<String>,
     /// The directory that takes the place of that of the file, for a file that a program has written elsewhere.
     pub directory: Option<std::path::PathBuf>,
+    /// The programs or paths that must exist.
     #[serde(default)]
     pub requires: Vec<String>,
+    /// The command that installs what `requires` lists. It is shown, and never run.
     pub install: Option<String>,
+    /// Further files and directories that are copied to hosts.
     #[serde(default)]
     pub upload: Vec<String>,
+    /// The nodes are services of a Compose file.
     pub compose: Option<ComposeSpec>,
+    /// The nodes run already.
     pub running: Option<RunningSpec>,
+    /// Whether the program refuses to run as root. Then root runs it as `nobody`.
     #[serde(default)]
     pub not_as_root: bool,
+    /// Whether each node gets a PID namespace. By default it does, where the machine allows that.
     pub pid_namespace: Option<bool>,
     /// The claim of its transactions, unless `[defaults]` has one for them.
     pub level: Option<String>,
+    /// How links are cut: in proxies, or between network namespaces.
     #[serde(default)]
     pub network: Network,
+    /// A fixed `{client_port}`. The other ports follow it.
     pub port: Option<NonZeroU16>,
+    /// The kinds of fault that the system supports, or faults of your own. The default is all kinds that are possible.
     #[serde(default)]
     pub faults: Faults,
+    /// Lines of the log, or probes, at which faults can begin.
     #[serde(default)]
     pub triggers: BTreeMap<String, Probe>,
+    /// Whether the system claims that acknowledged writes survive a power loss.
     #[serde(default)]
     pub durable: bool,
+    /// What the system assumes of its file system.
     #[serde(default)]
     pub power_loss: PowerLossSpec,
+    /// The damage to its data that the system claims to detect.
     pub disk: Option<DiskSpec>,
+    /// How nodes leave and join.
     pub membership: Option<MembershipSpec>,
+    /// A second version of the program.
     pub upgrade: Option<UpgradeSpec>,
+    /// Whether a node that ends by itself is started again.
     #[serde(default)]
     pub watchdog: Option<bool>,
+    /// A wait before the final reads of workloads for replicated data.
     pub settle: Option<Span>,
+    /// How long a node may take until it is ready.
     pub start_timeout: Option<Span>,
+    /// The shortest time after which a follower starts an election.
     pub election_timeout: Option<Span>,
+    /// A command that runs before the first test.
     pub build: Option<Words>,
+    /// A command that runs once, when all nodes are ready for the first time.
     pub setup: Option<Words>,
+    /// The settings of a test, under the names of their flags.
     #[serde(default)]
+    #[cfg_attr(test, schemars(schema_with = "schema::settings"))]
     pub defaults: SettingsTable,
+    /// Flags of this target. Each is also a placeholder.
     #[serde(default)]
     pub options: BTreeMap<String, OptionSpec>,
+    /// Placeholders that have a part for each of some nodes.
     #[serde(default)]
     pub lists: BTreeMap<String, List>,
+    /// How a node is started.
     #[serde(default)]
     pub node: Role,
-    /// In the order of their start. After reading, each has the keys of `node` that it lacked, and there is at least one.
+    /// The roles, in the order of their start. Each gets the keys of `node` that it lacks.
+    // After reading, there is at least one.
     #[serde(default)]
     pub roles: Vec<Role>,
+    /// The probe that only the leader passes.
     pub leader: Option<Probe>,
+    /// The probe that gives the index and the hash of a replica.
     pub state: Option<Probe>,
+    /// Whether several nodes may lead at once, as in a system with shards.
     #[serde(default)]
     pub several_leaders: bool,
+    /// How clients talk to a node.
     pub client: ClientSpec,
+    /// What the answers mean that are not a success.
     #[serde(default)]
     pub errors: Errors,
+    /// How each type of request is sent.
     #[serde(default)]
     pub requests: BTreeMap<String, RequestSpec>,
+    /// A program that makes the operations.
     pub workload: Option<programs::WorkloadSpec>,
+    /// A program that says which results are right.
     pub model: Option<programs::JudgeSpec>,
+    /// Programs that judge the history.
     #[serde(default)]
     pub checkers: BTreeMap<String, programs::JudgeSpec>,
     /// The placeholders in the commands, files and environments of the nodes.
@@ -100,6 +142,7 @@ pub(crate) struct Description {
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Network {
     #[default]
@@ -109,37 +152,59 @@ pub(crate) enum Network {
 }
 
 #[derive(Debug, Default, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct OptionSpec {
+    /// The possible values. The first is the default.
     pub values: Vec<String>,
+    /// The default of an option that takes any value.
     pub default: Option<String>,
+    /// The help text.
     pub about: String,
 }
 
 /// A placeholder whose value has a part for each of some nodes.
 #[derive(Debug, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct List {
+    /// The part for one node, with placeholders such as `{peer_addr}`.
     pub each: String,
+    /// The text between two parts.
     pub join: String,
+    /// The only role whose nodes are listed.
     pub role: Option<String>,
+    /// Whether a node is in its own list.
     pub with_self: bool,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Role {
+    /// The name of the role, which faults can use.
     pub name: String,
+    /// A fixed number of nodes.
     pub count: Option<NonZeroU16>,
+    /// Whether clients send requests to these nodes. By default they do.
     pub clients: Option<bool>,
+    /// The command that starts a node in the foreground, also after a kill.
     pub command: Option<Words>,
+    /// A command that runs for each node before a test.
     pub reset: Option<Words>,
+    /// Further environment variables.
     pub env: BTreeMap<String, String>,
+    /// The names and texts of files that are written to `{data}` before the first start.
     pub files: BTreeMap<String, String>,
+    /// By default the directory of the file.
     pub working_directory: Option<String>,
+    /// Another path for `{data}`.
     pub data: Option<String>,
+    /// Another path for `{log}`.
     pub log: Option<String>,
+    /// The probe for the start of a node. By default its client port must be open.
     pub ready: Option<Probe>,
+    /// A probe that must pass before the load, and after the last fault.
     pub healthy: Option<Probe>,
     /// With this probe, the nodes of the role elect a leader of their own.
     pub leader: Option<Probe>,
@@ -147,21 +212,32 @@ pub(crate) struct Role {
 
 /// A question to a node, and what the answer must contain. Without a question, it is enough that a connection opens.
 #[derive(Clone, Debug, Default, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, expecting = r#"a probe such as { http = "/status" } or { log = "some text" }"#)]
 pub(crate) struct Probe {
+    /// Another address than `{client}`.
     pub tcp: Option<String>,
+    /// A text that is sent over TCP.
     pub send: Option<String>,
+    /// A path whose status must be 2xx.
     pub http: Option<String>,
+    /// A command of Redis that must not fail.
     pub redis: Option<Words>,
+    /// A command whose status must be 0.
     pub command: Option<Words>,
+    /// A text that the log must have since the last start.
     pub log: Option<String>,
+    /// The part of the answer that must equal `contains`, or be `true`.
     pub pointer: Option<Pointer>,
+    /// A text that the answer must have.
     pub contains: Option<String>,
     /// Only in `[leader]`. They are in its answer, so they are from the same moment as the role.
     pub term: Option<Selector>,
+    /// Where the answer of `[leader]` has the commit index.
     pub commit_index: Option<Selector>,
     /// Only in `[state]`, which has both.
     pub index: Option<Selector>,
+    /// Where the answer of `[state]` has the hash of the replica.
     pub hash: Option<Selector>,
 }
 

@@ -10,6 +10,7 @@ use super::{Description, Words};
 use crate::template::Values;
 
 #[derive(Debug, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct WorkloadSpec {
     pub command: Words,
@@ -20,6 +21,7 @@ pub(crate) struct WorkloadSpec {
 
 /// A model or a checker.
 #[derive(Debug, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct JudgeSpec {
     pub command: Words,

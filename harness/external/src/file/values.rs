@@ -10,10 +10,12 @@ use crate::template::{Values, render, render_pointer};
 
 /// A command. It is split before its placeholders are replaced, so a path with spaces stays one word.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(try_from = "Command")]
 pub(crate) struct Words(pub Vec<String>);
 
 #[derive(Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(untagged, expecting = "expected a command, as one text or as a list of texts")]
 enum Command {
     Line(String),
@@ -43,6 +45,7 @@ impl Words {
 
 /// A duration such as `500ms`.
 #[derive(Clone, Copy, Debug, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(try_from = "String")]
 pub(crate) struct Span(pub Duration);
 
@@ -56,6 +59,7 @@ impl TryFrom<String> for Span {
 
 /// A JSON pointer (RFC 6901), which may have placeholders.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(try_from = "String")]
 pub(crate) struct Pointer(String);
 
@@ -88,10 +92,11 @@ impl Pointer {
 
 /// Where a value is in an answer: a JSON pointer, or the first group of a regular expression.
 #[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(try_from = "String")]
 pub(crate) enum Selector {
     Pointer(Pointer),
-    Pattern(Regex),
+    Pattern(#[cfg_attr(test, schemars(with = "String"))] Regex),
 }
 
 impl TryFrom<String> for Selector {

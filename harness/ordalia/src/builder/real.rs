@@ -57,6 +57,7 @@ pub fn system(target: &str) -> Test<Real> {
     let files = Files {
         load: ordalia_external::load,
         template: ordalia_external::TEMPLATE,
+        schema: ordalia_external::SCHEMA,
         add_section: ordalia_external::add_section,
     };
     Test::new(Catalog::default().with_files(files), target, 0..1, Real)

@@ -31,6 +31,8 @@ pub struct Files {
     pub load: fn(&Path) -> Result<SystemEntry, String>,
     /// The template that `target new` writes.
     pub template: &'static str,
+    /// The JSON Schema of a target file.
+    pub schema: &'static str,
     /// Adds a first description to a Compose file, and returns it. The error says what is expected of the file.
     pub add_section: fn(&Path) -> Result<ordalia_external::StarterSection, String>,
 }

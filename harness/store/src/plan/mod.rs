@@ -27,6 +27,7 @@ mod mode;
 mod pace;
 mod profiles;
 mod rate;
+pub mod schema;
 mod seeds;
 mod setting;
 mod settings;

@@ -1,0 +1,59 @@
+//! Generates `target.schema.json` from the types that parse a target file. Only the tests compile this, so the program does not
+//! depend on `schemars`.
+
+use std::borrow::Cow;
+
+use ordalia_nemesis::FaultKind;
+use ordalia_store::plan::{SETTINGS, schema};
+use schemars::generate::SchemaSettings;
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde_json::{Map, Value, json};
+
+use super::{CustomSpec, Description, Faults};
+
+pub(super) fn settings(_: &mut SchemaGenerator) -> Schema {
+    let mut properties = Map::new();
+    for setting in SETTINGS {
+        properties.insert(setting.spec.name.to_owned(), schema::setting(setting));
+    }
+    Schema::try_from(schema::settings_table(properties)).unwrap()
+}
+
+pub(super) fn selection(_: &mut SchemaGenerator) -> Schema {
+    json_schema!({"enum": ["one", "minority", "majority", "all", "leader"]})
+}
+
+impl JsonSchema for Faults {
+    fn schema_name() -> Cow<'static, str> {
+        "Faults".into()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        let names = Vec::from_iter(FaultKind::ALL.iter().map(|kind| kind.name()));
+        let kinds = json!({"type": "array", "items": {"enum": names}});
+        let custom = generator.subschema_for::<CustomSpec>();
+        let table = json!({"type": "object", "properties": {"kinds": kinds}, "additionalProperties": custom});
+        json_schema!({"anyOf": [kinds, table]})
+    }
+}
+
+#[test]
+fn the_published_schema_is_that_of_the_types() {
+    let generator = SchemaSettings::draft07().into_generator();
+    let mut schema = Value::from(generator.into_root_schema_for::<Description>());
+    schema["title"] = "A target file of Ordalia".into();
+    schema["description"] = "How Ordalia starts a system, and how it talks to the system.".into();
+    // These tables are merged into the others before the types see them.
+    schema["properties"]["when"] = json!({
+        "description": "The keys that a value of an option changes, in tables such as [when.OPTION.VALUE].",
+        "type": "object",
+        "additionalProperties": {"type": "object", "additionalProperties": {"type": "object"}},
+    });
+
+    let text = format!("{schema:#}\n");
+    if std::env::var_os("UPDATE_GOLDEN").is_some() {
+        std::fs::write(concat!(env!("CARGO_MANIFEST_DIR"), "/target.schema.json"), text).unwrap();
+    } else {
+        assert!(text == crate::SCHEMA, "UPDATE_GOLDEN=1 writes it again");
+    }
+}
