@@ -1,4 +1,4 @@
-# A workflow of GitHub Actions that runs the campaign nightly.toml in eight shards. See ../docs/scale-out.md.
+# A workflow of GitHub Actions that runs the campaign nightly.toml in eight shards. See ../docs/how-to/scale-out.md.
 name: nightly
 on:
   schedule:

@@ -4,7 +4,7 @@ mod catalog;
 
 use std::process::ExitCode;
 
-/// The simulator and the checkers allocate many small objects. This allocator makes both faster; `harness/docs/benchmarks.md`
+/// The simulator and the checkers allocate many small objects. This allocator makes both faster; `harness/docs/appendix/benchmarks.md`
 /// has the measurements.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

@@ -13,7 +13,7 @@
 //! | `stdio/` | the network and the services of Maelstrom programs |
 //! | `sink.rs` | Redis behind an HTTP service |
 //!
-//! The reference of the format is `harness/docs/target-file.md`.
+//! The reference of the format is `harness/docs/reference/target-file.md`.
 
 mod access;
 mod big_integers;

@@ -7,7 +7,7 @@
 //! # A node has one thread
 //! With two threads, for the network and for the core, every batch needed a futex call in each direction, and this was most
 //! of the work of a busy cluster. Now a slow disk also stops a node from reading, but then it could not reply anyway.
-//! `harness/docs/benchmarks.md` has the measurements.
+//! `harness/docs/appendix/benchmarks.md` has the measurements.
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;

@@ -12,11 +12,11 @@ import ordalia
 from ordalia import _serve
 
 HARNESS = Path(__file__).parents[2]
-SCHEMA = json.loads((HARNESS / "docs/protocol.schema.json").read_text())
+SCHEMA = json.loads((HARNESS / "docs/reference/protocol.schema.json").read_text())
 
 
 def test_the_lines_in_the_description_of_the_protocol_fit():
-    lines = re.findall(r"^[→←] (.*)$", (HARNESS / "docs/protocol.md").read_text(), re.MULTILINE)
+    lines = re.findall(r"^[→←] (.*)$", (HARNESS / "docs/reference/protocol.md").read_text(), re.MULTILINE)
     assert len(lines) > 10
     for line in lines:
         jsonschema.validate(json.loads(line), SCHEMA)

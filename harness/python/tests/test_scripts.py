@@ -10,7 +10,7 @@ import pytest
 import ordalia
 from ordalia import Op, Wait, _load
 
-SCHEMA = json.loads((Path(__file__).parents[2] / "docs/protocol.schema.json").read_text())
+SCHEMA = json.loads((Path(__file__).parents[2] / "docs/reference/protocol.schema.json").read_text())
 UNKNOWN = {"outcome": "info", "result": None, "error": "timeout"}
 
 

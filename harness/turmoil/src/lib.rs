@@ -10,7 +10,7 @@
 //! }
 //! ```
 //!
-//! `harness/docs/async.md` is the guide.
+//! `harness/docs/how-to/async.md` is the guide.
 //!
 //! | part | content |
 //! |---|---|

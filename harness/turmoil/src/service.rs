@@ -37,7 +37,7 @@ pub trait Service: 'static {
     /// The connection of one client to one node.
     type Client: 'static;
 
-    /// A request, read from a JSON object such as `{"type": "read", "key": "k1"}`. `harness/docs/wire.md` lists them.
+    /// A request, read from a JSON object such as `{"type": "read", "key": "k1"}`. `harness/docs/reference/wire.md` lists them.
     type Request: DeserializeOwned + 'static;
 
     /// An answer, written as a JSON object such as `{"type": "read_ok", "value": 3}`.

@@ -1,7 +1,7 @@
 //! Parses the TOML file of a campaign.
 //!
 //! The whole file is checked before anything is run. The error for an unknown key or value names its line and a similar
-//! name. The format is described in `harness/docs/campaigns.md`.
+//! name. The format is described in `harness/docs/reference/campaigns.md`.
 
 mod error;
 mod product;

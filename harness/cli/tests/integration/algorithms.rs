@@ -85,7 +85,7 @@ fn every_deadlock_is_ended_before_a_request_times_out() {
 #[second_tier]
 #[test]
 fn the_page_of_findings_is_made_from_the_stored_results() {
-    let page = fs::read_to_string(Path::new(ROOT).join("harness/docs/findings.md")).unwrap();
+    let page = fs::read_to_string(Path::new(ROOT).join("harness/docs/appendix/findings.md")).unwrap();
     assert_eq!(run_in(Path::new(ROOT), "list claims --markdown", 0), page);
 }
 

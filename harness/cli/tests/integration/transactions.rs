@@ -55,7 +55,7 @@ impl Case {
 #[second_tier]
 #[test]
 fn each_anomaly_of_the_glossary_is_found_under_its_name_and_proved() {
-    let page = fs::read_to_string(format!("{ROOT}/harness/docs/glossary.md")).unwrap();
+    let page = fs::read_to_string(format!("{ROOT}/harness/docs/reference/glossary.md")).unwrap();
     let entries: Vec<&str> = page
         .split("\n## ")
         .find(|part| part.starts_with("Anomalies"))
@@ -183,7 +183,7 @@ fn wrong_transactions_and_flags_are_explained() {
 #[test]
 fn the_example_of_each_form_has_a_read_of_7_that_nobody_wrote() {
     let directory = Path::new(ROOT).join("harness/history/tests/forms");
-    let page = fs::read_to_string(format!("{ROOT}/harness/docs/formats.md")).unwrap();
+    let page = fs::read_to_string(format!("{ROOT}/harness/docs/reference/formats.md")).unwrap();
     for name in
         fs::read_dir(&directory).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap())
     {

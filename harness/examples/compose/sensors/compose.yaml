@@ -1,4 +1,4 @@
-# Three servers of ZooKeeper, and Redis. harness/docs/elsewhere.md explains this example.
+# Three servers of ZooKeeper, and Redis. harness/docs/how-to/elsewhere.md explains this example.
 #
 #     ordalia run compose.yaml                                        # registers in ZooKeeper
 #     ordalia run sensor-barrier --ensemble compose.yaml --sink redis # the sensor barrier on both

@@ -130,7 +130,7 @@ fn section(document: &Document) -> Option<StarterSection> {
         }
     };
     let text = format!(
-        "# How Ordalia tests these services. It has the keys of a target file: harness/docs/target-file.md in its repository.
+        "# How Ordalia tests these services. It has the keys of a target file: harness/docs/reference/target-file.md in its repository.
 {SECTION}:
   nodes: [{}] # they get the requests and the faults; all other services just run
   port: {port} # of their clients, inside of the containers

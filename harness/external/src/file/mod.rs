@@ -1,4 +1,4 @@
-//! The format of a target file. `harness/docs/target-file.md` explains each key.
+//! The format of a target file. `harness/docs/reference/target-file.md` explains each key.
 
 mod check;
 mod client;

@@ -1,6 +1,6 @@
 //! Workloads, models and checkers that are programs of the user, in any language.
 //!
-//! They exchange lines of JSON with the controller, as `harness/docs/protocol.md` describes. A program that fails, hangs or breaks
+//! They exchange lines of JSON with the controller, as `harness/docs/reference/protocol.md` describes. A program that fails, hangs or breaks
 //! the protocol never leads to a verdict: the workload or checker reports a failure, and its caller ends as for wrong usage.
 
 mod channel;

@@ -1,4 +1,4 @@
-//! The messages of the protocol. `harness/docs/protocol.schema.json` is generated from these types.
+//! The messages of the protocol. `harness/docs/reference/protocol.schema.json` is generated from these types.
 
 use std::collections::BTreeSet;
 
@@ -409,7 +409,7 @@ mod tests {
 
     #[test]
     fn the_published_schema_is_that_of_the_types() {
-        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/protocol.schema.json");
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/protocol.schema.json");
         let schema = format!("{:#}\n", Value::from(schemars::schema_for!(Line<'_>)));
         if std::env::var_os("UPDATE_GOLDEN").is_some() {
             std::fs::write(path, &schema).unwrap();

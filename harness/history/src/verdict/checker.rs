@@ -184,7 +184,7 @@ mod tests {
 
     #[test]
     fn the_published_schema_is_that_of_the_types() {
-        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/verdict.schema.json");
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/verdict.schema.json");
         let generator = schemars::generate::SchemaSettings::default().for_serialize().into_generator();
         let schema = format!("{:#}\n", Value::from(generator.into_root_schema_for::<TestVerdict>()));
         if std::env::var_os("UPDATE_GOLDEN").is_some() {

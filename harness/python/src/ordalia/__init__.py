@@ -1,7 +1,7 @@
 """Tests of distributed systems under faults, with your own workload and model.
 
 Write a `Client`, a workload and a `Model` or a `Checker`, and pass them to `run`. If you have a harness already, record its
-operations with a `Recorder`, and pass that to `check`. The guide is harness/docs/python.md in the repository of Ordalia.
+operations with a `Recorder`, and pass that to `check`. The guide is harness/docs/how-to/python.md in the repository of Ordalia.
 """
 
 from ._calls import check, run

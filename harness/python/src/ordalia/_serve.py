@@ -1,4 +1,4 @@
-"""Speaks the protocol of harness/docs/protocol.md for a client, a workload, a model or a checker."""
+"""Speaks the protocol of harness/docs/reference/protocol.md for a client, a workload, a model or a checker."""
 
 from __future__ import annotations
 

@@ -2,7 +2,7 @@
 //!
 //! [`metrics`] computes the metrics of a recorded run: throughput, latency, availability, the recovery time after
 //! each fault, and the number of messages and fsyncs. [`metrics_of`] does the same for a stored run. [`comparison`]
-//! compares the runs of several systems, and [`statistics`] has the methods for that. `harness/docs/comparing.md`
+//! compares the runs of several systems, and [`statistics`] has the methods for that. `harness/docs/reference/comparing.md`
 //! defines each metric.
 //!
 //! All functions are pure. This crate reads the record of a run, but runs nothing.

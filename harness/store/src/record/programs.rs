@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::plan::Command;
 
-/// A program that speaks the protocol of `harness/docs/protocol.md`.
+/// A program that speaks the protocol of `harness/docs/reference/protocol.md`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Program {
     /// The executable and its arguments.

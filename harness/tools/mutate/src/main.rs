@@ -1,5 +1,5 @@
 //! Mutation tests of targets: changes them in many small ways, and counts the changes that the simulator finds.
-//! `harness/docs/mutations.md` says how to use it.
+//! `harness/docs/design/mutations.md` says how to use it.
 //!
 //! | module | does |
 //! |---|---|

@@ -133,7 +133,7 @@ impl<'a> Summary<'a> {
 const HEAD: &str = "\
 # Mutation tests of the targets
 
-`ordalia-mutate` writes this page; [mutations](mutations.md) says how. Each mutant changes one
+`ordalia-mutate` writes this page; [mutations](../design/mutations.md) says how. Each mutant changes one
 expression or statement of a target. It is killed if a run in the simulator is invalid with it and valid without it.
 
 | file | killed | survived | score | equivalent | not compiled | not tested |

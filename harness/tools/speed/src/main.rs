@@ -1,5 +1,5 @@
 //! Measures how fast `ordalia check` decides histories, beside other checkers, and writes the tables of
-//! `harness/docs/checking.md`. That page says how to use it.
+//! `harness/docs/appendix/checking.md`. That page says how to use it.
 //!
 //! | module | does |
 //! |---|---|

@@ -1,6 +1,6 @@
 //! Keeps the mistakes of a client, and a timeout that is too short, from being held against the nodes.
 //!
-//! The rules are those for external systems in `harness/docs/verdicts.md`.
+//! The rules are those for external systems in `harness/docs/reference/verdicts.md`.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Reads writes and watches. `docs/formats.md` describes their form with examples.
+//! Reads writes and watches. `docs/reference/formats.md` describes their form with examples.
 //!
 //! | operation | argument | result |
 //! |---|---|---|

@@ -78,11 +78,11 @@ fn so_do_those_of_the_readme_and_the_other_introductions() {
     // PNG needs a font.
     for page in [
         "README.md",
-        "harness/docs/interactive.md",
-        "harness/docs/how-to.md",
-        "harness/docs/migration.md",
-        "harness/docs/scale-out.md",
-        "harness/docs/verdicts.md",
+        "harness/docs/how-to/interactive.md",
+        "harness/docs/how-to/recipes.md",
+        "harness/docs/how-to/migration.md",
+        "harness/docs/how-to/scale-out.md",
+        "harness/docs/reference/verdicts.md",
     ] {
         run_page(page);
     }
@@ -112,9 +112,9 @@ fn the_flags_on_all_other_pages_exist() {
 fn the_reference_is_that_of_the_program() {
     let reference = expect_in(Path::new(ROOT), "manual markdown", 0, "");
     if std::env::var_os("UPDATE_GOLDEN").is_some() {
-        fs::write(format!("{ROOT}/harness/docs/reference.md"), &reference).unwrap();
+        fs::write(format!("{ROOT}/harness/docs/reference/commands.md"), &reference).unwrap();
     }
-    assert!(reference == read("harness/docs/reference.md"), "UPDATE_GOLDEN=1 writes it again");
+    assert!(reference == read("harness/docs/reference/commands.md"), "UPDATE_GOLDEN=1 writes it again");
     for help in reference.split("\n### ").skip(1) {
         assert!(help.contains("Examples:"), "{help}");
     }

@@ -37,7 +37,7 @@ pub struct Args {
     #[arg(long, value_name = "FILE", default_value = "target/release/ordalia")]
     ordalia: PathBuf,
     /// The page with the tables
-    #[arg(long, value_name = "FILE", default_value = "harness/docs/checking.md")]
+    #[arg(long, value_name = "FILE", default_value = "harness/docs/appendix/checking.md")]
     page: PathBuf,
     /// CPU time for each check by Ordalia, except in the table `large`
     #[arg(long, value_name = "SECONDS", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..))]
@@ -105,7 +105,7 @@ mod tests {
 
     #[test]
     fn the_page_has_a_place_for_each_table() {
-        let page = include_str!("../../../../docs/checking.md");
+        let page = include_str!("../../../../docs/appendix/checking.md");
         for marker in ["grid", "corpus", "large"] {
             assert!(!page[between(page, marker).unwrap()].contains("<!--"), "{marker}");
         }

@@ -27,7 +27,7 @@ fn logs_watches_and_leases_have_the_right_verdict() {
 
 #[test]
 fn the_documented_form_of_watches_is_valid() {
-    let page = fs::read_to_string(format!("{ROOT}/harness/docs/formats.md")).unwrap();
+    let page = fs::read_to_string(format!("{ROOT}/harness/docs/reference/formats.md")).unwrap();
     let directory = results();
     let section = page.split("\n## Watches\n").nth(1).unwrap();
     let example = section.split("```").nth(1).unwrap().trim_start_matches("json\n");
