@@ -71,10 +71,15 @@ impl Job {
         }
         visible.retain(|path| !path.starts_with(GUEST_DIRECTORY));
 
+        // The allocator reads the clock when it plans to return memory, and each call takes virtual time. So the times of a run would
+        // depend on the layout of the runner's heap, which a longer schedule changes.
+        let mut environment = self.environment.clone();
+        environment.insert("MIMALLOC_PURGE_DELAY".to_owned(), "-1".to_owned());
+
         Ok(Settings {
             seed: self.test.seed(),
             command: vec![program.display().to_string(), GUEST_COMMAND.to_owned()],
-            environment: self.environment.clone(),
+            environment,
             working_directory: self.working_directory.clone(),
             visible,
             files: [(TEST_FILE.to_owned(), test)].into(),
