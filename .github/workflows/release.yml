@@ -1,11 +1,30 @@
-# A tag such as v0.2.0 makes a release with a static program and a wheel for each processor.
+# A tag such as v0.2.0 makes a release, if it is the version in Cargo.toml and all tests pass.
+#
+# Before the first release, make this workflow a trusted publisher of the project `ordalia` on PyPI, and put a token of crates.io
+# into the secret CARGO_REGISTRY_TOKEN of the environment `release`.
 name: release
 on:
   push:
     tags: ["v*"]
 
+permissions:
+  contents: read
+
 jobs:
-  build:
+  version:
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v4
+      - run: |
+          version=$(cargo pkgid -p ordalia-cli | sed 's/.*[@#]//')
+          [ "$GITHUB_REF_NAME" = "v$version" ] || { echo "expected the tag v$version, found $GITHUB_REF_NAME"; exit 1; }
+
+  test:
+    needs: version
+    uses: ./.github/workflows/ci.yml
+
+  package:
+    needs: version
     strategy:
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
@@ -13,36 +32,53 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - run: rustup update stable
-      # Alone, the library gets no features from the other crates of the workspace.
-      - run: cargo check --locked -p ordalia
-      - run: .ci/package dist
-      # It builds in a manylinux container, so that the wheel also works with an older C library.
-      - uses: PyO3/maturin-action@v1
-        with:
-          working-directory: harness/python
-          manylinux: "2_28"
-          args: --release --out ../../dist
-      - run: |
-          python3 -m venv venv
-          venv/bin/pip install pytest dist/*.whl
-          venv/bin/pytest harness/python/examples/rate_limiter
+      - run: .ci/package "$RUNNER_TEMP/dist"
+        env:
+          ENGINE: docker
       - uses: actions/upload-artifact@v4
         with:
-          name: ${{ matrix.runner }}
+          name: packages-${{ matrix.runner }}
           path: |
-            dist/*.tar.gz
-            dist/*.whl
+            ${{ runner.temp }}/dist/*.tar.gz
+            ${{ runner.temp }}/dist/*.whl
 
-  publish:
-    needs: build
+  github:
+    needs: [test, package]
     runs-on: ubuntu-24.04
     permissions:
       contents: write
     steps:
       - uses: actions/download-artifact@v4
         with:
+          pattern: packages-*
           merge-multiple: true
-      - run: sha256sum ./*.tar.gz ./*.whl > SHA256SUMS
+      - run: sha256sum -- *.tar.gz *.whl > SHA256SUMS
       - run: gh release create "$GITHUB_REF_NAME" ./*.tar.gz ./*.whl SHA256SUMS --repo "$GITHUB_REPOSITORY" --generate-notes
         env:
           GH_TOKEN: ${{ github.token }}
+
+  pypi:
+    needs: [test, package]
+    runs-on: ubuntu-24.04
+    environment: release
+    permissions:
+      id-token: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          pattern: packages-*
+          merge-multiple: true
+      - run: mkdir dist && mv ./*.whl dist
+      - uses: pypa/gh-action-pypi-publish@release/v1
+
+  crates:
+    needs: [test, package]
+    runs-on: ubuntu-24.04
+    environment: release
+    steps:
+      - uses: actions/checkout@v4
+      - run: rustup update stable
+      # Cargo builds each crate alone before it uploads any, and uploads them in the order of their dependencies.
+      - run: cargo publish --workspace --locked
+        env:
+          CARGO_REGISTRY_TOKEN: ${{ secrets.CARGO_REGISTRY_TOKEN }}

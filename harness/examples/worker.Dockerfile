@@ -2,8 +2,8 @@
 #
 #     docker build --file worker.Dockerfile --tag REGISTRY/ordalia:TAG DIRECTORY
 #
-# Workers must have the same build as the submitter, so this copies DIRECTORY/ordalia instead of compiling it. The executable of a
-# release is static. For real tests of your own system, pass an image that has it and a shell as BASE.
+# Workers must have the same build as the submitter, so this copies DIRECTORY/ordalia instead of compiling it. The executable of
+# `.ci/package` is static. For real tests of your own system, pass an image that has it and a shell as BASE.
 ARG BASE=docker.io/library/debian:stable-slim
 FROM ${BASE}
 COPY ordalia /usr/local/bin/ordalia
