@@ -1,4 +1,5 @@
-# A workflow of GitHub Actions that runs the campaign nightly.toml in eight shards. See ../docs/how-to/scale-out.md.
+# A workflow of GitHub Actions for your own repository, which runs its campaign nightly.toml in eight shards. Replace OWNER.
+# See ../docs/how-to/scale-out.md.
 name: nightly
 on:
   schedule:
@@ -13,12 +14,11 @@ jobs:
   build:
     runs-on: ubuntu-24.04
     steps:
-      - uses: actions/checkout@v4
-      - run: cargo build --release --locked
+      - run: cargo install --locked --git https://github.com/OWNER/ordalia ordalia-cli --features full --root .
       - uses: actions/upload-artifact@v4
         with:
           name: program
-          path: target/release/ordalia
+          path: bin/ordalia
 
   shard:
     needs: build
@@ -34,6 +34,7 @@ jobs:
         with:
           name: program
       - run: chmod +x ordalia
+      # Build your system here, and install what its target file needs.
       - run: ./ordalia campaign nightly.toml --shard ${{ matrix.shard }}/${{ strategy.job-total }} --results part --plain
       - if: ${{ !cancelled() }}
         uses: actions/upload-artifact@v4

@@ -2,9 +2,6 @@ name: Ordalia gate
 description: Installs Ordalia, compares a campaign with its baseline, and attaches the reports.
 
 inputs:
-  version:
-    description: The tag of a release, such as v0.1.0.
-    required: true
   baseline:
     description: The baseline that `ordalia gate --update` has written.
     required: true
@@ -18,26 +15,44 @@ inputs:
 runs:
   using: composite
   steps:
-    - name: Install Ordalia
+    # GitHub has downloaded the whole repository of this action, at the revision that the workflow names.
+    - name: Find the sources
+      id: sources
       shell: bash
-      working-directory: ${{ runner.temp }}
-      env:
-        RELEASE: ${{ github.server_url }}/${{ github.action_repository || github.repository }}/releases/download/${{ inputs.version }}
       run: |
-        archive=ordalia-$(uname -m)-unknown-linux-gnu.tar.gz
-        curl --fail --silent --show-error --location --remote-name-all "$RELEASE/$archive" "$RELEASE/SHA256SUMS"
-        sha256sum --check --ignore-missing SHA256SUMS
-        mkdir -p ordalia
-        tar xzf "$archive" -C ordalia
-        echo "$PWD/ordalia/bin" >> "$GITHUB_PATH"
+        cd "$GITHUB_ACTION_PATH/../../.."
+        echo "root=$PWD" >> "$GITHUB_OUTPUT"
+        checksum=$(find Cargo.lock Cargo.toml harness targets workloads -type f -print0 | sort -z | xargs -0 sha256sum | sha256sum)
+        echo "checksum=${checksum%% *}" >> "$GITHUB_OUTPUT"
+    - name: Restore the program
+      id: cache
+      uses: actions/cache/restore@v4
+      with:
+        path: ${{ runner.temp }}/ordalia
+        key: ordalia-${{ runner.arch }}-${{ steps.sources.outputs.checksum }}
+    - name: Build the program
+      if: steps.cache.outputs.cache-hit != 'true'
+      shell: bash
+      # Outside of the user's checkout, whose rust-toolchain.toml may name an older Rust.
+      working-directory: ${{ steps.sources.outputs.root }}
+      run: cargo install --locked --path harness/cli --features full --root "$RUNNER_TEMP/ordalia" --target-dir "$RUNNER_TEMP/ordalia-build"
+    # It is saved now, so that a gate that fails does not lose it.
+    - name: Save the program
+      if: steps.cache.outputs.cache-hit != 'true'
+      uses: actions/cache/save@v4
+      with:
+        path: ${{ runner.temp }}/ordalia
+        key: ${{ steps.cache.outputs.cache-primary-key }}
     - name: Run the gate
       shell: bash
       env:
         BASELINE: ${{ inputs.baseline }}
         BUDGET: ${{ inputs.budget }}
+        PACKAGE: ${{ steps.sources.outputs.root }}/harness/python/src
       run: |
-        ordalia gate --baseline "$BASELINE" --budget "$BUDGET" --plain \
-          --results "$RUNNER_TEMP/ordalia-results" --markdown "$GITHUB_STEP_SUMMARY"
+        # Clients, workloads and checkers in Python import the package `ordalia`.
+        export PATH=$RUNNER_TEMP/ordalia/bin:$PATH PYTHONPATH=${PYTHONPATH:+$PYTHONPATH:}$PACKAGE
+        ordalia gate --baseline "$BASELINE" --budget "$BUDGET" --results "$RUNNER_TEMP/ordalia-results" --github --plain
     - name: Attach the reports
       if: always()
       uses: actions/upload-artifact@v4
