@@ -1,21 +1,22 @@
 //! Runs the commands in the documents.
 //!
 //! The `sh` blocks of a page are one script. Each command must succeed, unless its comment begins with `invalid` or
-//! `keeps running`. Fixed ports are replaced by free ones.
+//! `keeps running`. Fixed ports are replaced by free ones. A block that follows `<!-- file: NAME -->` is written to that file, and one
+//! that follows `<!-- append: NAME -->` is added to it.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use tempfile::TempDir;
 
-use ordalia_tiers::{needs, second_tier};
+use ordalia_tiers::{needs, nightly, second_tier};
 
 use crate::support::{ROOT, expect_in, results};
 
 const PRELUDE: &str = r#"set -ex
 trap 'kill $(jobs -p) 2>/dev/null || true' EXIT
-export BROWSER=true HOME=$PWD PYTHONDONTWRITEBYTECODE=1
+export BROWSER=true HOME=$PWD PYTHONPATH=$PWD/harness/python/src PYTHONDONTWRITEBYTECODE=1
 invalid() { "$@" && return 1; [ $? = 1 ]; }
 keep() { "$@" > kept & until grep -q http: kept; do kill -0 $!; sleep 0.1; done; }
 url() { grep "n$1$" kept | grep -o 'http://[0-9.:]*'; }
@@ -29,23 +30,79 @@ fn commands(text: &str) -> impl Iterator<Item = &str> {
     text.split("```sh\n").skip(1).flat_map(|block| block.split("```").next().unwrap().lines())
 }
 
+/// The line of the script for a line of a block of commands.
+fn script_line(line: &str) -> String {
+    let (command, about) = line.split_once(" # ").unwrap_or((line, ""));
+    if command.starts_with("cargo ") {
+        assert!(read(".ci/run").contains(command.trim()), "only .ci/run can run {command}");
+        return String::new();
+    }
+    if about.starts_with("invalid") {
+        return format!("invalid {command}\n");
+    }
+    if about.starts_with("keeps running") {
+        let flag = if command.contains("--http") { "--http-port" } else { "--port" };
+        return format!("keep {command} {flag} 0\n");
+    }
+    let mut line = format!("{line}\n");
+    for node in 1..=5 {
+        line = line.replace(&format!("localhost:500{node}"), &format!("--fail --noproxy '*' $(url {node})"));
+    }
+    line
+}
+
+/// The script that writes the files of a page, and runs its commands.
+fn script_of(page: &str) -> String {
+    let mut script = String::new();
+    let text = read(page);
+    // The parts between the fences are prose and code in turn.
+    let parts = Vec::from_iter(text.split("\n```"));
+    for pair in parts.chunks_exact(2) {
+        let (language, code) = pair[1].split_once('\n').unwrap();
+        let last_line = pair[0].trim_end().lines().last().unwrap_or_default();
+        let marker = last_line.trim_end_matches(" -->");
+        if let Some(name) = marker.strip_prefix("<!-- file: ") {
+            script += &format!("cat > {name} <<'END'\n{code}\nEND\n");
+        } else if let Some(name) = marker.strip_prefix("<!-- append: ") {
+            script += &format!("cat >> {name} <<'END'\n\n{code}\nEND\n");
+        } else if language == "sh" {
+            script.extend(code.lines().map(script_line));
+        }
+    }
+    script
+}
+
+/// All pages below a directory of the repository, in the order of their names.
+fn pages_in(directory: &str) -> Vec<PathBuf> {
+    let mut pages = Vec::new();
+    for entry in fs::read_dir(Path::new(ROOT).join(directory)).unwrap() {
+        let path = entry.unwrap().path();
+        if path.is_dir() {
+            pages.extend(pages_in(path.to_str().unwrap()));
+        } else if path.extension().is_some_and(|extension| extension == "md") {
+            pages.push(path);
+        }
+    }
+    pages.sort();
+    pages
+}
+
 /// Returns the directory in which the commands ran.
 pub fn run_page(page: &str) -> TempDir {
-    let line = |line: &str| match line.split_once(" # ").unwrap_or((line, "")) {
-        (command, _) if command.starts_with("cargo ") => {
-            assert!(read(".ci/run").contains(command.trim()), "only .ci/run can run {command}");
-            String::new()
-        }
-        (command, about) if about.starts_with("invalid") => format!("invalid {command}\n"),
-        (command, about) if about.starts_with("keeps running") => {
-            format!("keep {command} --{}port 0\n", if command.contains("--http") { "http-" } else { "" })
-        }
-        _ => (1..=5).fold(format!("{line}\n"), |line, node| {
-            line.replace(&format!("localhost:500{node}"), &format!("--fail --noproxy '*' $(url {node})"))
-        }),
-    };
+    run_script(page, &script_of(page))
+}
+
+/// Each chapter goes on in the directory of the previous one.
+fn run_tutorial(chapters: usize) {
+    let mut script = String::new();
+    for page in pages_in("harness/docs/tutorial").iter().take(chapters) {
+        script += &script_of(page.to_str().unwrap());
+    }
+    run_script("the tutorial", &script);
+}
+
+fn run_script(page: &str, script: &str) -> TempDir {
     let directory = results();
-    let script = commands(&read(page)).map(line).collect::<String>();
     for name in ["harness", "targets"] {
         std::os::unix::fs::symlink(Path::new(ROOT).join(name), directory.path().join(name)).unwrap()
     }
@@ -64,11 +121,31 @@ pub fn run_page(page: &str) -> TempDir {
     directory
 }
 
+#[needs("python3")]
+#[test]
+fn the_first_chapters_of_the_tutorial_do_what_they_say() {
+    run_tutorial(3);
+}
+
+#[nightly]
+#[test]
+fn the_whole_tutorial_does_what_it_says() {
+    run_tutorial(usize::MAX);
+}
+
 #[needs("python3 curl")]
 #[test]
-fn the_commands_of_the_guide_do_what_it_says() {
-    for page in fs::read_dir(format!("{ROOT}/harness/docs/guide")).unwrap() {
-        drop(run_page(page.unwrap().path().to_str().unwrap()));
+fn the_commands_of_the_guides_do_what_they_say() {
+    for name in [
+        "watch-a-run",
+        "read-a-finding",
+        "maelstrom-program",
+        "choose-faults",
+        "run-a-campaign",
+        "gate-in-ci",
+        "compare-algorithms",
+    ] {
+        run_page(&format!("harness/docs/how-to/{name}.md"));
     }
 }
 
@@ -92,12 +169,8 @@ fn so_do_those_of_the_readme_and_the_other_introductions() {
 #[second_tier]
 #[test]
 fn the_flags_on_all_other_pages_exist() {
-    let entries =
-        |directory| fs::read_dir(Path::new(ROOT).join(directory)).unwrap().map(|entry| entry.unwrap().path());
-    let pages = entries("harness/docs").chain(
-        entries("targets").chain(entries("targets/algorithms/src")).map(|target| target.join("README.md")),
-    );
-    for text in pages.filter_map(|page| fs::read_to_string(page).ok()).map(|text| text.replace("\\\n", "")) {
+    for page in [pages_in("harness/docs"), pages_in("targets")].concat() {
+        let text = fs::read_to_string(page).unwrap().replace("\\\n", "");
         for command in commands(&text)
             .filter_map(|line| line.strip_prefix("ordalia ")?.split(['#', '>', '|', '&']).next())
             .filter(|line| !line.contains(".toml") && !line.contains('$'))
