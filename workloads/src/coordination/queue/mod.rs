@@ -26,6 +26,9 @@ const ENQUEUES: u32 = 48;
 /// The error of a dequeue from an empty queue. The checkers use it as an observation.
 const EMPTY: &str = "empty";
 
+/// The error of a node that does not know the request.
+const NOT_SUPPORTED: &str = "not-supported";
+
 /// The generators and checkers of the workload `queue`.
 pub struct Queue {
     settings: WorkloadSettings,
@@ -82,8 +85,11 @@ struct Drain {
 
 impl ClientGenerator for Drain {
     fn next(&mut self, last: Option<&Event>) -> Option<Op> {
-        let is_empty = |last: &Event| last.error.as_ref().is_some_and(|error| error.kind == EMPTY);
-        if self.current.is_none() || last.is_some_and(|last| last.kind == EventType::Fail && is_empty(last)) {
+        // A node that has no queues refuses at once and for ever, so asking again would only fill the history.
+        let ends_queue = |error: &OpError| error.kind == EMPTY || error.kind == NOT_SUPPORTED;
+        let is_done = last
+            .is_some_and(|last| last.kind == EventType::Fail && last.error.as_ref().is_some_and(ends_queue));
+        if self.current.is_none() || is_done {
             self.current = self.left.next();
         }
         let key = self.current.clone()?;

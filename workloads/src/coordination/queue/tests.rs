@@ -83,3 +83,11 @@ fn a_value_that_is_dequeued_before_its_acknowledgement_is_not_waited_for() {
     acknowledge(&queue);
     assert!(queue.follow_up().is_none());
 }
+
+#[test]
+fn a_node_without_queues_is_asked_once_for_each_queue() {
+    let mut drain = Drain { left: vec![key(0)].into_iter(), current: None };
+    drain.next(None).unwrap();
+    let refused = r#"{"index": 1, "time": 1, "process": 0, "type": "fail", "f": "dequeue", "value": null, "error": "not-supported"}"#;
+    assert!(drain.next(Some(&serde_json::from_str(refused).unwrap())).is_none());
+}
