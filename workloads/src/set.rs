@@ -38,7 +38,7 @@ const MAX_ATTEMPTS: u32 = 10;
 /// The checker of this workload.
 pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
     name: "lost-writes",
-    about: "a key that was written once has its value at the end, unless the write failed",
+    about: "a key that was written once has its value at the end, if the write was acknowledged",
     make: |_| Box::new(LostWrites),
 }];
 

@@ -78,7 +78,7 @@ pub enum BaselineError {
     Record(#[from] RecordError),
     /// The baseline has another version of the format.
     #[error(
-        "{}: expected a baseline of version {VERSION}, found {found}; write it again with ordalia gate --update",
+        "{}: expected a baseline of version {VERSION}, found {found}; add --update to this command to write it again",
         path.display()
     )]
     Version {
@@ -90,7 +90,7 @@ pub enum BaselineError {
     /// The baseline belongs to another matrix.
     #[error(
         "{}: the baseline belongs to another matrix of the campaign {campaign}: expected checksum {plan}, found {found}; \
-         write it again with ordalia gate --update",
+         add --update to this command to write it again",
         path.display()
     )]
     Plan {

@@ -66,6 +66,9 @@ pub fn real(metric: Metric, baseline: &BySeed, now: &BySeed) -> Change {
         .iter()
         .filter_map(|(seed, values)| Some((*seed, (baseline.get(seed)?.as_slice(), median(values)?))))
         .collect();
+    if common.is_empty() {
+        return Change::Unknown("no seed has this metric both now and in the baseline");
+    }
     let repetitions = common.values().map(|(before, _)| before.len()).min().unwrap_or(0);
     if repetitions < 3 {
         return Change::Unknown("the baseline has fewer than 3 repetitions of these seeds");

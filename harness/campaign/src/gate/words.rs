@@ -91,7 +91,7 @@ impl Words {
             }
             Concern::NotRun { .. } => Self {
                 title: "not run".to_owned(),
-                why: "no run was completed within the time limit".to_owned(),
+                why: "no run was completed within the budget".to_owned(),
                 repeat: None,
             },
         }

@@ -33,7 +33,7 @@ pub struct GateArgs {
     /// Accept new findings into the baseline, for this reason
     #[arg(long, value_name = "REASON", requires = "update", help_heading = "Baseline")]
     pub accept: Option<String>,
-    /// Repeat the real runs this many times, to measure their noise
+    /// Repeat the real runs this many times, at least 3, to measure their noise
     #[arg(
         long,
         value_name = "TIMES",

@@ -144,7 +144,7 @@ impl KeyEvidence {
             let count = unseen.len();
             let names = values(unseen);
             let why = message!(
-                "later reads never showed the committed writes of {count} keys, and only those of {seen}: {}",
+                "later reads showed the committed writes of {seen} keys, and never those of these {count}: {}",
                 names
             );
             judgement.unknown("keys-not-observed", why);

@@ -139,7 +139,7 @@ impl RealTest {
             self.settings().plan.election_timeout(self.target().info().fault_model.election_timeout);
         let limit = declared.map_or(LIMIT, |timeout| timeout.saturating_mul(5).max(MIN_LIMIT));
         observer.note(&format!(
-            "calibrating, with at most {} for each failover; failover-time in [defaults] or --failover-time skips this",
+            "calibrating, with at most {} for each failover; a test skips this if it has the setting failover-time",
             span::text(limit)
         ));
 
