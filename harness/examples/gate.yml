@@ -1,6 +1,9 @@
 # A workflow of GitHub Actions for your own repository. Replace OWNER. See ../docs/how-to/gate-in-ci.md.
 name: consistency
-on: [pull_request]
+on:
+  pull_request:
+  push:
+    branches: [main]
 
 permissions:
   contents: read

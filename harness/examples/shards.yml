@@ -34,12 +34,14 @@ jobs:
         with:
           name: program
       - run: chmod +x ordalia
-      # Build your system here, and install what its target file needs.
+      # Build your system here, and install what its target file needs. Tests in Python need the package `ordalia` too.
       - run: ./ordalia campaign nightly.toml --shard ${{ matrix.shard }}/${{ strategy.job-total }} --results part --plain
       - if: ${{ !cancelled() }}
         uses: actions/upload-artifact@v4
         with:
-          name: shard-${{ matrix.shard }}-${{ github.run_attempt }}
+          name: shard-${{ matrix.shard }}
+          # With both results of a shard that has run again, the merge would see two submissions.
+          overwrite: true
           path: part
 
   merge:

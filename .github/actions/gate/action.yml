@@ -22,7 +22,8 @@ runs:
       run: |
         cd "$GITHUB_ACTION_PATH/../../.."
         echo "root=$PWD" >> "$GITHUB_OUTPUT"
-        checksum=$(find Cargo.lock Cargo.toml harness targets workloads -type f -print0 | sort -z | xargs -0 sha256sum | sha256sum)
+        # The program is linked against the C library of this system.
+        checksum=$(find -H /etc/os-release Cargo.lock Cargo.toml harness targets workloads -type f -print0 | sort -z | xargs -0 sha256sum | sha256sum)
         echo "checksum=${checksum%% *}" >> "$GITHUB_OUTPUT"
     - name: Restore the program
       id: cache
@@ -48,16 +49,25 @@ runs:
       env:
         BASELINE: ${{ inputs.baseline }}
         BUDGET: ${{ inputs.budget }}
+        ARTIFACT: ${{ inputs.artifact }}
         PACKAGE: ${{ steps.sources.outputs.root }}/harness/python/src
       run: |
         # Clients, workloads and checkers in Python import the package `ordalia`.
         export PATH=$RUNNER_TEMP/ordalia/bin:$PATH PYTHONPATH=${PYTHONPATH:+$PYTHONPATH:}$PACKAGE
-        ordalia gate --baseline "$BASELINE" --budget "$BUDGET" --results "$RUNNER_TEMP/ordalia-results" --github --plain
+        status=0
+        # The path of the results is relative, so that the printed commands also work on a developer's machine.
+        ordalia gate --baseline "$BASELINE" --budget "$BUDGET" --results ordalia-results --github --plain 2>&1 | tee "$RUNNER_TEMP/gate.log" || status=$?
+        if [ "$status" -le 2 ]; then
+          printf '\nThe reports are in the artifact %s of this run.\n' "$ARTIFACT" >> "$GITHUB_STEP_SUMMARY"
+        else
+          echo "::error::$(tail -n 1 "$RUNNER_TEMP/gate.log")"
+        fi
+        exit "$status"
     - name: Attach the reports
       if: always()
       uses: actions/upload-artifact@v4
       with:
         name: ${{ inputs.artifact }}
         path: |
-          ${{ runner.temp }}/ordalia-results
-          !${{ runner.temp }}/ordalia-results/**/data
+          ordalia-results
+          !ordalia-results/**/data
