@@ -174,6 +174,8 @@ impl Workload for Set {
     }
 
     /// Reads the missing keys again. Each key has the thread of its first final read, so the same node answers.
+    ///
+    /// A read that fails is repeated at once, because that moves the thread from a follower that refuses it to the leader.
     fn follow_up(&self) -> Option<Box<dyn Generator>> {
         let missing = self.keys().missing.clone();
         if missing.is_empty() {
@@ -181,8 +183,8 @@ impl Workload for Set {
         }
         let by_reader = self.by_reader(missing);
         Some(Box::new(generators::per_client(move |thread| {
-            let mut left = by_reader.get(thread).cloned().unwrap_or_default().into_iter();
-            move |_: Option<&Event>| left.next().map(|number| operation("read", number as u64, Value::Null))
+            // The cluster has answered for these keys before, so the attempts are limited from the start.
+            Reader { has_answers: true, ..Reader::new(by_reader.get(thread).map_or(&[], Vec::as_slice)) }
         })))
     }
 
@@ -499,6 +501,7 @@ impl Checker for LostWrites {
 
 #[cfg(test)]
 mod tests {
+    use ordalia_generator::{Interpreter, Poll};
     use ordalia_history::verdict::History;
     use ordalia_history::{OpError, Process};
 
@@ -675,5 +678,20 @@ mod tests {
             describe_unread(1, 1, &history.operations),
             "1 of 1 acknowledged write could not be read, and may be lost; the last error of a read was http-500"
         );
+    }
+
+    #[test]
+    fn a_second_read_that_is_refused_is_repeated_at_once() {
+        let set = Set::new(&WorkloadSettings { threads: 1, nodes: 3, ..WorkloadSettings::default() });
+        set.keys().missing.insert(0);
+        let mut interpreter = Interpreter::new(1);
+        interpreter.begin(set.follow_up().unwrap(), 0);
+        let mut attempts = 0;
+        while let Poll::Invoke(invocation) = interpreter.poll(0) {
+            attempts += 1;
+            let refused = Completion::fail(Value::Null, OpError::with_text("not-leader", "ask another node"));
+            assert!(interpreter.complete(0, invocation.thread, refused).is_some());
+        }
+        assert_eq!(attempts, MAX_ATTEMPTS);
     }
 }
