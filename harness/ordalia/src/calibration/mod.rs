@@ -146,7 +146,9 @@ impl RealTest {
         let (mut run, mut measured) = self.run_calibration(catalog, &plan, limit, observer, interrupted);
         // A failed preload may have ended a node or filled the store, so the next attempt has a new cluster and none.
         let mut info = run.as_ref().and_then(|run| info_of(run).ok());
-        if let Some(why) = info.as_ref().and_then(|info| info.preload_error.as_ref()) {
+        if let Some(why) = info.as_ref().and_then(|info| info.preload_error.as_ref())
+            && !*interrupted.borrow()
+        {
             observer.note(&format!("no large values will be tested, because {}", one_line(why)));
             plan.preload = None;
             (run, measured) = self.run_calibration(catalog, &plan, limit, observer, interrupted);
