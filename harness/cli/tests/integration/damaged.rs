@@ -136,7 +136,7 @@ fn a_damaged_simulated_test_is_refused_or_ends() {
     damage_simulated_test(SAMPLE_STEP);
 }
 
-#[second_tier]
+#[nightly]
 #[test]
 fn damaged_files_of_a_run_are_errors_or_are_reported() {
     damage_files_of_run(SAMPLE_STEP);

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use ordalia_tiers::needs;
+use ordalia_tiers::{needs, nightly};
 
 use crate::support::{latest, ordalia_with, results, status, stderr_of};
 
@@ -83,6 +83,7 @@ fn sensors_work_with_zookeeper() {
 }
 
 #[needs("etcd java /usr/share/java/zookeeper.jar")]
+#[nightly]
 #[test]
 fn installed_systems_are_compared_with_a_target() {
     for (system, reads) in [("zookeeper", ["sync", "local"]), ("etcd", ["linearizable", "serializable"])] {

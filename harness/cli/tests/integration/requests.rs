@@ -1,10 +1,10 @@
 //! No workload can find a defect behind a request that it does not make.
 
-use ordalia_tiers::second_tier;
+use ordalia_tiers::nightly;
 
 use crate::support::{ordalia_with, status, stderr_of};
 
-#[second_tier]
+#[nightly]
 #[test]
 fn every_request_each_target_is_made_by_a_workload() {
     let listed = ordalia_with(&["list", "requests"]);

@@ -13,6 +13,7 @@ fn example(name: &str, files: &str) -> Lab {
 }
 
 #[needs("root podman podman-compose runc nft etcd")]
+#[nightly]
 #[test]
 fn etcd_in_containers_is_valid_unless_its_reads_are_serializable() {
     example("etcd", "/usr/bin/etcd").check_etcd("compose.yaml");

@@ -27,6 +27,7 @@ fn so_it_is_here_under_the_same_schedule() {
 }
 
 #[needs("root sshd ssh nft redis-server")]
+#[nightly]
 #[test]
 fn a_power_loss_on_a_host_takes_what_is_not_synced() {
     let mut lab = Lab::with("hosts");
@@ -143,6 +144,7 @@ fn cut_the_link(lab: &mut Lab) {
 }
 
 #[needs("root sshd ssh nft")]
+#[nightly]
 #[test]
 fn nothing_is_left_when_the_controller_or_an_agent_is_killed_or_the_link_is_cut() {
     let mut lab = Lab::with("hosts");

@@ -1,6 +1,6 @@
 //! A system that is already running: a primary of Redis on the host a, and its replica on b.
 
-use ordalia_tiers::needs;
+use ordalia_tiers::{needs, nightly};
 
 use super::Lab;
 
@@ -67,6 +67,7 @@ fn a_run_uses_its_own_keys_and_asks_before_a_reset() {
 }
 
 #[needs("root sshd ssh nft redis-server redis-cli")]
+#[nightly]
 #[test]
 fn a_stop_counts_only_if_the_port_closes_and_is_undone_after_the_controller() {
     let mut lab = lab();

@@ -29,7 +29,7 @@ use ordalia_node::{Group, Node, NodeInfo, Topology};
 use ordalia_raft_kv::RaftKv;
 use ordalia_sensor_barrier::SensorBarrier;
 use ordalia_sim::{Latency, SimSettings, Simulate, Watch, simulate};
-use ordalia_tiers::second_tier;
+use ordalia_tiers::{nightly, second_tier};
 
 /// The pairs in which the impostor is a correct system.
 const CORRECT: [(&str, &[Defect]); 4] = [
@@ -129,7 +129,7 @@ fn without_a_defect_every_workload_is_valid() {
     assert_is_caught(Defect::None);
 }
 
-#[second_tier]
+#[nightly]
 #[test]
 fn a_system_that_stores_nothing_is_not_valid() {
     assert_is_caught(Defect::StoresNothing);
@@ -147,7 +147,7 @@ fn a_system_with_constant_answers_is_not_valid() {
     assert_is_caught(Defect::Constant);
 }
 
-#[second_tier]
+#[nightly]
 #[test]
 fn a_system_that_echoes_its_requests_is_not_valid() {
     assert_is_caught(Defect::Echoes);

@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 
 use tempfile::TempDir;
 
-use ordalia_tiers::needs;
+use ordalia_tiers::{needs, nightly};
 
 use crate::support::{Background, assert_same_verdict_again, eventually, expect_in, ordalia, results};
 
@@ -153,6 +153,7 @@ fn faults_of_a_wrapper_have_no_effect() {
 }
 
 #[needs("python3")]
+#[nightly]
 #[test]
 fn the_check_tells_a_timeout_a_password_and_a_stale_read_apart() {
     expect(&system("server hangs", HTTP), CHECK, 2, &["hangs or is slow"]);

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use ordalia_tiers::needs;
+use ordalia_tiers::{needs, nightly};
 use tempfile::TempDir;
 
 use crate::support::{ordalia, results};
@@ -72,6 +72,7 @@ fn a_slow_failover_is_measured_once_and_then_tested() {
 }
 
 #[needs("python3")]
+#[nightly]
 #[test]
 fn a_leader_that_is_never_replaced_is_reported_with_the_logs() {
     let said = ["the system did not fail over", "failover-time = \"none\"", "n2: n2 is starting"];

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use ordalia_tiers::{needs, second_tier};
+use ordalia_tiers::{needs, nightly, second_tier};
 use tempfile::TempDir;
 
 use crate::support::{ROOT, expect_in, results};
@@ -80,6 +80,7 @@ fn an_answer_before_the_sync_has_returned_is_found() {
 }
 
 #[needs("python3")]
+#[nightly]
 #[test]
 fn a_forgotten_sync_of_a_directory_is_found_unless_the_file_turns_that_off() {
     let keeper = Keeper::under_repeated(r#""kind":"power-loss""#, &[(300, 100), (1700, 100)]);
@@ -101,6 +102,7 @@ fn a_node_is_not_blamed_for_an_interrupted_call_of_its_supervisor() {
 }
 
 #[needs("python3")]
+#[nightly]
 #[test]
 fn a_node_may_end_on_an_error_of_its_disk_but_not_ignore_it() {
     let keeper = Keeper::under(r#""kind":"disk","fault":"full""#);
@@ -111,6 +113,7 @@ fn a_node_may_end_on_an_error_of_its_disk_but_not_ignore_it() {
 }
 
 #[needs("python3")]
+#[nightly]
 #[test]
 fn a_node_may_refuse_damaged_data_but_not_skip_it() {
     let keeper = Keeper::under(r#""kind":"disk","fault":"wipe""#);
@@ -136,6 +139,7 @@ fn a_restart_alone_is_no_fault_of_the_disk() {
 
 #[cfg(target_arch = "x86_64")]
 #[needs("python3 go")]
+#[nightly]
 #[test]
 fn a_lease_by_the_wall_clock_has_two_holders() {
     let keeper = Keeper::under_repeated(r#""kind":"clock","jump_ms":2000,"strobe_ms":10"#, &[(300, 1500)]);

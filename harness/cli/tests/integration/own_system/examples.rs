@@ -58,6 +58,7 @@ fn a_file_is_a_target_of_every_command() {
 }
 
 #[needs("go")]
+#[nightly]
 #[test]
 fn the_go_server_loses_writes_and_its_twin_does_not() {
     let command = "run ROOT/harness/examples/go-kv/go-kv.toml -w set -r 200 -t 4s --seed 1";

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use ordalia_tiers::{needs, second_tier};
+use ordalia_tiers::{needs, nightly, second_tier};
 
 use crate::own_system::expect;
 use crate::support::{expect_in, json, results};
@@ -21,6 +21,7 @@ fn the_example_passes_its_workloads() {
 }
 
 #[needs("python3")]
+#[nightly]
 #[test]
 fn weak_services_and_lost_messages_are_found() {
     expect(

@@ -4,7 +4,7 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
-use ordalia_tiers::{needs, second_tier};
+use ordalia_tiers::{needs, nightly, second_tier};
 use tempfile::TempDir;
 
 use crate::support::{expect_in, json, ordalia, results, status};
@@ -71,6 +71,7 @@ const UPGRADE: &str = r#""kind":"upgrade","targets":{"nodes":["n1"]},"to":"new""
 const KILL: &str = r#""kind":"kill","targets":{"nodes":["n1"]}"#;
 
 #[needs("python3")]
+#[nightly]
 #[test]
 fn a_node_that_was_removed_joins_without_its_data() {
     let club = Club::under(&[REMOVE]);
@@ -89,6 +90,7 @@ fn commands_that_do_not_change_the_members_are_not_blamed_on_the_system() {
 }
 
 #[needs("python3")]
+#[nightly]
 #[test]
 fn a_node_keeps_its_data_through_an_upgrade_and_a_downgrade() {
     let downgrade = UPGRADE.replace("new", "old");
@@ -116,6 +118,7 @@ fn an_upgrade_to_the_same_version_proves_nothing() {
 }
 
 #[needs("python3")]
+#[nightly]
 #[test]
 fn a_fault_of_the_file_counts_only_if_its_proof_changes() {
     let club = Club::under(&[r#""kind":"custom","name":"freeze","targets":{"nodes":["n2"]}"#]);

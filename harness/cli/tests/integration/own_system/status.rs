@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use ordalia_tiers::needs;
+use ordalia_tiers::{needs, nightly};
 use tempfile::TempDir;
 
 use crate::support::{assert_same_verdict_again, expect_in, json, results};
@@ -74,6 +74,7 @@ fn a_term_must_survive_a_rolling_restart() {
 }
 
 #[needs("python3")]
+#[nightly]
 #[test]
 fn a_description_that_selects_nothing_does_not_pass_in_silence() {
     let run =

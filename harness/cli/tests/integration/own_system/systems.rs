@@ -106,6 +106,7 @@ const CUT_IN_TURN: &str =
     "-w plain-register --schedule schedules/cut-in-turn.json -t 6s -r 300 -c 30 --keys 1";
 
 #[needs("namespaces etcd etcdctl")]
+#[nightly]
 #[test]
 fn serializable_reads_of_etcd_are_stale() {
     finding("etcd", ["--reads serializable", "--reads linearizable"], CUT_LEADER, "linearizable (invalid)");
@@ -141,6 +142,7 @@ fn direct_gets_of_nats_are_stale() {
 }
 
 #[needs("redis-server")]
+#[nightly]
 #[test]
 fn redis_loses_a_second_of_writes_at_a_power_loss() {
     let test = "-w set --faults power-loss -t 3s -r 200";
@@ -212,6 +214,7 @@ fn clients_of_redis_cluster_follow_their_keys() {
 }
 
 #[needs("namespaces redis-server")]
+#[nightly]
 #[test]
 fn redis_alone_needs_its_file_and_can_store_the_means_of_the_sensors() {
     finding(
