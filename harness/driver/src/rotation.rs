@@ -73,9 +73,14 @@ impl<'a, E: Engine<'a>> Driver<'a, '_, E> {
             if self.engine.is_stopping() || !self.has_recovered() {
                 break;
             }
+            let mut has_failed = false;
             match self.engine.leader().await {
                 Some(leader) if leader == candidate => return Ok(true),
-                Some(leader) => has_changed |= self.replace(leader, candidate).await?,
+                Some(leader) => {
+                    let is_replaced = self.replace(leader, candidate).await?;
+                    has_changed |= is_replaced;
+                    has_failed = !is_replaced;
+                }
                 // An election is under way, and the heal waits for its result.
                 None => {}
             }
@@ -84,9 +89,20 @@ impl<'a, E: Engine<'a>> Driver<'a, '_, E> {
             let heal = self.heal().await?;
             if !heal.problems.is_empty() || !heal.network_problems.is_empty() {
                 self.engine.info().heal = Some(heal);
+            } else if has_failed {
+                self.let_followers_catch_up().await?;
             }
         }
         Ok(has_changed)
+    }
+
+    /// Leaves the cluster alone for a while. A candidate that lags gets no votes, and the heal waits only until there is a leader.
+    async fn let_followers_catch_up(&mut self) -> Result<(), E::Error> {
+        let end_ns = self.engine.now_ns().saturating_add(nanos(self.election_limit() / 10));
+        while !self.engine.is_stopping() && self.engine.now_ns() < end_ns {
+            self.engine.tick().await?;
+        }
+        Ok(())
     }
 
     /// Cuts all links but those between `hub` and the other followers, until there is a new leader. Returns whether there is one.
