@@ -25,6 +25,9 @@ const SHORTEST_INTERVAL_MS: u64 = 500;
 /// The number of clients of a large cluster, unless it is given.
 const CLIENTS_IF_LARGE: usize = 20;
 
+/// The smallest cluster that has a majority without two of its nodes.
+const MIN_NODES_WITH_SPARE: u16 = 5;
+
 /// The settings that are fixed for all tests of a target, and the ranges from which each seed draws the others.
 #[derive(Clone, Debug)]
 pub struct Swarm {
@@ -161,8 +164,15 @@ impl Swarm {
             election_timeout,
             byzantine_nodes: plan.byzantine_nodes.unwrap_or(scope.byzantine_nodes(nodes)),
         };
+        // Rounds take nodes away all the time. If one more were down for good, a small cluster would hardly ever answer.
+        let has_drawn_rounds = self.profile.is_none() && profile.presets.contains(&Preset::Rounds);
+        let needs_all_nodes = has_drawn_rounds && nodes < MIN_NODES_WITH_SPARE;
+
         let drawn = self.sample_faults(seed, &subject, profile, &scope);
-        if needs_all_disks && !plan.beyond_assumptions { drawn.without_lasting() } else { drawn }
+        if needs_all_nodes || (needs_all_disks && !plan.beyond_assumptions) {
+            return drawn.without_lasting();
+        }
+        drawn
     }
 
     /// A few faults may all miss, for example on links without messages, and then the run is unknown. So if the seed has

@@ -163,6 +163,18 @@ mod tests {
     }
 
     #[test]
+    fn rounds_take_no_node_of_three_down_for_good() {
+        let plan = TestPlan { nodes: Some(3), ..TestPlan::default() };
+        let mut with_profile = tests(&electing(plan));
+        with_profile.retain(|test| test.aimed_reads);
+        let mut faults = with_profile.iter().flat_map(|test| &test.schedule.faults);
+        assert!(faults.any(|timed| timed.fault.kind() == FaultKind::Disk));
+        for SimSettings { schedule, .. } in with_profile {
+            assert_eq!(schedule.clone().without_lasting(), schedule);
+        }
+    }
+
+    #[test]
     fn a_profile_keeps_what_is_given() {
         let concurrency = Some(Concurrency::Total(7));
         let rate = Some(Rate(Some(900.0)));
