@@ -121,7 +121,9 @@ impl Diagnostic {
 fn compile(workspace: &Path, target: &Path) -> anyhow::Result<Vec<Diagnostic>> {
     let cargo = env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let output = Command::new(cargo)
-        .args(["build", "--release", "--bin", "ordalia", "--message-format", "json", "--manifest-path"])
+        // These are the features of the release build that is reused.
+        .args(["build", "--release", "--features", "full"])
+        .args(["--bin", "ordalia", "--message-format", "json", "--manifest-path"])
         .arg(workspace.join("Cargo.toml"))
         .arg("--target-dir")
         .arg(target)
