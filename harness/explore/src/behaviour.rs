@@ -43,6 +43,8 @@ pub struct Moment {
     pub peer: Option<NodeId>,
     /// The node that claimed to lead in the highest term.
     pub leader: Option<NodeId>,
+    /// The node that led when the load began.
+    pub first_leader: Option<NodeId>,
 }
 
 /// The behaviours of one run by their numbers, each with its first moment.
@@ -60,10 +62,15 @@ impl Observation {
         let end_ns = on_trace_clock(window_ms.end);
 
         let mut follower = Follower::default();
+        let mut first_leader = None;
         let mut moments = HashMap::new();
         for TraceEvent { at, what } in trace.iter().take_while(|event| event.at < end_ns) {
             // The events before the window still change the roles and terms.
-            let Some(shown) = follower.follow(what) else { continue };
+            let shown = follower.follow(what);
+            if *at <= load_start_ns {
+                first_leader = follower.leader();
+            }
+            let Some(shown) = shown else { continue };
             if *at < start_ns {
                 continue;
             }
@@ -73,6 +80,7 @@ impl Observation {
                     suspect: shown.node,
                     peer: shown.peer,
                     leader: follower.leader(),
+                    first_leader,
                 });
             }
         }
@@ -242,7 +250,8 @@ mod tests {
 
     #[test]
     fn a_moment_names_the_receiver_the_sender_and_the_leader() {
-        let expected = Moment { at_ms: 30, suspect: N2, peer: Some(N1), leader: Some(N1) };
+        let expected =
+            Moment { at_ms: 30, suspect: N2, peer: Some(N1), leader: Some(N1), first_leader: Some(N1) };
         assert_eq!(Vec::from_iter(heartbeat_received_in(2).moments.into_values()), [expected]);
     }
 

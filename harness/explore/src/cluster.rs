@@ -21,8 +21,10 @@ pub struct Cluster {
     /// The unit of most lengths of faults.
     pub(crate) election_ms: u64,
     pub(crate) scope: Scope,
-    /// The triggers that the engine sees in every system, besides a new leader.
-    pub(crate) triggers: &'static [&'static str],
+    /// The triggers for which moves may wait, besides a new leader.
+    pub(crate) triggers: Vec<&'static str>,
+    /// Whether the start and the end of a test cost so little that many short tests find more than a few long ones.
+    pub(crate) has_short_tests: bool,
 }
 
 impl Cluster {
@@ -37,15 +39,20 @@ impl Cluster {
             voters: Group::electing(groups),
             election_ms,
             scope,
-            triggers: &[],
+            triggers: Vec::new(),
+            has_short_tests: false,
         }
     }
 
-    /// Lets moves wait for those of [`TimedFault::SIMULATED_TRIGGERS`](ordalia_nemesis::TimedFault::SIMULATED_TRIGGERS) that the
-    /// engine sees.
+    /// The same cluster in a simulator that sees these triggers. Most tests with random moves are then short.
     #[must_use]
-    pub fn with_triggers(self, triggers: &'static [&'static str]) -> Self {
-        Self { triggers, ..self }
+    pub fn simulated(self, triggers: Vec<&'static str>) -> Self {
+        Self { triggers, has_short_tests: true, ..self }
+    }
+
+    /// The node that the first moves of a test take for the leader. The engine lets it change places with the real one.
+    pub(crate) fn assumed_leader(&self) -> Option<NodeId> {
+        self.voters.first().copied()
     }
 
     /// The nodes that do not vote, such as proxies, or programs that only hold sessions.

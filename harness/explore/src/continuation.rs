@@ -13,8 +13,17 @@ use crate::{Cluster, Point};
 /// The earliest time of the first random move of a test, in milliseconds. Clients have written some data by then.
 const FIRST_MOVE_MS: u64 = 400;
 
-/// The number of steps that a test of random moves has more than a continuation.
+/// The number of steps that a long test of random moves has more than a continuation.
 const EXTRA_STEPS: u32 = 6;
+
+/// The probability that a test of random moves is long, although short ones are cheap.
+const LONG_SHARE: f64 = 0.25;
+
+/// The probability of each move that lasts through a whole test.
+const BACKGROUND_SHARE: f64 = 0.2;
+
+/// The probability that a move begins later than its step.
+const LATE_SHARE: f64 = 0.25;
 
 /// The longest time that clients get after the last fault, in milliseconds, unless elections need longer.
 const MAX_TAIL_MS: u64 = 3_000;
@@ -33,9 +42,22 @@ pub struct Continued {
 /// Random moves for a whole test.
 pub(crate) fn from_start(seed: u64, cluster: &Cluster) -> Continued {
     let mut builder = MoveBuilder::new(seed, cluster, None);
-    let steps = EXTRA_STEPS + builder.rng.random_range(1..=3);
-    add_steps(&mut builder, FIRST_MOVE_MS.max(cluster.election_ms / 2), steps, true);
-    let empty = Schedule { seed: Some(seed), ..Schedule::empty(cluster.nodes.len() as u16) };
+    let mut steps = builder.rng.random_range(1..=3);
+    if builder.rng.random_bool(LONG_SHARE) || !cluster.has_short_tests {
+        steps += EXTRA_STEPS;
+    }
+    let start_ms = FIRST_MOVE_MS.max(cluster.election_ms / 2);
+    let ends = add_steps(&mut builder, start_ms, steps, true);
+
+    // Some moves harm only together with a rare step. If they last through all steps, their time need not be guessed.
+    for chosen in moves::BACKGROUND {
+        if builder.rng.random_bool(BACKGROUND_SHARE) {
+            builder.make(*chosen, Span::between(start_ms, ends.last_ms));
+        }
+    }
+
+    let leader = cluster.assumed_leader();
+    let empty = Schedule { seed: Some(seed), leader, ..Schedule::empty(cluster.nodes.len() as u16) };
     join(&empty, Vec::new(), builder, 0)
 }
 
@@ -58,6 +80,9 @@ pub(crate) fn from_point(earlier: &Schedule, point: &Point, cluster: &Cluster) -
         add_steps(&mut builder, from_ms, steps, false)
     };
 
+    // The moment names the real nodes, so the earlier faults must name them too.
+    let first_leader = point.moment.first_leader.filter(|node| cluster.voters.contains(node));
+    let earlier = &earlier.led_by(first_leader);
     let mut kept = earlier.faults.clone();
     kept.retain(|timed| timed.at_ms < from_ms);
     change_ends(&mut kept, &mut builder, from_ms, ends);
@@ -122,7 +147,11 @@ fn add_steps(builder: &mut MoveBuilder<'_>, from_ms: u64, steps: u32, has_calms:
             // Each move overlaps the next step, so that no held message is delivered in between. Some last through all of it.
             let overlap_ms = if builder.rng.random_ratio(1, 4) { builder.length_ms() } else { 1 };
             if let Ok((chosen, _)) = table.choose_weighted(&mut builder.rng, |(_, weight)| *weight) {
-                builder.make(*chosen, Span { start_ms, length_ms: step_ms + overlap_ms });
+                let mut offset_ms = 0;
+                if builder.rng.random_bool(LATE_SHARE) {
+                    offset_ms = builder.rng.random_range(0..=step_ms.min(election_ms * 2));
+                }
+                builder.make(*chosen, Span::between(start_ms + offset_ms, start_ms + step_ms + overlap_ms));
             }
         }
         builder.end_step(step_ms);
@@ -172,7 +201,7 @@ fn join(earlier: &Schedule, kept: Vec<TimedFault>, builder: MoveBuilder<'_>, fro
             faults.push(timed);
         }
     }
-    let schedule = cluster.scope.fit(schedule_of(faults));
+    let schedule = Schedule { leader: earlier.leader, ..cluster.scope.fit(schedule_of(faults)) };
 
     // Clients need time to see the result. A long fault has run into long timeouts, whose consequences take long too.
     let mut tail_ms = cluster.election_ms * 2;
@@ -199,7 +228,10 @@ mod tests {
 
     fn point(at_ms: u32, seed: u64) -> Point {
         let first = NodeId::new(1);
-        Point { moment: Moment { at_ms, suspect: first, peer: None, leader: Some(first) }, seed }
+        Point {
+            moment: Moment { at_ms, suspect: first, peer: None, leader: Some(first), first_leader: None },
+            seed,
+        }
     }
 
     #[test]
@@ -224,6 +256,17 @@ mod tests {
             assert_eq!(schedule.faults.first(), earlier.faults.first());
             assert!(schedule.end_ms() < 900_000);
         }
+    }
+
+    #[test]
+    fn a_branch_names_the_nodes_that_its_earlier_faults_have_hit() {
+        let real_leader = NodeId::new(3);
+        let earlier = Schedule { leader: Some(NodeId::new(1)), ..Schedule::new(3, None, vec![kill(100)]) };
+        let mut point = point(2_000, 1);
+        point.moment.first_leader = Some(real_leader);
+        let schedule = from_point(&earlier, &point, &Cluster::with_voters(3)).schedule;
+        assert_eq!(schedule.leader, Some(real_leader));
+        assert_eq!(schedule.faults[0].fault, Kill { targets: Targets::Nodes(vec![real_leader]) }.into());
     }
 
     #[test]

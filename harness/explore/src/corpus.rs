@@ -19,6 +19,9 @@ const MAX_POINTS: usize = 8;
 /// The usual length of a continuation with the final phase of its test, in milliseconds.
 const CONTINUATION_MS: f64 = 4_000.0;
 
+/// How much the rarity of a behaviour counts. With 1, a common moment such as a vote would hardly ever get a branch.
+const RARITY_EXPONENT: f64 = 0.6;
+
 /// What is known about one behaviour.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct Entry {
@@ -117,7 +120,7 @@ impl Entry {
     /// Without the last rule, one cheap root soon has all moments, and the search stays with its settings.
     fn weight(&self) -> f64 {
         let Some(origin) = &self.origin else { return 0.0 };
-        let visits = f64::from(self.tests.max(1)) + 2.0 * f64::from(self.branches);
+        let visits = f64::from(self.tests.max(1)).powf(RARITY_EXPONENT) + 2.0 * f64::from(self.branches);
         let crowding = 3.0 + f64::from(origin.root_branches);
         let cost = (origin.cost.max(1) as f64).powf(0.7);
         1.0 / (visits * crowding * cost)
@@ -133,7 +136,8 @@ pub(crate) mod tests {
 
     /// A run with these behaviours. The time of each is its number.
     pub fn observation(behaviours: impl IntoIterator<Item = u32>) -> Observation {
-        let moment = |at_ms| Moment { at_ms, suspect: NodeId::new(1), peer: None, leader: None };
+        let moment =
+            |at_ms| Moment { at_ms, suspect: NodeId::new(1), peer: None, leader: None, first_leader: None };
         Observation {
             moments: behaviours.into_iter().map(|number| (number.into(), moment(number))).collect(),
         }

@@ -13,6 +13,9 @@ use crate::{Observation, Path, Progress, Root};
 /// The seeds of random moves. They are far from those that people choose, and exact in every reader of JSON.
 const MOVE_SEEDS: std::ops::Range<u64> = 1 << 50..1 << 53;
 
+/// The checker that asks for enough answers.
+const STATS: &str = "stats";
+
 /// The kinds of test, as positions in the arrays of an explorer.
 const PLAIN: usize = 0;
 const MOVES: usize = 1;
@@ -25,7 +28,7 @@ pub struct Shares([u32; 3]);
 impl Shares {
     /// For the simulator. Plain seeds keep a part, because only they count as evidence of a pass, and because they have the
     /// presets and the faults of disks and clocks.
-    pub const SIMULATED: Self = Self([25, 40, 35]);
+    pub const SIMULATED: Self = Self([20, 45, 35]);
     /// For real programs. Their tests are few, so plain seeds need more of the effort to try each profile.
     pub const REAL: Self = Self([40, 25, 35]);
 }
@@ -128,20 +131,20 @@ impl Explorer {
         account.finished = account.finished.saturating_add(1);
         account.effort = account.effort.saturating_add(test.effort.max(1));
 
-        match test.verdict {
-            Verdict::Valid => {
-                let mut rng = self.next_rng();
-                let effort_per_ms = test.effort as f64 / test.virtual_time.as_millis().max(1) as f64;
-                self.corpus.add(test.path, test.observation, effort_per_ms, &mut rng);
-            }
-            Verdict::Invalid => self.corpus.forget(test.path.root),
-            // The branches of a test that has proved nothing would mostly prove nothing either.
-            Verdict::Unknown if kind != PLAIN => {
-                let checker = test.checker.unwrap_or_default().to_owned();
-                let count = self.progress.inconclusive.entry(checker).or_default();
-                *count = count.saturating_add(1);
-            }
-            Verdict::Unknown => {}
+        // A test with too few answers was only too short. After any other unknown verdict, its branches would prove nothing either.
+        let was_too_short = test.verdict == Verdict::Unknown && test.checker == Some(STATS);
+        if test.verdict == Verdict::Valid || was_too_short {
+            let mut rng = self.next_rng();
+            let effort_per_ms = test.effort as f64 / test.virtual_time.as_millis().max(1) as f64;
+            self.corpus.add(test.path, test.observation, effort_per_ms, &mut rng);
+        }
+        if test.verdict == Verdict::Invalid {
+            self.corpus.forget(test.path.root);
+        }
+        if test.verdict == Verdict::Unknown && kind != PLAIN {
+            let checker = test.checker.unwrap_or_default().to_owned();
+            let count = self.progress.inconclusive.entry(checker).or_default();
+            *count = count.saturating_add(1);
         }
         let test_ms =
             u64::try_from(test.test_time.as_micros().saturating_add(500) / 1_000).unwrap_or(u64::MAX);
@@ -174,13 +177,17 @@ mod tests {
 
     /// Runs tests one at a time, and returns their paths. A plain seed costs ten times as much as any other test.
     fn run(explorer: &mut Explorer, tests: u32, verdict: Verdict) -> Vec<Path> {
+        run_judged_by(explorer, tests, verdict, "linearizable")
+    }
+
+    fn run_judged_by(explorer: &mut Explorer, tests: u32, verdict: Verdict, checker: &str) -> Vec<Path> {
         let mut paths = Vec::new();
         for number in 0..tests {
             let path = explorer.next_path().unwrap_or(Path::plain(number.into()));
             explorer.finish(&Finished {
                 path: &path,
                 verdict,
-                checker: Some("stats"),
+                checker: Some(checker),
                 observation: &observation([number % 7]),
                 effort: if path.is_plain() { 1_000 } else { 100 },
                 virtual_time: Duration::from_secs(1),
@@ -194,18 +201,24 @@ mod tests {
     #[test]
     fn the_shares_divide_the_effort_and_not_the_tests() {
         let mut explorer = Explorer::new(1, Shares::SIMULATED);
-        let paths = run(&mut explorer, 775, Verdict::Valid);
+        let paths = run(&mut explorer, 820, Verdict::Valid);
         let progress = explorer.progress();
         let plain = paths.iter().filter(|path| path.is_plain()).count();
-        assert_eq!((plain, progress.move_tests, progress.branches), (25, 400, 350));
+        assert_eq!((plain, progress.move_tests, progress.branches), (20, 450, 350));
     }
 
     #[test]
-    fn only_valid_tests_are_continued() {
+    fn invalid_and_undecided_tests_are_not_continued() {
         for verdict in [Verdict::Unknown, Verdict::Invalid] {
             let paths = run(&mut Explorer::new(1, Shares::SIMULATED), 100, verdict);
             assert!(paths.iter().all(|path| path.points.is_empty()));
         }
+    }
+
+    #[test]
+    fn a_test_with_too_few_answers_is_continued() {
+        let paths = run_judged_by(&mut Explorer::new(1, Shares::SIMULATED), 100, Verdict::Unknown, STATS);
+        assert!(paths.iter().any(|path| !path.points.is_empty()));
     }
 
     #[test]

@@ -10,6 +10,7 @@
 //! | `corpus` | which moment is worth returning to |
 //! | `path` | what a test is: a seed, and the points at which its faults change |
 //! | `continuation`, `moves/` | which faults follow a point |
+//! | `load` | how a simulated test with random moves is made cheap |
 //! | `explorer` | how the effort is divided between seeds, random moves and branches |
 //! | `progress` | what the user is told |
 //!
@@ -24,6 +25,7 @@ mod cluster;
 mod continuation;
 mod corpus;
 mod explorer;
+mod load;
 mod moves;
 mod path;
 mod progress;
@@ -32,5 +34,6 @@ pub use behaviour::{Moment, Observation};
 pub use cluster::Cluster;
 pub use continuation::Continued;
 pub use explorer::{Explorer, Finished, Shares};
+pub use load::Lightening;
 pub use path::{Path, Point, Root};
 pub use progress::Progress;

@@ -42,6 +42,8 @@ pub(crate) struct MoveBuilder<'a> {
     moment: Option<Moment>,
     /// The actor of all moves, if they are aimed at one node.
     aim: Option<NodeId>,
+    /// Stands for the suspect in a test without a moment, so that several moves hit the same node.
+    focus: NodeId,
     /// The node that probably leads.
     pub(super) leader: Option<NodeId>,
     /// The node that the moves of this step will elect, if they last long enough.
@@ -55,8 +57,12 @@ impl<'a> MoveBuilder<'a> {
     pub fn new(seed: u64, cluster: &'a Cluster, moment: Option<Moment>) -> Self {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         let mode = if rng.random() { CutMode::Drop } else { CutMode::Reject };
-        let leader = moment.and_then(|moment| moment.leader);
-        Self { cluster, rng, moment, aim: None, leader, favourite: None, mode, faults: Vec::new() }
+        let leader = match moment {
+            Some(moment) => moment.leader,
+            None => cluster.assumed_leader(),
+        };
+        let focus = cluster.nodes[rng.random_range(0..cluster.nodes.len())];
+        Self { cluster, rng, moment, aim: None, focus, leader, favourite: None, mode, faults: Vec::new() }
     }
 
     /// Makes this node the actor of all further moves.
@@ -67,9 +73,12 @@ impl<'a> MoveBuilder<'a> {
     /// Ends a step of this length.
     pub fn end_step(&mut self, step_ms: u64) {
         let favourite = self.favourite.take();
-        // A long sequence of random moves would soon be wrong about the leader, so it does not guess.
-        if self.moment.is_some() && step_ms > self.cluster.election_ms * 2 {
-            self.leader = favourite.or(self.leader);
+        if step_ms <= self.cluster.election_ms * 2 {
+            return;
+        }
+        // A long sequence of random moves would soon be wrong about the leader, so it forgets one that it has not elected.
+        if favourite.is_some() || self.moment.is_none() {
+            self.leader = favourite;
         }
     }
 
@@ -111,7 +120,13 @@ impl<'a> MoveBuilder<'a> {
         }
         let nodes = &self.cluster.nodes;
         let any = nodes[self.rng.random_range(0..nodes.len())];
-        let Some(moment) = self.moment else { return any };
+        let Some(moment) = self.moment else {
+            return match self.rng.random_range(0..100) {
+                0..25 => self.focus,
+                25..50 => self.leader.unwrap_or(any),
+                _ => any,
+            };
+        };
         match self.rng.random_range(0..100) {
             0..45 => moment.suspect,
             45..70 => self.leader.unwrap_or(any),
@@ -131,6 +146,13 @@ impl<'a> MoveBuilder<'a> {
     pub(super) fn hits_role(&mut self) -> bool {
         let is_unknown = self.leader.is_none() && self.aim.is_none() && !self.cluster.voters.is_empty();
         is_unknown && self.rng.random_bool(0.35)
+    }
+
+    /// A trigger that marks a step of the protocol, such as an election or a restart.
+    pub(super) fn step_trigger(&mut self) -> &'static str {
+        let mut names = vec![TimedFault::NEW_LEADER];
+        names.extend(self.cluster.triggers.iter().filter(|name| **name != TimedFault::MESSAGE));
+        names[self.rng.random_range(0..names.len())]
     }
 
     /// All nodes but one.

@@ -75,6 +75,26 @@ impl MoveBuilder<'_> {
         self.add(span.with(Duplicate { links, probability: 1.0 }));
     }
 
+    pub(super) fn duplicate_all(&mut self, span: Span) {
+        self.add(span.with(Duplicate { links: all_links(&self.cluster.nodes), probability: 1.0 }));
+    }
+
+    pub(super) fn replay_at_step(&mut self, span: Span) {
+        let trigger = self.step_trigger();
+        // A link keeps only its first few messages. After a trigger, those are the messages of that step.
+        let begins_at = if self.rng.random() { Some(self.step_trigger()) } else { None };
+        let span = Span { length_ms: span.length_ms + self.cluster.election_ms * 2, ..span };
+        let delay_ms = if self.rng.random() { 0 } else { self.log_between(1, self.cluster.election_ms / 2) };
+        for node in self.cluster.voters.clone() {
+            let links = one_way(&self.others(node), &[node]);
+            let mut timed = span.with(Replay { links, probability: 1.0 });
+            if let Some(first) = begins_at {
+                timed = timed.on(first, 0);
+            }
+            self.add(timed.until(Until { delay_ms, ..Until::at(node, trigger) }));
+        }
+    }
+
     pub(super) fn loss(&mut self, span: Span) {
         let links = self.links_of_actor();
         self.add(span.with(Loss { links, probability: 0.5 }));

@@ -19,6 +19,10 @@ pub(crate) enum Move {
     Kill,
     /// The actor ends between two of its next writes and messages.
     Crash,
+    /// The actor restarts several times in a row.
+    Flicker,
+    /// At a step of the protocol, the node that takes it is killed, or the leader.
+    KillAtStep,
     /// The actor is paused.
     Pause,
     /// The leader is paused. When it resumes, it finds the requests of clients before the messages of its peers.
@@ -44,6 +48,8 @@ pub(crate) enum Move {
     WithLeader,
     /// The leader needs the actor for its commits, and then the actor changes sides.
     Pivot,
+    /// The actor loses the leader, and the leader loses all nodes as soon as it has a successor.
+    Challenge,
 
     /// Messages of the actor are late.
     Lag,
@@ -59,6 +65,10 @@ pub(crate) enum Move {
     Duplicate,
     /// Messages arrive again much later, perhaps when the actor leads or has restarted.
     Replay,
+    /// All messages arrive twice.
+    DuplicateAll,
+    /// Each voter gets old messages again when it takes a step of the protocol.
+    ReplayAtStep,
     /// Half of the messages are lost.
     Loss,
 }
@@ -67,7 +77,7 @@ pub(crate) enum Move {
 pub(crate) const RANDOM: &[(Move, u32)] = &[
     (Move::Restart, 4),
     (Move::Kill, 2),
-    (Move::Crash, 1),
+    (Move::Crash, 3),
     (Move::Pause, 2),
     (Move::Freeze, 3),
     (Move::Depose, 4),
@@ -80,6 +90,10 @@ pub(crate) const RANDOM: &[(Move, u32)] = &[
     (Move::Decide, 6),
     (Move::WithLeader, 4),
     (Move::Pivot, 2),
+    (Move::Challenge, 5),
+    (Move::Flicker, 2),
+    (Move::ReplayAtStep, 2),
+    (Move::KillAtStep, 3),
     (Move::Lag, 2),
     (Move::Slow, 3),
     (Move::Stale, 3),
@@ -89,6 +103,9 @@ pub(crate) const RANDOM: &[(Move, u32)] = &[
     (Move::Replay, 3),
     (Move::Loss, 1),
 ];
+
+/// The moves that may last through a whole test.
+pub(crate) const BACKGROUND: &[Move] = &[Move::ReplayAtStep, Move::DuplicateAll, Move::Slow];
 
 /// The moves that make a suspect matter if it votes.
 pub(crate) const FOR_VOTER: &[(Move, u32)] = &[
@@ -131,6 +148,11 @@ impl MoveBuilder<'_> {
             Move::Decide => self.decide(span),
             Move::WithLeader => self.cut_with_leader(span),
             Move::Pivot => self.pivot(span),
+            Move::Challenge => self.challenge(span),
+            Move::Flicker => self.flicker(span),
+            Move::ReplayAtStep => self.replay_at_step(span),
+            Move::DuplicateAll => self.duplicate_all(span),
+            Move::KillAtStep => self.kill_at_step(span),
             Move::Lag => self.lag(span),
             Move::Slow => self.slow(span),
             Move::Stale => self.stale(span),

@@ -12,6 +12,9 @@ use crate::cluster::without;
 /// The numbers of members that are removed together. A number that is listed twice is chosen twice as often.
 const REMOVED_COUNTS: [usize; 6] = [1, 1, 1, 2, 2, 3];
 
+/// The most restarts in a row.
+const MAX_FLICKERS: u32 = 4;
+
 impl MoveBuilder<'_> {
     fn targets(&mut self) -> Targets {
         if self.hits_role() { Targets::Role(Role::Leader) } else { Targets::Nodes(vec![self.actor()]) }
@@ -20,6 +23,28 @@ impl MoveBuilder<'_> {
     pub(super) fn restart(&mut self, span: Span) {
         let length_ms = self.log_between(1, self.cluster.election_ms / 10);
         self.kill(Span { length_ms, ..span });
+    }
+
+    pub(super) fn flicker(&mut self, span: Span) {
+        let actor = self.actor();
+        let mut start_ms = span.start_ms;
+        for _ in 0..MAX_FLICKERS {
+            if start_ms >= span.end_ms() {
+                break;
+            }
+            let length_ms = self.log_between(1, self.cluster.election_ms / 30);
+            self.add(Span { start_ms, length_ms }.with(Kill { targets: Targets::Nodes(vec![actor]) }));
+            start_ms += length_ms + self.log_between(self.cluster.election_ms / 4, self.cluster.election_ms);
+        }
+    }
+
+    pub(super) fn kill_at_step(&mut self, span: Span) {
+        let trigger = self.step_trigger();
+        let role = if self.rng.random() { Role::Trigger } else { Role::Leader };
+        let delay_ms = self.log_between(1, self.cluster.election_ms / 10) - 1;
+        // The step may come late.
+        let span = Span { length_ms: span.length_ms + self.cluster.election_ms, ..span };
+        self.add(span.with(Kill { targets: Targets::Role(role) }).on(trigger, delay_ms));
     }
 
     pub(super) fn kill(&mut self, span: Span) {

@@ -1,6 +1,6 @@
 //! Partitions that are chosen by role. Most of them leave a majority that depends on the actor.
 
-use ordalia_nemesis::{CutMode, Partition, PartitionShape, all_links, both_ways, one_way};
+use ordalia_nemesis::{CutMode, Partition, PartitionShape, TimedFault, all_links, both_ways, one_way};
 use ordalia_node::NodeId;
 use rand::RngExt;
 use rand::seq::SliceRandom;
@@ -105,6 +105,31 @@ impl MoveBuilder<'_> {
         }
     }
 
+    /// The leader keeps a bare majority, and so it may believe in its role until after the election of the actor.
+    pub(super) fn challenge(&mut self, span: Span) {
+        let Some(mut challenger) = self.voter() else { return };
+        let Some(leader) = self.leader.or_else(|| self.voter()) else { return };
+        let followers = without(&self.cluster.voters, &[leader]);
+        if challenger == leader {
+            let Some(follower) = self.one_of(&followers) else { return };
+            challenger = follower;
+        }
+        let mut minority = self.majority_with(challenger);
+        minority.retain(|node| *node != leader);
+        minority.truncate(followers.len() / 2);
+        if minority.is_empty() {
+            return;
+        }
+
+        let span = Span { length_ms: span.length_ms.max(self.cluster.election_ms * 3), ..span };
+        let cut_off = |shape, nodes: &[NodeId]| {
+            let links = both_ways(&[leader], nodes);
+            span.with(Partition { shape, links, mode: CutMode::Reject, hub: None })
+        };
+        self.add(cut_off(PartitionShape::Bridge, &minority));
+        self.add(cut_off(PartitionShape::One, &followers).on(TimedFault::NEW_LEADER, 0));
+    }
+
     /// Two majorities follow each other, and only the actor is in both. So all that the first has committed depends on what the
     /// actor tells the second.
     pub(super) fn pivot(&mut self, span: Span) {
@@ -149,7 +174,7 @@ impl MoveBuilder<'_> {
 
 #[cfg(test)]
 mod tests {
-    use ordalia_nemesis::{Fault, Link, TimedFault};
+    use ordalia_nemesis::{Fault, Link};
 
     use super::*;
     use crate::moves::Move;
@@ -162,7 +187,8 @@ mod tests {
     /// The faults of a move that is aimed at the suspect, among five voters.
     fn faults_of(chosen: Move, seed: u64) -> Vec<TimedFault> {
         let cluster = Cluster::with_voters(5);
-        let moment = Moment { at_ms: 1_000, suspect: SUSPECT, peer: None, leader: Some(LEADER) };
+        let moment =
+            Moment { at_ms: 1_000, suspect: SUSPECT, peer: None, leader: Some(LEADER), first_leader: None };
         let mut builder = MoveBuilder::new(seed, &cluster, Some(moment));
         builder.aim_at(SUSPECT);
         builder.make(chosen, SPAN);
@@ -187,6 +213,17 @@ mod tests {
             let mut candidates = NodeId::all(5);
             candidates.retain(|node| reached(&faults, *node, SPAN.start_ms).len() >= 3);
             assert_eq!(candidates, [SUSPECT]);
+        }
+    }
+
+    #[test]
+    fn a_challenged_leader_keeps_a_bare_majority_until_it_has_a_successor() {
+        for seed in 0..20 {
+            let mut faults = faults_of(Move::Challenge, seed);
+            assert_eq!(reached(&faults, LEADER, SPAN.start_ms), [LEADER]);
+            faults.retain(|timed| timed.trigger.is_none());
+            let majority = reached(&faults, LEADER, SPAN.start_ms);
+            assert_eq!((majority.len(), majority.contains(&SUSPECT)), (3, false));
         }
     }
 

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use anyhow::Context;
 use ordalia_checker::{Budget, History, TestVerdict};
-use ordalia_explore::{Cluster, Root};
-use ordalia_generator::Workload;
+use ordalia_explore::{Cluster, Lightening, Root};
+use ordalia_generator::{Bursts, Workload};
 use ordalia_nemesis::{FaultKind, Profile, Schedule, TimedFault};
 use ordalia_sim::{Effort, SimRun, SimSettings, Swarm, Watch, first_difference};
 use ordalia_store::metrics::{Metrics, RunRecord, metrics};
@@ -237,6 +237,9 @@ const RARE_OPERATIONS: f64 = 900.0;
 /// The highest rate of most tests with random moves, in operations per second.
 const MOVES_RATE: f64 = 40.0;
 
+/// The longest time between two bursts of such a test, in milliseconds. It is that of a plain seed.
+const MAX_BURST_PERIOD_MS: u64 = 10_000;
+
 /// The simulated tests of a plan, one for each seed.
 pub struct SimTests {
     program: String,
@@ -389,26 +392,33 @@ impl SimTests {
 
     /// The test of a path, and the time of its last point in milliseconds.
     pub(crate) fn test_of_path(&self, path: &ordalia_explore::Path) -> (SimTest, u64) {
-        let root = self.test(path.root.seed());
+        let lightening = match path.root {
+            Root::Moves(seed) => Some(Lightening::new(seed)),
+            Root::Seed(_) => None,
+        };
+        let mut swarm = self.swarm.clone();
+        let is_small = |nodes: &u16| *nodes <= Lightening::MAX_NODES;
+        if lightening.is_some_and(|lightening| lightening.has_few_nodes) && swarm.sizes.iter().any(is_small) {
+            swarm.sizes.retain(is_small);
+        }
+        let root = self.test_from(&swarm, path.root.seed());
+
         let mut settings = root.settings.clone();
         let options = &settings.target.options;
-        let groups = (self.swarm.groups)(settings.nodes, options);
-        let election_timeout = (self.swarm.fault_model)(options).election_timeout;
-        let cluster = Cluster::new(settings.nodes, &groups, election_timeout, self.swarm.scope_of(&settings))
-            .with_triggers(self.target.simulator.abilities().triggers);
+        let groups = (swarm.groups)(settings.nodes, options);
+        let fault_model = (swarm.fault_model)(options);
+        let mut triggers = self.target.simulator.abilities().triggers.to_vec();
+        triggers.extend(fault_model.triggers.iter().map(|trigger| trigger.name));
+        let cluster =
+            Cluster::new(settings.nodes, &groups, fault_model.election_timeout, swarm.scope_of(&settings))
+                .simulated(triggers);
         let Some(continued) = path.faults(&settings.schedule, &cluster) else { return (root, 0) };
         settings.schedule = continued.schedule;
         settings.time_limit = Duration::from_millis(continued.load_ms);
 
-        // Operations cost more than anything else, and few bugs need many. The loads that aim their reads are made for those.
         let plan = self.plan();
-        if matches!(path.root, Root::Moves(_)) && !settings.aimed_reads {
-            if plan.rate.is_none() {
-                limit_rate(&mut settings, MOVES_RATE);
-            }
-            if plan.value_size.is_none() {
-                settings.shape.value_bytes = None;
-            }
+        if let Some(lightening) = lightening {
+            lighten(&mut settings, plan, lightening, &cluster);
         }
         // A branch makes its suspect matter by itself. More elections at its end would almost double its cost.
         if !path.points.is_empty() {
@@ -419,6 +429,11 @@ impl SimTests {
 
     /// The test of a seed.
     pub fn test(&self, seed: u64) -> SimTest {
+        self.test_from(&self.swarm, seed)
+    }
+
+    /// The test of a seed, with the settings that this swarm draws.
+    fn test_from(&self, swarm: &Swarm, seed: u64) -> SimTest {
         let plan = self.plan();
 
         // The seeds take turns with the workloads. One seed in `RARE` takes its turn among the rare workloads instead.
@@ -434,7 +449,7 @@ impl SimTests {
             ..plan.with_seed(seed)
         };
         let command = Some(explicit.command(&self.program).to_string());
-        let mut test = SimTest { target: self.target, workload, settings: self.swarm.test(seed), command };
+        let mut test = SimTest { target: self.target, workload, settings: swarm.test(seed), command };
 
         // Adjust the drawn settings to the simulator and the workload.
         if !self.target.simulator.abilities().has_clock_drift {
@@ -454,6 +469,29 @@ impl SimTests {
             limit_rate(&mut test.settings, max_rate);
         }
         test
+    }
+}
+
+/// Makes a test with random moves cheaper. What the plan gives stays as it is.
+fn lighten(settings: &mut SimSettings, plan: &TestPlan, lightening: Lightening, cluster: &Cluster) {
+    if plan.rate.is_none() {
+        // The loads that aim their reads are made for the bugs that need many operations.
+        if !settings.aimed_reads {
+            limit_rate(settings, MOVES_RATE);
+        }
+        if let Some(max_rate) = lightening.max_rate(cluster) {
+            limit_rate(settings, max_rate);
+        }
+        if let Some(every_ms) = lightening.burst_period_ms(cluster) {
+            let every_ms = every_ms.min(MAX_BURST_PERIOD_MS);
+            settings.shape.bursts = Some(Bursts { every_ms, for_ms: every_ms / 3 });
+        }
+    }
+    if plan.value_size.is_none() {
+        settings.shape.value_bytes = None;
+    }
+    if lightening.has_one_final_leader {
+        settings.leaders_in_turn = plan.leaders_in_turn;
     }
 }
 
