@@ -128,8 +128,17 @@ fn counted(counts: &BTreeMap<String, u64>) -> String {
     Vec::from_iter(counts.iter().map(|(name, count)| format!("{name} {count}"))).join(", ")
 }
 
+/// The number of tests, including the branches that have found nothing.
+fn count_all_tests(searched: &Searched) -> u64 {
+    let counted = searched.tests as u64;
+    let Some(progress) = &searched.progress else { return counted };
+    let further = progress.branches.saturating_add(progress.move_tests);
+    let is_finding_counted = searched.finding.as_ref().is_some_and(|found| found.branch.is_some());
+    counted.saturating_add(further).saturating_sub(is_finding_counted.into())
+}
+
 fn text(searched: &Searched) -> String {
-    let tests = many(searched.tests, "test");
+    let tests = many(count_all_tests(searched), "test");
     let mut lines = Vec::new();
     if let Some(found) = &searched.finding {
         let Tested { seed, profile, branch, .. } = found;
