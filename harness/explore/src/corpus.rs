@@ -157,7 +157,7 @@ pub(crate) mod tests {
     #[test]
     fn a_rare_behaviour_is_chosen_more_often() {
         let mut corpus = Corpus::default();
-        for _ in 0..1_000 {
+        for _ in 0..100_000 {
             corpus.add(&Path::plain(1), &observation([1]), 1.0, &mut rng());
         }
         corpus.add(&Path::plain(2), &observation([2]), 1.0, &mut rng());
