@@ -11,7 +11,7 @@ mod settings;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use ordalia_nemesis::{FaultKind, Preset, Profile, Schedule, Scope, Subject, generate_for};
+use ordalia_nemesis::{FaultKind, Preset, Profile, Schedule, Scope, Subject, TimedFault, generate_for};
 use ordalia_node::{Assumptions, FaultModel, Group, OptionInfo};
 use ordalia_store::plan::{Concurrency, TestPlan, span};
 use ordalia_store::record::TargetSettings;
@@ -168,7 +168,15 @@ impl Swarm {
         let has_drawn_rounds = self.profile.is_none() && profile.presets.contains(&Preset::Rounds);
         let needs_all_nodes = has_drawn_rounds && nodes < MIN_NODES_WITH_SPARE;
 
-        let drawn = self.sample_faults(seed, &subject, profile, &scope);
+        let mut drawn = self.sample_faults(seed, &subject, profile, &scope);
+        if needs_all_nodes {
+            // A removed member may not return either, because the rounds stop each leader before it can add the member.
+            let first_change_ms = span::in_ms(plan.time_limit()) / 4;
+            let is_early_change = |timed: &TimedFault| {
+                timed.fault.kind() == FaultKind::Membership && timed.at_ms < first_change_ms
+            };
+            drawn.faults.retain(|timed| !is_early_change(timed));
+        }
         if needs_all_nodes || (needs_all_disks && !plan.beyond_assumptions) {
             return drawn.without_lasting();
         }

@@ -175,6 +175,20 @@ mod tests {
     }
 
     #[test]
+    fn rounds_remove_no_member_of_three_before_clients_have_had_answers() {
+        let plan = TestPlan { nodes: Some(3), ..TestPlan::default() };
+        let quarter_ms = plan.time_limit().as_millis() as u64 / 4;
+        let swarm = electing(plan);
+        let has_rounds = |seed: &u64| {
+            let draws = swarm.correlated(*seed, &swarm.independent(*seed));
+            draws.is_some_and(|draws| draws.presets == [Preset::Rounds])
+        };
+        let faults = (0..200).filter(has_rounds).flat_map(|seed| swarm.test(seed).schedule.faults);
+        let changes = faults.filter(|timed| timed.fault.kind() == FaultKind::Membership);
+        assert!(changes.map(|timed| timed.at_ms).min().unwrap() >= quarter_ms);
+    }
+
+    #[test]
     fn a_profile_keeps_what_is_given() {
         let concurrency = Some(Concurrency::Total(7));
         let rate = Some(Rate(Some(900.0)));
