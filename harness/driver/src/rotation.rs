@@ -226,6 +226,12 @@ mod tests {
     }
 
     #[test]
+    fn followers_that_lag_get_time_between_the_cuts() {
+        let engine = FakeEngine { catch_up_ns: nanos(Duration::from_secs(2)), ..rotating() }.run();
+        assert_eq!(engine.info.final_leaders, [2, 3, 1].map(NodeId::new));
+    }
+
+    #[test]
     fn a_leader_that_answers_no_read_ends_the_rotation() {
         let engine = FakeEngine { mute_leader: Some(NodeId::new(2)), ..rotating() }.run();
         assert!(engine.info.ended_early.unwrap().starts_with("while n2 led"));

@@ -59,6 +59,10 @@ pub(crate) struct FakeEngine {
     pub recoveries: u32,
     /// Whether a cut makes the next node the leader.
     pub holds_elections: bool,
+    /// How long the followers need without a cut before one of them can be elected, in nanoseconds.
+    pub catch_up_ns: u64,
+    /// The end of the latest cut. Before the first one, the load has kept the followers behind.
+    pub restored_ns: u64,
     /// A node under which all operations fail.
     pub mute_leader: Option<NodeId>,
 }
@@ -75,6 +79,8 @@ impl FakeEngine {
             has_violation: false,
             recoveries: u32::MAX,
             holds_elections: true,
+            catch_up_ns: 0,
+            restored_ns: u64::MAX,
             mute_leader: None,
         }
     }
@@ -169,12 +175,16 @@ impl Engine<'static> for FakeEngine {
     }
 
     async fn cut(&mut self, _: u64, _: &[Link]) {
-        if self.holds_elections {
+        let calm_ns = self.now_ns.saturating_sub(self.restored_ns);
+        if self.holds_elections && calm_ns >= self.catch_up_ns {
+            self.catch_up_ns = 0;
             self.leader = NodeId::new(self.leader.number() % NODES + 1);
         }
     }
 
-    async fn restore(&mut self, _: u64, _: &[Link]) {}
+    async fn restore(&mut self, _: u64, _: &[Link]) {
+        self.restored_ns = self.now_ns;
+    }
 
     fn record(&mut self, event: Event) -> Result<(), Infallible> {
         self.recorded.push(event);
