@@ -25,6 +25,19 @@ use crate::{NodeState, Progress, Recorder, RunError, lock};
 /// The time between two progress reports.
 const PROGRESS_PERIOD: Duration = Duration::from_millis(250);
 
+/// How the concurrent parts of the main phase end each other.
+#[derive(Default)]
+struct Ending {
+    /// Ends the faults and the orders.
+    stop_faults: watch::Sender<bool>,
+    /// Ends the load before its time limit.
+    end_load: watch::Sender<bool>,
+    /// The time at which an order has ended the load, if one has.
+    ordered_ms: Cell<Option<u64>>,
+    /// The time at which the load has ended after the last fault, if it has.
+    tail_end_ms: Cell<Option<u64>>,
+}
+
 impl Test<'_> {
     /// Runs the load and the faults concurrently until the time limit, and reports the progress. Breaks if a violation
     /// has ended the test.
@@ -43,19 +56,15 @@ impl Test<'_> {
         let faults = self.directory.faults().path().to_owned();
         let journal = Journal::create(&faults, Arc::clone(&recorder)).map_err(recording(&faults))?;
 
-        // `stop_faults` ends the faults and the orders. `end_load` ends the load before its time limit.
-        let (stop_faults, faults_stopped) = watch::channel(false);
-        let (end_load, mut load_ended) = watch::channel(false);
-        // The time at which an order has ended the load, if one has.
-        let ended_ms = Cell::new(None);
+        let ending = Ending::default();
+        let mut load_ended = ending.end_load.subscribe();
+        let faults_stopped = ending.stop_faults.subscribe();
         let mut driver = Driver::new(world, &journal, &self.schedule, recorder.start(), service);
         driver.steady_time = (plan.recovery_time.unwrap_or_default() / 8).min(Duration::from_secs(2));
         self.observer.schedule(&self.schedule);
 
         // The load runs until its time limit or a violation. Either way, the faults end with it.
         let limit = self.load_limit();
-        // The time at which the load has ended after the last fault, if it has.
-        let tail_end_ms = Cell::new(None);
         let loading = async {
             let outcome = tokio::select! {
                 biased;
@@ -63,57 +72,20 @@ impl Test<'_> {
                 () = self.wait_for_violation() => Ok(ControlFlow::Break(())),
                 outcome = load.run(limit, &mut load_ended) => outcome.map(ControlFlow::Continue),
             };
-            stop_faults.send_replace(true);
+            ending.stop_faults.send_replace(true);
             outcome.map_err(recording(&history))
         };
 
-        let faulting = async {
-            driver.run(stop_faults.subscribe()).await.map_err(recording(&faults))?;
-            // The faults decide when the load ends, because their waits take a time that is not known before.
-            if let Some(tail_ms) = self.schedule.tail_ms {
-                let mut stopped = stop_faults.subscribe();
-                let load_end = stopped.wait_for(|is_stopped| *is_stopped);
-                if tokio::time::timeout(Duration::from_millis(tail_ms), load_end).await.is_err() {
-                    tail_end_ms.set(Some(driver.now_ms()));
-                    end_load.send_replace(true);
-                }
-            }
-            Ok(())
-        };
-
-        // In an interactive test, the user can add faults, send requests and end the load.
+        let faulting = async { self.run_faults(&driver, &ending).await.map_err(recording(&faults)) };
         let obeying = async {
-            let Some(orders) = self.observer.orders() else { return Ok(()) };
-            let changed = |schedule: &Schedule| {
-                self.observer.schedule(schedule);
-                write_json(&self.directory.schedule(), schedule).map_err(std::io::Error::other)
-            };
-            let calls = Calls {
-                world,
-                workload: self.workload,
-                recorder: &recorder,
-                timeout: plan.real_client_timeout(),
-                busy: Default::default(),
-            };
-            let end_now = || {
-                ended_ms.set(ended_ms.get().or(Some(driver.now_ms())));
-                end_load.send_replace(true);
-                stop_faults.send_replace(true);
-            };
-            let ordered_faults = Faults {
-                driver: &driver,
-                limit_ms: span::in_ms(plan.time_limit()),
-                changed: &changed,
-                active: Vec::new(),
-            };
-            let obeyed = orders.obey(ordered_faults, calls, faults_stopped, end_now);
-            Box::pin(obeyed).await.map_err(std::io::Error::other).map_err(recording(&faults))
+            let obeyed = self.obey_orders(world, &driver, &recorder, &ending, faults_stopped);
+            obeyed.await.map_err(recording(&faults))
         };
 
         // An interrupt only ends the load, which then ends the faults.
         let interrupting = async {
             if self.interrupt.clone().wait_for(|is_interrupted| *is_interrupted).await.is_ok() {
-                end_load.send_replace(true);
+                ending.end_load.send_replace(true);
             }
         };
 
@@ -128,12 +100,64 @@ impl Test<'_> {
 
         journal.sync().map_err(recording(&faults))?;
         let schedule = driver.nemesis.borrow().schedule();
-        if self.schedule.tail_ms.is_some() && ended_ms.get().is_none() {
+        if self.schedule.tail_ms.is_some() && ending.ordered_ms.get().is_none() {
             let latest_ms = span::in_ms(limit).min(driver.now_ms());
-            self.info.load_ms = Some(tail_end_ms.get().unwrap_or(latest_ms));
+            self.info.load_ms = Some(ending.tail_end_ms.get().unwrap_or(latest_ms));
         }
-        self.record_changes(schedule, ended_ms.get())?;
+        self.record_changes(schedule, ending.ordered_ms.get())?;
         Ok(flow)
+    }
+
+    /// Runs the schedule. If it has a tail, the faults decide when the load ends, because their waits take a time that is not
+    /// known before.
+    async fn run_faults(&self, driver: &Driver<'_>, ending: &Ending) -> std::io::Result<()> {
+        driver.run(ending.stop_faults.subscribe()).await?;
+        let Some(tail_ms) = self.schedule.tail_ms else { return Ok(()) };
+
+        let mut stopped = ending.stop_faults.subscribe();
+        let load_end = stopped.wait_for(|is_stopped| *is_stopped);
+        if tokio::time::timeout(Duration::from_millis(tail_ms), load_end).await.is_err() {
+            ending.tail_end_ms.set(Some(driver.now_ms()));
+            ending.end_load.send_replace(true);
+        }
+        Ok(())
+    }
+
+    /// Lets the user of an interactive test add faults, send requests and end the load. Other tests have no orders.
+    async fn obey_orders<'a>(
+        &self,
+        world: &'a World<'a>,
+        driver: &'a Driver<'a>,
+        recorder: &'a Arc<Recorder>,
+        ending: &Ending,
+        faults_stopped: watch::Receiver<bool>,
+    ) -> std::io::Result<()> {
+        let Some(orders) = self.observer.orders() else { return Ok(()) };
+        let plan = &self.settings.plan;
+        let changed = |schedule: &Schedule| {
+            self.observer.schedule(schedule);
+            write_json(&self.directory.schedule(), schedule).map_err(std::io::Error::other)
+        };
+        let calls = Calls {
+            world,
+            workload: self.workload,
+            recorder,
+            timeout: plan.real_client_timeout(),
+            busy: Default::default(),
+        };
+        let end_now = || {
+            ending.ordered_ms.set(ending.ordered_ms.get().or(Some(driver.now_ms())));
+            ending.end_load.send_replace(true);
+            ending.stop_faults.send_replace(true);
+        };
+        let faults = Faults {
+            driver,
+            limit_ms: span::in_ms(plan.time_limit()),
+            changed: &changed,
+            active: Vec::new(),
+        };
+        let obeyed = orders.obey(faults, calls, faults_stopped, end_now);
+        Box::pin(obeyed).await.map_err(std::io::Error::other)
     }
 
     /// The longest duration of the load. If the faults decide when it ends, the time limit of the plan is only an estimate.
