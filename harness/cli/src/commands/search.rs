@@ -128,17 +128,8 @@ fn counted(counts: &BTreeMap<String, u64>) -> String {
     Vec::from_iter(counts.iter().map(|(name, count)| format!("{name} {count}"))).join(", ")
 }
 
-/// The number of tests, including the branches that have found nothing.
-fn count_all_tests(searched: &Searched) -> u64 {
-    let counted = searched.tests as u64;
-    let Some(progress) = &searched.progress else { return counted };
-    let further = progress.branches.saturating_add(progress.move_tests);
-    let is_finding_counted = searched.finding.as_ref().is_some_and(|found| found.branch.is_some());
-    counted.saturating_add(further).saturating_sub(is_finding_counted.into())
-}
-
 fn text(searched: &Searched) -> String {
-    let tests = many(count_all_tests(searched), "test");
+    let tests = many(searched.all_tests, "test");
     let mut lines = Vec::new();
     if let Some(found) = &searched.finding {
         let Tested { seed, profile, branch, .. } = found;
@@ -149,10 +140,11 @@ fn text(searched: &Searched) -> String {
         ));
     } else {
         let verdict = searched.verdict.to_string().to_uppercase();
-        lines.push(format!(
-            "search      {verdict}: no violation in {tests}; {} unknown",
-            searched.unknown.len()
-        ));
+        let mut unknown = searched.unknown.len().to_string();
+        if searched.progress.is_some() {
+            unknown += &format!(" of {}", many(searched.tests, "plain seed"));
+        }
+        lines.push(format!("search      {verdict}: no violation in {tests}; {unknown} unknown"));
         lines.push(format!("profiles    {}", counted(&searched.profiles)));
         lines.push(format!("faults      with an effect: {}", counted(&searched.effective)));
         if let Some(failovers) = searched.failovers {
@@ -168,6 +160,10 @@ fn text(searched: &Searched) -> String {
             let why = shorten(tested.why.as_deref().unwrap_or_default(), 300);
             let run = tested.run.as_ref().map(|run| format!(" ({})", run.display())).unwrap_or_default();
             lines.push(format!("unknown     seed {}: {why}{run}", tested.seed));
+        }
+        if !searched.missed.is_empty() {
+            let missed = many(searched.missed.len(), "test");
+            lines.push(format!("note        not counted: {missed} in which no fault had an effect"));
         }
         for name in &searched.not_awaited {
             lines.push(format!("note        no fault has waited for the trigger {}", one_line(name)));

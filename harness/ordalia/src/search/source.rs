@@ -86,6 +86,8 @@ impl<'a> TestSource<'a> {
             let timing = serde_json::to_string(&search.first.given().with_seed(0))?;
             let (file, earlier) = StateFile::open(resume, &"search", &search.plan, &timing, watcher.note)?;
             state_file = Some(file);
+            // Only the state says which programs the earlier tests have run, so they do not count without it.
+            resume.fresh |= earlier.is_none();
             earlier_state = earlier;
         }
         if let Some(change) = earlier_state.as_ref().and_then(BranchState::first_change) {
@@ -306,7 +308,7 @@ impl JobSource for TestSource<'_> {
         }
         match ended.verdict {
             Ok(verdict) => {
-                tested.add_verdict(&verdict, &settings.schedule);
+                tested.add_verdict(&verdict, settings);
                 self.first_failure = None;
             }
             Err(failure) => {

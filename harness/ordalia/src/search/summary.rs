@@ -16,10 +16,15 @@ pub struct Searched {
     pub verdict: Verdict,
     /// The number of tests, without the branches that have found nothing.
     pub tests: usize,
+    /// The number of tests, with all branches and all tests with random moves.
+    pub all_tests: u64,
     /// The first invalid test.
     pub finding: Option<Tested>,
-    /// The unknown tests.
+    /// The unknown tests, without those that have missed.
     pub unknown: Vec<Tested>,
+    /// The seeds of the tests whose drawn faults have all missed. They say nothing about the system, so they count neither for nor
+    /// against it, and their profiles need another test.
+    pub missed: Vec<u64>,
     /// What no test has shown, each as a sentence.
     pub not_tested: Vec<String>,
     /// The faults that no test could draw, each group with its reason.
@@ -88,7 +93,9 @@ impl Searched {
         let mut effective = BTreeMap::<_, u64>::new();
         let mut triggers = BTreeMap::new();
         for tested in tests {
-            *profiles.entry(tested.profile.clone()).or_default() += 1;
+            if !tested.has_missed {
+                *profiles.entry(tested.profile.clone()).or_default() += 1;
+            }
             for (kind, count) in &tested.effective {
                 let sum = effective.entry(kind.clone()).or_default();
                 *sum = sum.saturating_add(*count);
@@ -100,17 +107,20 @@ impl Searched {
 
         // A search that has a finding does not count as interrupted. One that was interrupted or has gaps is at best
         // unknown.
-        let with = |verdict| tests.iter().filter(move |tested| tested.verdict == verdict);
+        let judged = tests.iter().filter(|tested| !tested.has_missed);
+        let with = |verdict| judged.clone().filter(move |tested| tested.verdict == verdict);
         let finding = with(Verdict::Invalid).next().cloned();
         let is_interrupted = is_interrupted && finding.is_none();
         let not_tested = not_tested(tests, &effective, expected);
         let min_verdict =
             if is_interrupted || !not_tested.is_empty() { Verdict::Unknown } else { Verdict::Valid };
         Self {
-            verdict: tests.iter().map(|tested| tested.verdict).fold(min_verdict, Verdict::max),
+            verdict: judged.clone().map(|tested| tested.verdict).fold(min_verdict, Verdict::max),
             tests: tests.len(),
+            all_tests: count_all(tests, expected.progress.as_ref()),
             finding,
             unknown: with(Verdict::Unknown).cloned().collect(),
+            missed: tests.iter().filter(|tested| tested.has_missed).map(|tested| tested.seed).collect(),
             not_tested,
             left_out: expected.left_out.clone(),
             failovers: tests.iter().filter_map(|tested| tested.failovers).reduce(u64::saturating_add),
@@ -134,11 +144,18 @@ impl Searched {
     }
 }
 
+/// The number of plain tests, and of the others that the progress has counted.
+fn count_all(tests: &[Tested], progress: Option<&Progress>) -> u64 {
+    let plain = tests.iter().filter(|tested| tested.branch.is_none()).count() as u64;
+    let Some(progress) = progress else { return plain };
+    plain.saturating_add(progress.branches).saturating_add(progress.move_tests)
+}
+
 fn not_tested(tests: &[Tested], effective: &BTreeMap<String, u64>, expected: &Expected) -> Vec<String> {
     let missed = effective.iter().filter(|(_, count)| **count == 0);
     let mut gaps =
         Vec::from_iter(missed.map(|(kind, _)| format!("no {kind} fault had an effect in any test")));
-    let is_untried = |name: &&str| tests.iter().all(|tested| tested.profile != *name);
+    let is_untried = |name: &&str| tests.iter().all(|tested| tested.has_missed || tested.profile != *name);
     let untried = Vec::from_iter(expected.profiles.iter().map(String::as_str).filter(is_untried));
     if tests.is_empty() || !expected.profiles.is_empty() && effective.is_empty() {
         gaps.push("no test with faults was completed; give the search more time".to_owned());
@@ -201,6 +218,32 @@ mod tests {
             verdict(&[Tested { verdict: Verdict::Invalid, ..valid(0, false) }], true),
             Verdict::Invalid
         );
+    }
+
+    fn missed(profile: &str, kind: &str) -> Tested {
+        Tested { has_missed: true, effective: [(kind.to_owned(), 0)].into(), ..Tested::new(7, profile, 0) }
+    }
+
+    #[test]
+    fn a_test_whose_faults_have_missed_does_not_spoil_the_evidence_of_the_others() {
+        let searched = searched(&[valid(1, true), missed("mixed", "kill")], false);
+        assert_eq!((searched.verdict, searched.missed), (Verdict::Valid, vec![7]));
+    }
+
+    #[test]
+    fn a_test_whose_faults_have_missed_is_no_evidence() {
+        let other_profile = Tested { profile: "lag".to_owned(), ..valid(1, true) };
+        for tests in [[other_profile, missed("mixed", "kill")], [valid(1, true), missed("mixed", "delay")]] {
+            assert_eq!(searched(&tests, false).verdict, Verdict::Unknown);
+        }
+    }
+
+    #[test]
+    fn a_branch_with_a_finding_is_counted_once() {
+        let found = Tested { branch: Some(7), verdict: Verdict::Invalid, ..valid(1, true) };
+        let progress = Progress { branches: 3, move_tests: 2, ..Progress::default() };
+        let expected = Expected { progress: Some(progress), ..Expected::default() };
+        assert_eq!(Searched::new(&[valid(1, true), found], &expected, false).all_tests, 6);
     }
 
     #[test]

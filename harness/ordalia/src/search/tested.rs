@@ -7,7 +7,7 @@ use ordalia_campaign::not_valid;
 use ordalia_campaign::shard::TestResult;
 use ordalia_checker::{TestVerdict, Verdict};
 use ordalia_judge::{LEFT_OUT, NEVER_FIRED, STATUS};
-use ordalia_nemesis::Schedule;
+use ordalia_runner::TestSettings;
 use serde::{Deserialize, Serialize};
 
 /// One test of a search.
@@ -30,6 +30,9 @@ pub struct Tested {
     pub after_ms: u64,
     /// For each kind of fault in its schedule, how many had an effect.
     pub effective: BTreeMap<String, u64>,
+    /// Whether it is unknown only because all of its drawn faults have missed, for example on a link without traffic.
+    #[serde(default)]
+    pub has_missed: bool,
     /// The number of failovers under load; `None` if the system has no leader.
     pub failovers: Option<u64>,
     /// Whether one of its faults was meant to cause a failover.
@@ -52,6 +55,7 @@ impl Tested {
             run: None,
             after_ms,
             effective: BTreeMap::new(),
+            has_missed: false,
             failovers: None,
             was_failover_due: false,
             triggers: BTreeMap::new(),
@@ -64,15 +68,20 @@ impl Tested {
         self.branch.is_none() || self.verdict == Verdict::Invalid
     }
 
-    /// Takes over the verdict on a run with this schedule, and its evidence of what was tested.
-    pub(super) fn add_verdict(&mut self, verdict: &TestVerdict, schedule: &Schedule) {
+    /// Takes over the verdict on a run with these settings, and its evidence of what was tested.
+    pub(super) fn add_verdict(&mut self, verdict: &TestVerdict, settings: &TestSettings) {
+        let doubts = not_valid(verdict);
         self.verdict = verdict.valid;
-        self.why = not_valid(verdict).first().map(|worst| format!("{}: {}", worst.checker, worst.why));
+        self.why = doubts.first().map(|worst| format!("{}: {}", worst.checker, worst.why));
 
         let detail = |checker: &str, name: &str| verdict.checkers.get(checker)?.details.get(name);
         if let Some(counts) = detail("faults", "effective") {
             self.effective = BTreeMap::deserialize(counts).unwrap_or_default();
         }
+        let has_no_effect = !self.effective.is_empty() && self.effective.values().all(|count| *count == 0);
+        let is_only_doubt =
+            self.verdict == Verdict::Unknown && doubts.iter().all(|doubt| doubt.checker == "faults");
+        self.has_missed = settings.has_drawn_kinds && has_no_effect && is_only_doubt;
         if let Some(stakes) = ordalia_judge::Stakes::from_verdict(verdict) {
             self.failovers = stakes.failovers;
             self.was_failover_due = stakes.was_failover_due;
@@ -80,7 +89,7 @@ impl Tested {
         let never_fired =
             detail("faults", NEVER_FIRED).and_then(|names| Vec::<String>::deserialize(names).ok());
         let never_fired = never_fired.unwrap_or_default();
-        for fault in &schedule.faults {
+        for fault in &settings.schedule.faults {
             for trigger in fault.triggers() {
                 self.triggers.insert(trigger.to_owned(), !never_fired.iter().any(|name| name == trigger));
             }
