@@ -175,7 +175,10 @@ pub(crate) fn fit_load(plan: &mut TestPlan, given: &TestPlan, has_own_judges: bo
         plan.patient_timeout.get_or_insert(whole_seconds(patience));
     }
 
-    let liveness = plan.liveness().max(failover.saturating_add(recovery).saturating_mul(3));
+    // A short load may end before the first write, and then the final phase has to wait for it.
+    let first_write = Duration::from_millis(pace.first_write_ms);
+    let outage = failover.saturating_add(recovery).saturating_mul(3).max(first_write.saturating_mul(2));
+    let liveness = plan.liveness().max(outage);
     plan.liveness.get_or_insert(whole_seconds(liveness));
 }
 
@@ -242,5 +245,11 @@ mod tests {
     #[test]
     fn a_given_fault_duration_allows_any_time_limit() {
         check(&slow_system(&[("time-limit", "5s"), ("fault-duration", "1s")])).unwrap();
+    }
+
+    #[test]
+    fn the_liveness_limit_outlasts_the_wait_for_the_first_write() {
+        let plan = fitted(&slow_system(&[("first-write-time", "200s")]));
+        assert!(plan.liveness() > Duration::from_secs(200));
     }
 }

@@ -177,7 +177,8 @@ impl RealTest {
 
         let election_timeout =
             settings.plan.election_timeout(self.target.info().fault_model.election_timeout);
-        let cluster = Cluster::new(nodes, &self.target.layout().groups(nodes), election_timeout, scope);
+        let cluster = Cluster::new(nodes, &self.target.layout().groups(nodes), election_timeout, scope)
+            .with_first_write_time(settings.plan.first_write_time.unwrap_or_default());
         let Some(continued) = path.faults(&settings.schedule, &cluster) else { return (self, 0) };
 
         settings.plan.time_limit = Some(Duration::from_millis(continued.load_ms));
