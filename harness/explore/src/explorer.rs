@@ -131,9 +131,9 @@ impl Explorer {
         account.finished = account.finished.saturating_add(1);
         account.effort = account.effort.saturating_add(test.effort.max(1));
 
-        // A test with too few answers was only too short. After any other unknown verdict, its branches would prove nothing either.
-        let was_too_short = test.verdict == Verdict::Unknown && test.checker == Some(STATS);
-        if test.verdict == Verdict::Valid || was_too_short {
+        // A short test often has too few answers, and its branches may have more. Any other doubt would hold for them too.
+        let has_few_answers = test.verdict == Verdict::Unknown && test.checker == Some(STATS);
+        if test.verdict == Verdict::Valid || has_few_answers {
             let mut rng = self.next_rng();
             let effort_per_ms = test.effort as f64 / test.virtual_time.as_millis().max(1) as f64;
             self.corpus.add(test.path, test.observation, effort_per_ms, &mut rng);

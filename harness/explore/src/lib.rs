@@ -34,6 +34,6 @@ pub use behaviour::{Moment, Observation};
 pub use cluster::Cluster;
 pub use continuation::Continued;
 pub use explorer::{Explorer, Finished, Shares};
-pub use load::Lightening;
+pub use load::LightLoad;
 pub use path::{Path, Point, Root};
 pub use progress::Progress;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use ordalia_checker::{Budget, History, TestVerdict};
-use ordalia_explore::{Cluster, Lightening, Root};
+use ordalia_explore::{Cluster, LightLoad, Root};
 use ordalia_generator::{Bursts, Workload};
 use ordalia_nemesis::{FaultKind, Profile, Schedule, TimedFault};
 use ordalia_sim::{Effort, SimRun, SimSettings, Swarm, Watch, first_difference};
@@ -234,12 +234,6 @@ const RARE: u64 = 8;
 /// that follows from this number is never below 30 operations a second.
 const RARE_OPERATIONS: f64 = 900.0;
 
-/// The highest rate of most tests with random moves, in operations per second.
-const MOVES_RATE: f64 = 40.0;
-
-/// The longest time between two bursts of such a test, in milliseconds. It is that of a plain seed.
-const MAX_BURST_PERIOD_MS: u64 = 10_000;
-
 /// The simulated tests of a plan, one for each seed.
 pub struct SimTests {
     program: String,
@@ -391,14 +385,14 @@ impl SimTests {
     }
 
     /// The test of a path, and the time of its last point in milliseconds.
-    pub(crate) fn test_of_path(&self, path: &ordalia_explore::Path) -> (SimTest, u64) {
-        let lightening = match path.root {
-            Root::Moves(seed) => Some(Lightening::new(seed)),
+    pub fn test_of_path(&self, path: &ordalia_explore::Path) -> (SimTest, u64) {
+        let light = match path.root {
+            Root::Moves(seed) => Some(LightLoad::new(seed)),
             Root::Seed(_) => None,
         };
         let mut swarm = self.swarm.clone();
-        let is_small = |nodes: &u16| *nodes <= Lightening::MAX_NODES;
-        if lightening.is_some_and(|lightening| lightening.has_few_nodes) && swarm.sizes.iter().any(is_small) {
+        let is_small = |nodes: &u16| *nodes <= LightLoad::MAX_NODES;
+        if light.is_some_and(|light| light.has_few_nodes) && swarm.sizes.iter().any(is_small) {
             swarm.sizes.retain(is_small);
         }
         let root = self.test_from(&swarm, path.root.seed());
@@ -417,8 +411,8 @@ impl SimTests {
         settings.time_limit = Duration::from_millis(continued.load_ms);
 
         let plan = self.plan();
-        if let Some(lightening) = lightening {
-            lighten(&mut settings, plan, lightening, &cluster);
+        if let Some(light) = light {
+            lighten(&mut settings, plan, light, &cluster);
         }
         // A branch makes its suspect matter by itself. More elections at its end would almost double its cost.
         if !path.points.is_empty() {
@@ -473,24 +467,19 @@ impl SimTests {
 }
 
 /// Makes a test with random moves cheaper. What the plan gives stays as it is.
-fn lighten(settings: &mut SimSettings, plan: &TestPlan, lightening: Lightening, cluster: &Cluster) {
+fn lighten(settings: &mut SimSettings, plan: &TestPlan, light: LightLoad, cluster: &Cluster) {
     if plan.rate.is_none() {
-        // The loads that aim their reads are made for the bugs that need many operations.
-        if !settings.aimed_reads {
-            limit_rate(settings, MOVES_RATE);
-        }
-        if let Some(max_rate) = lightening.max_rate(cluster) {
+        if let Some(max_rate) = light.max_rate(cluster, settings.aimed_reads) {
             limit_rate(settings, max_rate);
         }
-        if let Some(every_ms) = lightening.burst_period_ms(cluster) {
-            let every_ms = every_ms.min(MAX_BURST_PERIOD_MS);
+        if let Some(every_ms) = light.burst_period_ms(cluster) {
             settings.shape.bursts = Some(Bursts { every_ms, for_ms: every_ms / 3 });
         }
     }
     if plan.value_size.is_none() {
         settings.shape.value_bytes = None;
     }
-    if lightening.has_one_final_leader {
+    if light.has_one_final_leader {
         settings.leaders_in_turn = plan.leaders_in_turn;
     }
 }
