@@ -12,6 +12,7 @@ use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{ConfinedPath, RecordError, read_json, write_json};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use serde_json::value::{RawValue, to_raw_value};
 
 use crate::Failure;
 use crate::resume::{Note, Resume, fingerprint};
@@ -21,10 +22,22 @@ const SAVE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The content of the file.
 #[derive(Serialize, Deserialize)]
-struct Stored<T> {
+struct Stored {
     /// The checksum of the programs under test. Other programs would not return to the same moments.
     fingerprint: String,
-    state: T,
+    /// The checksum of the text of the state. A damaged state could report a finding that no test has had, or ask for an endless test.
+    checksum: String,
+    state: Box<RawValue>,
+}
+
+impl Stored {
+    fn parse_state<T: DeserializeOwned>(&self) -> Option<T> {
+        let text = self.state.get();
+        if checksum(text.as_bytes()) != self.checksum {
+            return None;
+        }
+        serde_json::from_str(text).ok()
+    }
 }
 
 /// The file with the state of one search.
@@ -57,16 +70,25 @@ impl StateFile {
             return Ok((file, None));
         }
 
-        let state = match read_json::<Stored<T>>(&file.path, "the state of a search") {
-            Ok(stored) if stored.fingerprint == file.fingerprint => Some(stored.state),
+        let state = match read_json::<Stored>(&file.path, "the state of a search") {
+            Ok(stored) if stored.fingerprint == file.fingerprint => {
+                let state = stored.parse_state();
+                if state.is_none() {
+                    note(&format!(
+                        "the moments of the earlier search are discarded: {} is damaged",
+                        file.path.display()
+                    ));
+                }
+                state
+            }
             Ok(_) => {
                 note(
-                    "the program under test has changed, so the moments of the interrupted search are discarded",
+                    "the program under test has changed, so the moments of the earlier search are discarded",
                 );
                 None
             }
             Err(error) => {
-                note(&format!("the moments of the interrupted search are discarded: {error}"));
+                note(&format!("the moments of the earlier search are discarded: {error}"));
                 None
             }
         };
@@ -82,7 +104,10 @@ impl StateFile {
     pub fn save(&mut self, state: &impl Serialize) -> Result<(), RecordError> {
         self.saved_at = Instant::now();
         self.directory.create_dir_all().map_err(RecordError::at(&self.directory))?;
-        write_json(&self.path, &Stored { fingerprint: self.fingerprint.clone(), state })
+        let state =
+            to_raw_value(state).map_err(std::io::Error::other).map_err(RecordError::at(&self.path))?;
+        let checksum = checksum(state.get().as_bytes());
+        write_json(&self.path, &Stored { fingerprint: self.fingerprint.clone(), checksum, state })
     }
 
     /// Removes the file, because the search is finished.
@@ -123,7 +148,11 @@ mod tests {
     #[test]
     fn a_damaged_state_is_discarded_with_a_note() {
         let directory = tempfile::tempdir().unwrap();
-        open(directory.path(), "").0.save(&"no number").unwrap();
+        let (mut file, ..) = open(directory.path(), "");
+        file.save(&1_234_567_890).unwrap();
+        let text = std::fs::read_to_string(file.path.path()).unwrap();
+        std::fs::write(file.path.path(), text.replace("1234567890", "1234567891")).unwrap();
+
         let (_, state, notes) = open(directory.path(), "");
         assert_eq!((state, notes.len()), (None, 1));
     }
