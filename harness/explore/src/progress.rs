@@ -1,6 +1,7 @@
 //! How far a search has come, so that a user can tell when to stop it.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
@@ -37,6 +38,15 @@ impl Progress {
         self.behaviours_after(u64::MAX)
     }
 
+    /// The expected time of tests until the next new behaviour, rounded up to seconds. `None` if each behaviour came in several tests.
+    ///
+    /// This is the estimate of Good and Turing: new behaviours come at the rate of those that only one test has shown (Böhme, *STADS:
+    /// Software Testing as Species Discovery*, 2018).
+    pub fn time_to_next_behaviour(&self) -> Option<Duration> {
+        let time_ms = self.test_ms.checked_div(self.singletons)?;
+        Some(Duration::from_secs(time_ms.div_ceil(1_000).max(1)))
+    }
+
     /// Adds the tests of another shard. Shards do not share their behaviours, so the curve is that of the shard with the most.
     pub fn merge(&mut self, other: &Self) {
         self.move_tests = self.move_tests.saturating_add(other.move_tests);
@@ -71,6 +81,14 @@ impl Progress {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn new_behaviours_are_expected_at_the_rate_of_the_singletons() {
+        let expected = |singletons| {
+            Progress { test_ms: 60_000, singletons, ..Progress::default() }.time_to_next_behaviour()
+        };
+        assert_eq!([expected(3), expected(0)], [Some(Duration::from_secs(20)), None]);
+    }
 
     #[test]
     fn a_long_curve_is_thinned_and_keeps_its_shape() {

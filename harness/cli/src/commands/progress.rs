@@ -22,12 +22,20 @@ pub fn lines(progress: &Progress) -> Vec<String> {
     }
     let mut lines = vec![tests];
     if !progress.inconclusive.is_empty() {
-        let counts =
-            progress.inconclusive.iter().map(|(checker, tests)| format!("{checker} {}", count(*tests)));
+        let counts = progress.inconclusive.iter().map(|(checker, tests)| match checker.as_str() {
+            "stats" => format!("{} with too few answers", count(*tests)),
+            _ => format!("{} by the checker {checker}", count(*tests)),
+        });
         lines.push(format!("            unknown, and not counted: {}", Vec::from_iter(counts).join(", ")));
     }
 
     let behaviours = progress.behaviours();
+    if behaviours == 0 {
+        lines.push(
+            "            no test has shown a moment to return to yet; give the search more time".to_owned(),
+        );
+        return lines;
+    }
     let recent = behaviours.saturating_sub(progress.behaviours_after(progress.test_ms / 2));
     lines.push(format!(
         "behaviours  {}, of which {} came in the second half of the time, and {} in only one test",
@@ -35,9 +43,13 @@ pub fn lines(progress: &Progress) -> Vec<String> {
         count(recent),
         count(progress.singletons)
     ));
-    if behaviours > 0 {
-        lines.extend(plot(progress));
+    if let Some(time) = progress.time_to_next_behaviour() {
+        lines.push(format!(
+            "            the next new one is expected after about {} more of tests",
+            span::text(time)
+        ));
     }
+    lines.extend(plot(progress));
     lines
 }
 

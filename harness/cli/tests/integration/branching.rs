@@ -2,11 +2,17 @@
 
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
+use std::time::Duration;
 
+use ordalia::run::{SimTest, SimTests};
+use ordalia_explore::{Explorer, Finished, Observation, Root, Shares};
+use ordalia_history::verdict::Verdict;
+use ordalia_sim::{SimRun, Watch};
+use ordalia_store::plan::{TestPlan, span};
 use ordalia_tiers::second_tier;
 use serde_json::Value;
 
-use crate::support::{command_in, eventually, expect_in, json, ordalia, results};
+use crate::support::{catalog, command_in, eventually, expect_in, json, ordalia, results};
 
 /// A small test whose plain seeds are too short for an election.
 const SHORT_SEEDS: &str = "sim raft-kv -w register -n 3 -r 100 --keys 1 -t 300ms --no-invariants -j 1";
@@ -15,6 +21,51 @@ const SHORT_SEEDS: &str = "sim raft-kv -w register -n 3 -r 100 --keys 1 -t 300ms
 fn swept(directory: &Path, command: &str) -> Value {
     let output = ordalia().current_dir(directory).args(command.split(' ')).arg("--json").output().unwrap();
     serde_json::from_slice(&output.stdout).unwrap()
+}
+
+/// A branch from one of the moments that a test has shown in its run.
+fn branch_of(root: &ordalia_explore::Path, test: &SimTest, run: &SimRun) -> ordalia_explore::Path {
+    let window_ms = 0..span::in_ms(test.settings.time_limit);
+    let mut explorer = Explorer::new(root.root.seed(), Shares::SIMULATED);
+    explorer.finish(&Finished {
+        path: root,
+        verdict: Verdict::Valid,
+        checker: None,
+        observation: &Observation::new(&run.trace, run.load_start_ns, window_ms),
+        effort: run.effort.events,
+        virtual_time: Duration::from_nanos(run.effort.virtual_ns),
+        test_time: Duration::ZERO,
+    });
+    (0..100).filter_map(|_| explorer.next_path()).find(|path| !path.points.is_empty()).unwrap()
+}
+
+#[second_tier]
+#[test]
+fn a_branch_has_the_history_of_its_root_up_to_its_point() {
+    let plan = TestPlan { workload: Some("register".to_owned()), ..TestPlan::default() };
+    let tests = SimTests::new(&catalog(), &plan.with_target("raft-kv").unwrap()).unwrap();
+    let mut exact_returns = 0;
+    for seed in 0..20 {
+        let root = ordalia_explore::Path { root: Root::Moves(seed), points: Vec::new() };
+        let (root_test, _) = tests.test_of_path(&root);
+        let root_run = root_test.run(Watch { outline: true, ..Watch::default() }).unwrap();
+        let (branch, from_ms) = tests.test_of_path(&branch_of(&root, &root_test, &root_run));
+        let branch_run = branch.run(Watch::default()).unwrap();
+
+        // Two moves may begin before the point, so that they take part in the moment.
+        let root_starts = Vec::from_iter(root_test.settings.schedule.faults.iter().map(|timed| timed.at_ms));
+        let starts = branch.settings.schedule.faults.iter().map(|timed| timed.at_ms);
+        let end_ms = starts.filter(|at_ms| !root_starts.contains(at_ms)).fold(from_ms, u64::min);
+        exact_returns += u32::from(end_ms == from_ms);
+
+        let end_ns = end_ms * 1_000_000;
+        let prefix = |run: &SimRun| {
+            let early = run.events.iter().filter(|event| event.time < end_ns && event.process.is_client());
+            Vec::from_iter(early.map(|event| (event.time, event.kind, event.value.clone())))
+        };
+        assert_eq!(prefix(&branch_run), prefix(&root_run), "seed {seed}");
+    }
+    assert!(exact_returns >= 12, "{exact_returns}");
 }
 
 #[second_tier]
@@ -62,23 +113,17 @@ fn the_branches_of_all_shards_are_merged() {
 fn the_branches_of_a_killed_sweep_are_kept() {
     let directory = results();
     let sweep = "sim raft-kv --seeds 0..100000 --branching on -j 1 --plain";
-    let start = || {
-        ordalia().current_dir(directory.path()).args(sweep.split(' ')).stderr(Stdio::null()).spawn().unwrap()
-    };
-    let mut first = start();
-    let before = wait_for_state(directory.path(), &Value::Null);
+    let mut first =
+        ordalia().current_dir(directory.path()).args(sweep.split(' ')).stderr(Stdio::null()).spawn().unwrap();
+    let file = eventually("a state", || state_file(directory.path()));
     first.kill().unwrap();
     first.wait().unwrap();
 
-    // A sweep that began anew would not count these.
-    let mut marked = before;
-    marked["state"]["invalid"] = 1000.into();
-    std::fs::write(state_file(directory.path()).unwrap(), marked.to_string()).unwrap();
-    let mut second = start();
-    let after = wait_for_state(directory.path(), &marked);
-    second.kill().unwrap();
-    second.wait().unwrap();
-    assert_eq!(after["state"]["invalid"], 1000);
+    let behaviours =
+        json(&file)["state"]["explorer"]["progress"]["curve"].as_array().unwrap().last().unwrap()[1].clone();
+    let resumed = sweep.replace("--plain", "--budget 1ms");
+    let (_, output) = command_in(directory.path(), &resumed);
+    assert!(output.contains(&format!("the moments of {behaviours} behaviours")), "{output}");
 }
 
 fn state_file(directory: &Path) -> Option<PathBuf> {
@@ -88,16 +133,23 @@ fn state_file(directory: &Path) -> Option<PathBuf> {
     states.find(|path| path.file_name().unwrap().to_string_lossy().starts_with("branches-"))
 }
 
-/// Waits until a sweep has written another state than `known`.
-fn wait_for_state(directory: &Path, known: &Value) -> Value {
-    eventually("a new state", || state_file(directory).map(|path| json(&path)).filter(|state| state != known))
-}
-
 #[test]
 fn a_sweep_with_a_budget_branches_unless_its_faults_are_given() {
     let is_branched = |command| swept(results().path(), command).get("branched").is_some();
     assert!(is_branched("sim raft-kv --budget 1ms"));
     assert!(!is_branched("sim raft-kv --budget 1ms --faults kill"));
+}
+
+#[second_tier]
+#[test]
+fn a_sweep_that_has_used_its_budget_goes_on_only_with_a_larger_one() {
+    let directory = results();
+    let sweep = |budget: &str| {
+        command_in(directory.path(), &format!("sim raft-kv -t 1s --branching on -j 1 --budget {budget}")).1
+    };
+    sweep("100ms");
+    assert!(!sweep("100ms").contains("resuming"));
+    assert!(sweep("101ms").contains("resuming"));
 }
 
 #[test]

@@ -208,6 +208,20 @@ fn a_search_that_branches_goes_on_with_more_time() {
 
 #[needs("python3 namespaces")]
 #[test]
+fn a_search_that_has_lost_its_moments_begins_with_its_first_test() {
+    let damage = |here: &Path| {
+        for entry in std::fs::read_dir(here.join("results/unfinished")).unwrap() {
+            let path = entry.unwrap().path();
+            if path.extension().is_some_and(|extension| extension == "json") {
+                std::fs::write(path, "{").unwrap();
+            }
+        }
+    };
+    expect_from_second_search(damage, "test 1 · seed 1");
+}
+
+#[needs("python3 namespaces")]
+#[test]
 fn a_search_that_branches_begins_anew_if_its_program_has_changed() {
     expect_from_second_search(
         |here| prepend(here, "# Another version."),

@@ -14,7 +14,7 @@ use ordalia_history::{Paired, Pairing, Process};
 use ordalia_store::plan::TestPlan;
 use ordalia_tiers::second_tier;
 
-use crate::support::{assert_same_verdict_again, expect_in, json, latest, processes_of, results};
+use crate::support::{assert_same_verdict_again, catalog, expect_in, json, latest, processes_of, results};
 
 #[second_tier]
 #[test]
@@ -116,14 +116,6 @@ impl Tally {
         let tests = (0..).flat_map(|seed| sources.iter().map(move |source| source.test(seed)));
         tests.filter(|test| self.run(test)).take(runs as usize).count();
     }
-}
-
-fn catalog() -> Catalog {
-    let targets = Catalog::default().target::<ordalia_raft_kv::RaftKv>();
-    let targets = targets
-        .target::<ordalia_coordination::Coordination>()
-        .target::<ordalia_algorithms::primary_backup::PrimaryBackup>();
-    ordalia_workloads::ALL.iter().copied().fold(targets, Catalog::workload)
 }
 
 /// The tests of every planted bug.

@@ -6,6 +6,7 @@ use std::time::Duration;
 use ordalia_campaign::CheckerVerdict;
 use ordalia_checker::Verdict;
 use ordalia_explore::{Explorer, Finished, Observation, Path, Progress, Shares};
+use ordalia_store::plan::span;
 use serde::{Deserialize, Serialize};
 
 use crate::branching::StateFile;
@@ -21,6 +22,10 @@ pub struct Branched {
     pub progress: Progress,
     /// The number of its invalid tests.
     pub invalid: u64,
+    /// The virtual time of its tests, in milliseconds.
+    pub virtual_ms: u64,
+    /// The number of messages that nodes received in its tests.
+    pub messages: u64,
     /// The first invalid tests, by the seeds of their roots.
     pub findings: BTreeMap<u64, BranchFinding>,
 }
@@ -42,6 +47,8 @@ impl Branched {
     pub(crate) fn merge(&mut self, other: &Self) {
         self.progress.merge(&other.progress);
         self.invalid = self.invalid.saturating_add(other.invalid);
+        self.virtual_ms = self.virtual_ms.saturating_add(other.virtual_ms);
+        self.messages = self.messages.saturating_add(other.messages);
         self.findings.extend(other.findings.clone());
     }
 }
@@ -50,6 +57,7 @@ impl Branched {
 pub(super) struct Watched {
     pub observation: Observation,
     pub events: u64,
+    pub messages: u64,
     pub virtual_time: Duration,
     pub test_time: Duration,
 }
@@ -59,6 +67,8 @@ pub(super) struct Watched {
 pub(super) struct BranchState {
     explorer: Explorer,
     invalid: u64,
+    virtual_ms: u64,
+    messages: u64,
     findings: BTreeMap<u64, BranchFinding>,
 }
 
@@ -73,7 +83,9 @@ impl Brancher {
     /// Begins with nothing. Each shard has another first seed, and so other branches.
     pub fn new(first_seed: u64) -> Self {
         let explorer = Explorer::new(first_seed, Shares::SIMULATED);
-        Self { state: BranchState { explorer, invalid: 0, findings: BTreeMap::new() }, file: None }
+        let state =
+            BranchState { explorer, invalid: 0, virtual_ms: 0, messages: 0, findings: BTreeMap::new() };
+        Self { state, file: None }
     }
 
     /// Keeps the state in a file from now on, and goes on from that of an earlier process.
@@ -94,6 +106,11 @@ impl Brancher {
         self.state.invalid
     }
 
+    /// The number of behaviours that the tests have shown.
+    pub fn behaviours(&self) -> u64 {
+        self.state.explorer.progress().behaviours()
+    }
+
     /// Takes the outcome of any test. `worst` is the checker with the worst verdict, unless the test is valid.
     pub fn finish(&mut self, path: &Path, worst: Option<&CheckerVerdict>, watched: &Watched, note: Note<'_>) {
         let verdict = worst.map_or(Verdict::Valid, |worst| worst.verdict);
@@ -106,6 +123,11 @@ impl Brancher {
             virtual_time: watched.virtual_time,
             test_time: watched.test_time,
         });
+
+        if !path.is_plain() {
+            self.state.virtual_ms = self.state.virtual_ms.saturating_add(span::in_ms(watched.virtual_time));
+            self.state.messages = self.state.messages.saturating_add(watched.messages);
+        }
 
         let mut is_due = self.file.as_ref().is_some_and(StateFile::is_due);
         if let Some(worst) = worst
@@ -138,14 +160,14 @@ impl Brancher {
         }
     }
 
-    /// Returns the result. The file is kept only for a sweep that was interrupted.
-    pub fn conclude(mut self, is_interrupted: bool, note: Note<'_>) -> Result<Branched, crate::Failure> {
-        if is_interrupted {
+    /// Returns the result. The file is kept only for a sweep that may go on.
+    pub fn conclude(mut self, may_go_on: bool, note: Note<'_>) -> Result<Branched, crate::Failure> {
+        if may_go_on {
             self.save(note);
         } else if let Some(file) = self.file {
             file.remove()?;
         }
-        let BranchState { explorer, invalid, findings } = self.state;
-        Ok(Branched { progress: explorer.progress(), invalid, findings })
+        let BranchState { explorer, invalid, virtual_ms, messages, findings } = self.state;
+        Ok(Branched { progress: explorer.progress(), invalid, virtual_ms, messages, findings })
     }
 }

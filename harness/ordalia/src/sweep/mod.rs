@@ -152,6 +152,9 @@ struct Chunk {
     assertions: Assertions,
     /// The time of the sweep so far in all of its processes, in milliseconds.
     elapsed_ms: u64,
+    /// The time limit, if the sweep has ended at it without a finding. Only a sweep with more time goes on from there.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    exhausted: Option<Duration>,
 }
 
 /// The number of processors of this machine.
@@ -251,6 +254,7 @@ impl Sweep<'_> {
         let watched = self.branches.then(|| Watched {
             observation: Observation::new(&run.trace, run.load_start_ns, from_ms..end_ms),
             events: run.effort.events,
+            messages: run.effort.messages,
             virtual_time: Duration::from_nanos(run.effort.virtual_ns),
             test_time: started.elapsed(),
         });
@@ -279,10 +283,16 @@ struct SeedSource<'a> {
 
 impl SeedSource<'_> {
     /// Takes over the results of earlier processes.
-    fn resume(&mut self, resume: Resume<'_>) -> Result<(), Failure> {
+    fn resume(&mut self, mut resume: Resume<'_>) -> Result<(), Failure> {
         let settings = (&self.sweep.seeds, self.sweep.check_determinism, self.sweep.branches);
         let plans = [self.sweep.tests.plan().clone()];
-        let (checkpoint, chunks) = resume.open::<Chunk>("sim", &settings, &plans)?;
+        let (mut checkpoint, mut chunks) = resume.open::<Chunk>("sim", &settings, &plans)?;
+        let exhausted = chunks.last().and_then(|chunk| chunk.exhausted);
+        if exhausted.zip(self.sweep.time).is_some_and(|(earlier, time)| time <= earlier) {
+            checkpoint.finish()?;
+            resume.fresh = true;
+            (checkpoint, chunks) = resume.open("sim", &settings, &plans)?;
+        }
         self.checkpoint = Some(checkpoint);
         for chunk in chunks {
             for result in &chunk.results {
@@ -298,11 +308,13 @@ impl SeedSource<'_> {
             let (file, earlier) = StateFile::open(resume, &settings, &plans[0], "", self.watcher.note)?;
             brancher.resume(file, earlier);
         }
-        if self.swept.ran > 0 {
-            (self.watcher.note)(&format!(
-                "resuming after {}; --fresh begins anew",
-                many(self.swept.ran, "seed")
-            ));
+        let behaviours = self.brancher.as_ref().map_or(0, Brancher::behaviours);
+        if self.swept.ran > 0 || behaviours > 0 {
+            let mut done = many(self.swept.ran, "seed");
+            if behaviours > 0 {
+                done += &format!(", with the moments of {}", many(behaviours, "behaviour"));
+            }
+            (self.watcher.note)(&format!("resuming after {done}; --fresh begins anew"));
         }
         Ok(())
     }
@@ -314,9 +326,11 @@ impl SeedSource<'_> {
     /// True if the time is over, or if the sweep has the failure at which it stops.
     fn is_over(&self) -> bool {
         let is_out_of_time = self.sweep.time.is_some_and(|time| self.elapsed() >= time);
-        let has_failure =
-            self.swept.invalid > 0 || self.brancher.as_ref().is_some_and(|brancher| brancher.invalid() > 0);
-        is_out_of_time || (self.sweep.fail_fast && has_failure)
+        is_out_of_time || (self.sweep.fail_fast && self.has_failure())
+    }
+
+    fn has_failure(&self) -> bool {
+        self.swept.invalid > 0 || self.brancher.as_ref().is_some_and(|brancher| brancher.invalid() > 0)
     }
 
     /// Writes the waiting results to the journal. If that fails, the sweep goes on without a journal.
@@ -342,15 +356,21 @@ impl SeedSource<'_> {
             // Seeds are begun in order, and all that were begun were finished.
             self.swept.seeds[1] = seeds.start + self.swept.ran;
         }
+
+        // The curve of behaviours may tell the user to give the sweep more time, so its moments must not be lost.
+        if self.brancher.is_some() && !self.swept.interrupted && !has_all_seeds && !self.has_failure() {
+            self.chunk.exhausted = self.sweep.time;
+        }
+        let may_go_on = self.swept.interrupted || self.chunk.exhausted.is_some();
         if let Some(brancher) = self.brancher.take() {
-            let branched = brancher.conclude(self.swept.interrupted, self.watcher.note)?;
+            let branched = brancher.conclude(may_go_on, self.watcher.note)?;
             self.swept.set_branched(branched);
         }
         // The tests finish in any order, but the output must not depend on it.
         self.swept.failures.sort();
         self.swept.unknowns.sort();
 
-        if self.swept.interrupted {
+        if may_go_on {
             self.write_chunk();
         } else if let Some(checkpoint) = self.checkpoint {
             checkpoint.finish()?;
@@ -454,8 +474,6 @@ impl Swept {
     /// Adds a test that is not a plain seed. Only a violation counts for the verdict.
     fn add_further(&mut self, result: &SeedResult) {
         self.further += 1;
-        self.virtual_s += Duration::from_nanos(result.virtual_ns).as_secs_f64();
-        self.messages = self.messages.saturating_add(result.messages);
         if result.verdict == Verdict::Invalid {
             self.count_checkers(result);
         }
@@ -474,6 +492,8 @@ impl Swept {
         }
         self.failures.sort();
         self.further = branched.progress.branches.saturating_add(branched.progress.move_tests);
+        self.virtual_s += Duration::from_millis(branched.virtual_ms).as_secs_f64();
+        self.messages = self.messages.saturating_add(branched.messages);
         self.branched = Some(branched);
     }
 

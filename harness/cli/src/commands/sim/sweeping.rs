@@ -29,6 +29,9 @@ use crate::view::{Tally, View, waiting};
 /// How many failing seeds are listed for each checker.
 const LISTED: usize = 3;
 
+/// How many faults of a shrunk test are listed.
+const LISTED_FAULTS: usize = 20;
+
 /// Runs all seeds of a range, then shrinks and stores the first failing test.
 pub fn sweep(catalog: &Catalog, tests: &SimTests, seeds: Range<u64>, args: &SimArgs) -> Outcome {
     let limits = &args.batch.limits;
@@ -118,18 +121,18 @@ fn conclude(
     outputs.write_junit(|| vec![swept.test_case(tests)])?;
     if let Some((seed, checker, _)) = swept.failures.first().filter(|(_, checker, _)| checker != DETERMINISM)
     {
-        note!("shrinking the test of {} while {checker} still fails", name(swept, *seed));
+        note!("shrinking {} while {checker} still fails", name(swept, *seed));
         shrink_and_store(catalog, &swept.test_of(tests, *seed), checker, storing)?;
     }
     Ok(Some(swept.verdict()))
 }
 
-/// What a failing test is called: `seed 7`, or `seed 7 (a branch)`.
+/// What a failing test is called: `seed 7`, or `a branch of seed 7`.
 fn name(swept: &Swept, seed: u64) -> String {
     match swept.path_of(seed) {
         None => format!("seed {seed}"),
-        Some(path) if path.points.is_empty() => format!("seed {seed} (random moves)"),
-        Some(_) => format!("seed {seed} (a branch)"),
+        Some(path) if path.points.is_empty() => format!("random moves on seed {seed}"),
+        Some(_) => format!("a branch of seed {seed}"),
     }
 }
 
@@ -175,8 +178,15 @@ fn print_shrunk(shrunk: &Shrunk, operations: u64) {
     let parts = parts.join(", ");
     let tried = many(*tried, "test");
     note!("shrunk to {parts} within a load of {} ({tried}{more}):", span::text(settings.time_limit));
-    for fault in &fault_lines(settings) {
+    let faults = fault_lines(settings);
+    for fault in faults.iter().take(LISTED_FAULTS) {
         note!("  planned {fault}");
+    }
+    if faults.len() > LISTED_FAULTS {
+        note!("  and {} more, which are in schedule.json", faults.len() - LISTED_FAULTS);
+    }
+    if let Some(node) = settings.schedule.leader {
+        note!("  in these faults, {node} changes places with the node that leads when the load begins");
     }
     note!("  with {}", settings.described());
 }
@@ -204,7 +214,7 @@ fn print(tests: &SimTests, swept: &Swept, json: bool) -> anyhow::Result<()> {
     let seeds = many(*ran, "seed");
     write!(out, "{verdict}: {seeds}, {valid} valid, {unknown} unknown, {invalid} invalid")?;
     if let Some(Branched { invalid, .. }) = &swept.branched {
-        write!(out, "; {}, {invalid} invalid", many(swept.further, "further test"))?;
+        write!(out, "; between the seeds {}, {invalid} invalid", many(swept.further, "test"))?;
     }
     writeln!(out)?;
     writeln!(
@@ -245,6 +255,17 @@ fn print(tests: &SimTests, swept: &Swept, json: bool) -> anyhow::Result<()> {
                 count((total - LISTED) as u64)
             )?;
         }
+    }
+    if let Some(branched) = swept.branched.as_ref().filter(|branched| branched.invalid > 0) {
+        let unlisted = branched.invalid.saturating_sub(branched.findings.len() as u64);
+        if unlisted > 0 {
+            writeln!(
+                out,
+                "  and {} more invalid between the seeds, which were only counted",
+                count(unlisted)
+            )?;
+        }
+        writeln!(out, "--seed does not repeat a branch or random moves; use --repeat with the stored run")?;
     }
     // A finding ends its run, so much is not reached then.
     if !swept.failures.is_empty() { Ok(()) } else { print_missing(&swept.assertions, &mut out) }

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
+use ordalia::Catalog;
 use tempfile::TempDir;
 
 /// The program under test.
@@ -134,4 +135,13 @@ pub fn sources(directory: &Path, found: &mut Vec<PathBuf>) {
             found.push(path);
         }
     }
+}
+
+/// A few targets and all workloads, for tests that call the library.
+pub fn catalog() -> Catalog {
+    let targets = Catalog::default().target::<ordalia_raft_kv::RaftKv>();
+    let targets = targets
+        .target::<ordalia_coordination::Coordination>()
+        .target::<ordalia_algorithms::primary_backup::PrimaryBackup>();
+    ordalia_workloads::ALL.iter().copied().fold(targets, Catalog::workload)
 }
