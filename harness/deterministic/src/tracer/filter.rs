@@ -57,7 +57,7 @@ const FORBIDDEN: &[i64] = {
     use libc::*;
     &[
         SYS_unshare, SYS_setns, SYS_mount, SYS_umount2, SYS_chroot, SYS_pivot_root, SYS_ptrace, SYS_bpf, SYS_settimeofday,
-        SYS_clock_settime, SYS_sethostname, SYS_setdomainname, SYS_reboot, SYS_syslog, SYS_sched_setscheduler,
+        SYS_clock_settime, SYS_sethostname, SYS_setdomainname, SYS_reboot, SYS_syslog,
     ]
 };
 

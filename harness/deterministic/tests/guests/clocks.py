@@ -45,4 +45,5 @@ with open("/dev/urandom", "rb", buffering=0) as device:
 show("processors", len(os.sched_getaffinity(0)) >= 1, libc.sched_getcpu() >= 0, call(309, words(0), words(0)))
 show("usage", resource.getrusage(resource.RUSAGE_SELF).ru_maxrss > 0, os.times().elapsed > 0)
 show("sysinfo", os.sysconf("SC_PHYS_PAGES") > 0, os.statvfs("/").f_blocks > 0)
+show("policy", attempt(os.sched_setscheduler, 0, os.SCHED_OTHER, os.sched_param(0)))
 show("priority", -20 <= os.getpriority(os.PRIO_PROCESS, 0) < 20, os.setpriority(os.PRIO_PROCESS, 0, 19))

@@ -1,5 +1,6 @@
 //! The calls that describe the machine. The guests see one processor, and memory and disks that never fill.
 
+use nix::errno::Errno;
 use nix::libc;
 
 use crate::time::{MICROSECOND, MILLISECOND, SECOND};
@@ -73,6 +74,11 @@ impl Tracer {
             | libc::SYS_sched_setparam
             | libc::SYS_ioprio_set
             | libc::SYS_ioprio_get => Ok(0),
+            // An ordinary user may choose any policy but those for real time.
+            libc::SYS_sched_setscheduler => match second as i32 & !libc::SCHED_RESET_ON_FORK {
+                libc::SCHED_OTHER | libc::SCHED_BATCH | libc::SCHED_IDLE => Ok(0),
+                _ => Err(Errno::EPERM),
+            },
             _ => return None,
         };
         Some(result.map(Action::Return).map_err(Into::into))
