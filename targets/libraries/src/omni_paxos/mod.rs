@@ -1,7 +1,8 @@
 //! The crate `omnipaxos` (Ng, Haridi and Carbone, *Omni-Paxos*, EuroSys 2023).
 //!
 //! It assumes *sessions* like those of TCP: messages arrive once and in order, and it is told when a session has broken.
-//! So the adapter numbers the messages, drops those that are late, and reports each gap as a new session.
+//! So the adapter numbers the messages, drops those that are late, and reports each gap as a new session. A restart
+//! ends all sessions of a node, so it also drops the messages that were sent to an earlier incarnation.
 //!
 //! In version 0.2.4, a node that has promised a higher ballot than that of a stable leader never follows that leader, and
 //! never replaces it. The adapter works around this: after a time outside, the node begins an election.
@@ -10,6 +11,7 @@ mod storage;
 
 use std::collections::BTreeMap;
 
+use omnipaxos::messages::ballot_leader_election::{BLEMessage, HeartbeatMsg};
 use omnipaxos::messages::sequence_paxos::{PaxosMessage, PaxosMsg};
 use omnipaxos::util::LogEntry;
 use omnipaxos::{ClusterConfig, ServerConfig, messages};
@@ -37,7 +39,10 @@ const MAX_IGNORED: u32 = 8;
 pub struct Message {
     /// The incarnation of the sender, and the number of the message on its link.
     number: (u64, u64),
+    /// It comes early, because a search tells the kinds of messages apart by their first words.
     message: messages::Message<Entry>,
+    /// The latest incarnation of the receiver that the sender has heard of.
+    receiver_incarnation: u64,
 }
 
 /// The adapter of the library omnipaxos.
@@ -53,9 +58,20 @@ pub struct Core {
     incarnation: u64,
     sent: BTreeMap<NodeId, u64>,
     received: BTreeMap<NodeId, (u64, u64)>,
+    /// The latest incarnation of each peer, also from messages that were dropped.
+    peer_incarnations: BTreeMap<NodeId, u64>,
 }
 
 impl Core {
+    /// Whether the message shows that its sender has a leader whose ballot is below the promise of this node.
+    fn shows_lower_leader(&self, message: &messages::Message<Entry>) -> bool {
+        // A `Prepare` would show this too, but a leader sends none to a node that has refused its entries.
+        let messages::Message::BLE(BLEMessage { msg: HeartbeatMsg::Reply(reply), .. }) = message else {
+            return false;
+        };
+        reply.happy && reply.leader < self.paxos.get_promise()
+    }
+
     /// Counts a message. Returns whether the leader keeps waiting for a promise that this follower will not repeat.
     fn is_forgotten(&mut self, message: &messages::Message<Entry>) -> bool {
         let messages::Message::SequencePaxos(PaxosMessage { msg, .. }) = message else { return false };
@@ -104,6 +120,7 @@ impl Library for Core {
             incarnation,
             sent: BTreeMap::new(),
             received: BTreeMap::new(),
+            peer_incarnations: BTreeMap::new(),
         })
     }
 
@@ -112,21 +129,23 @@ impl Library for Core {
         self.outside = if self.leader().1.is_some() { 0 } else { self.outside.saturating_add(1) };
     }
 
-    fn receive(&mut self, from: NodeId, Message { number, message }: Message) {
+    fn receive(&mut self, from: NodeId, Message { number, message, receiver_incarnation }: Message) {
+        let peer_incarnation = self.peer_incarnations.entry(from).or_default();
+        *peer_incarnation = number.0.max(*peer_incarnation);
         let last = self.received.entry(from).or_default();
-        if number <= *last {
+        if number <= *last || receiver_incarnation != self.incarnation {
             return;
         }
         if number != (last.0, last.1 + 1) {
             self.paxos.reconnected(from.number().into());
         }
         *last = number;
-        let is_below_promise = matches!(&message, messages::Message::SequencePaxos(PaxosMessage { msg: PaxosMsg::Prepare(prepare), .. }) if prepare.n < self.paxos.get_promise());
+        let has_lower_leader = self.shows_lower_leader(&message);
         if self.rejoins && self.is_forgotten(&message) {
             self.paxos.reconnected(from.number().into());
         }
         self.paxos.handle_incoming(message);
-        if self.rejoins && is_below_promise && self.outside > PATIENCE {
+        if self.rejoins && has_lower_leader && self.outside > PATIENCE {
             self.outside = 0;
             self.paxos.try_become_leader();
         }
@@ -147,7 +166,8 @@ impl Library for Core {
         for message in messages {
             let Some(to) = node(message.get_receiver()) else { continue };
             let sent = self.sent.entry(to).and_modify(|sent| *sent += 1).or_insert(1);
-            out.send(to, Message { number: (self.incarnation, *sent), message });
+            let receiver_incarnation = self.peer_incarnations.get(&to).copied().unwrap_or_default();
+            out.send(to, Message { number: (self.incarnation, *sent), message, receiver_incarnation });
         }
         let entries = self.paxos.read_decided_suffix(self.decided).unwrap_or_default();
         self.decided += entries.len();
