@@ -193,8 +193,10 @@ impl Swarm {
         };
         let schedule = sample(&profile);
         let mut at_once = schedule.faults.iter().filter(|timed| timed.trigger.is_none());
-        let is_enough =
-            at_once.clone().count() >= MANY || at_once.any(|timed| SURE.contains(&timed.fault.kind()));
+        // A crash waits for effects of its node. So in a target whose nodes are mostly idle, even many crashes may all miss.
+        let has_only_crashes = at_once.clone().all(|timed| timed.fault.kind() == FaultKind::Crash);
+        let has_many = at_once.clone().count() >= MANY && !has_only_crashes;
+        let is_enough = has_many || at_once.any(|timed| SURE.contains(&timed.fault.kind()));
         if is_enough || self.profile.is_some() {
             return schedule;
         }
@@ -298,6 +300,16 @@ mod tests {
         };
         let kinds: BTreeSet<_> = tests.iter().map(kinds).collect();
         assert!(kinds.len() > 25, "{kinds:?}");
+    }
+
+    #[test]
+    fn no_seed_has_only_crashes() {
+        let mut swarm = free();
+        swarm.scope.claimed = vec![FaultKind::Kill, FaultKind::Crash];
+        for seed in 0..50 {
+            let faults = swarm.test(seed).schedule.faults;
+            assert!(faults.iter().any(|timed| timed.fault.kind() != FaultKind::Crash), "seed {seed}");
+        }
     }
 
     #[test]
