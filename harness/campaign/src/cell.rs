@@ -1,5 +1,7 @@
 //! The cells of a matrix, and their jobs.
 
+use std::path::Path;
+
 use serde::{Deserialize, Serialize};
 
 use crate::{CheckerVerdict, Expectation};
@@ -10,7 +12,7 @@ use ordalia_store::plan::TestPlan;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Cell {
     /// A unique and readable name: `sim kv --reads lease · register · kill,partition · n3`. The same cell has the
-    /// same name in every campaign.
+    /// same name in every campaign. Paths in the name are relative to the file of the campaign.
     pub name: String,
     /// The plan of the cell's tests, with their seeds.
     #[serde(flatten)]
@@ -38,6 +40,19 @@ impl Cell {
             None => not_valid.iter().any(|found| found.verdict == Verdict::Invalid),
         }
     }
+}
+
+/// The plan of a cell with its paths as the campaign in `file` has them. So they do not depend on the working directory.
+pub(crate) fn as_written(plan: &TestPlan, file: &Path) -> TestPlan {
+    let directory = file.parent().unwrap_or(Path::new(""));
+    let relative = |path: &Path| path.strip_prefix(directory).unwrap_or(path).to_owned();
+
+    let mut plan = plan.clone();
+    if TestPlan::is_file(&plan.target) {
+        plan.target = relative(Path::new(&plan.target)).display().to_string();
+    }
+    plan.schedule = plan.schedule.as_deref().map(relative);
+    plan
 }
 
 /// One test of a plan.

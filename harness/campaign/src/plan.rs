@@ -1,9 +1,11 @@
 //! The plan of a campaign: all cells, and how they are run.
 
+use std::path::Path;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::cell::as_written;
 use crate::{Cell, Job, Schedulers};
 use ordalia_store::plan::Mode;
 
@@ -93,6 +95,15 @@ impl Plan {
         // Cells can always be written as JSON.
         let cells = serde_json::to_vec(&self.cells).unwrap_or_default();
         format!("{:08x}", crc32fast::hash(&cells))
+    }
+
+    /// Like [`Plan::checksum`], but with the paths as the campaign in `file` has them. It is the same in each working directory.
+    pub fn portable_checksum(&self, file: &Path) -> String {
+        let mut portable = self.clone();
+        for cell in &mut portable.cells {
+            cell.plan = as_written(&cell.plan, file);
+        }
+        portable.checksum()
     }
 
     /// All jobs in the order in which they begin: first the simulated ones, because they are fast. In each mode, the

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::error::{FileError, Source};
 use super::setting::{CellValue, Choice, Key, Reader};
 use crate::Cell;
+use crate::cell::as_written;
 use ordalia_store::plan::{PlanError, SETTINGS, Seeds, TestPlan};
 
 /// The maximum number of cells and of jobs. A larger number is probably a mistake.
@@ -91,7 +92,8 @@ fn make(
     plan.workload = plan.workload.or(of_target.workload);
     plan.time_limit = plan.time_limit.or(of_target.time_limit);
     plan.time_limit = Some(plan.time_limit());
-    Ok(ParsedCell { line: *at, cell: Cell { name: name(&plan, given), plan, expect }, from: merged })
+    let name = name(&as_written(&plan, reader.source.path), given);
+    Ok(ParsedCell { line: *at, cell: Cell { name, plan, expect }, from: merged })
 }
 
 /// True if two keys are settings that exclude each other.

@@ -21,7 +21,9 @@ impl PlanCatalog for Fake {
             true => Ok(()),
             false => Err(PlanError::new(setting, unknown(what, name, known.iter().copied()))),
         };
-        named("target", "target", &plan.target, &["kv", "barrier"])?;
+        if !TestPlan::is_file(&plan.target) {
+            named("target", "target", &plan.target, &["kv", "barrier"])?;
+        }
         for name in plan.options.keys() {
             named("options", "option of kv", name, &["reads", "snapshot-every"])?;
         }
@@ -118,6 +120,18 @@ fn the_checksum_depends_only_on_the_tests() {
         plan("jobs = 7\nname = \"other\"\n# why\n[defaults]\nseeds = [1, 0]\n[matrix]\ntarget = \"kv\"");
     assert_eq!(one.checksum(), other.checksum());
     assert_ne!(one.checksum(), plan("[matrix]\ntarget = \"kv\"\nseeds = \"0..3\"").checksum());
+}
+
+#[test]
+fn names_and_the_portable_checksum_do_not_depend_on_the_working_directory() {
+    let text = "[matrix]\ntarget = [\"store.toml\", \"../other.toml\"]\nseeds = 1";
+    let read = |file: &str| {
+        let plan = parse_plan(text, Path::new(file), &Fake).unwrap();
+        (cell_names(&plan).join(", "), plan.portable_checksum(Path::new(file)))
+    };
+    for file in ["ci/gate.toml", "./ci/gate.toml", "./gate.toml", "/home/a b/gate.toml"] {
+        assert_eq!(read(file), read("gate.toml"), "{file}");
+    }
 }
 
 /// Baselines contain the checksum. So the format of a cell must not change.

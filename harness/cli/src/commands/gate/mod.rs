@@ -41,7 +41,7 @@ pub fn gate(catalog: &Catalog, args: &GateArgs) -> Outcome {
         None => relative_to(&args.baseline, &baseline.campaign),
     };
     let (mut plan, text) = read(catalog, &file)?;
-    baseline.check_plan(&args.baseline, &plan.checksum()).map_err(as_usage)?;
+    baseline.check_plan(&args.baseline, &plan.portable_checksum(&file)).map_err(as_usage)?;
     plant(catalog, &mut plan, &args.bugs)?;
     check_plan(&plan)?;
     if !args.batch.is_local() {

@@ -28,8 +28,11 @@ pub fn update(catalog: &Catalog, args: &GateArgs) -> Outcome {
 
     // Run all jobs once, and repeat the real ones, because their results vary from run to run.
     let run = |jobs| super::run(&super::round(catalog, &plan, &text, jobs, args, None), args);
-    let mut summaries = vec![run(plan.jobs_in_order())?];
     let real = real_jobs(&plan);
+    if !real.is_empty() {
+        note!("repetition 1 of {}", args.repetitions);
+    }
+    let mut summaries = vec![run(plan.jobs_in_order())?];
     if !real.is_empty() {
         for at in 2..=args.repetitions {
             note!("repetition {at} of {}", args.repetitions);
@@ -67,7 +70,7 @@ pub fn update(catalog: &Catalog, args: &GateArgs) -> Outcome {
     let baseline = Baseline {
         version: VERSION,
         campaign: relative(&file, &args.baseline),
-        plan: plan.checksum(),
+        plan: plan.portable_checksum(&file),
         ordalia: env!("CARGO_PKG_VERSION").to_owned(),
         machine: machine(),
         repetitions: usize::from(args.repetitions),
