@@ -25,6 +25,11 @@ pub trait TestResult: Serialize + DeserializeOwned {
     /// The verdict on the test. Of several attempts, the worst counts.
     fn verdict(&self) -> Verdict;
 
+    /// Whether the verdict counts for that of the batch.
+    fn is_judged(&self) -> bool {
+        true
+    }
+
     /// Keeps what only `other` has found, a result of the same test whose verdict is no worse.
     fn absorb(&mut self, _other: &Self) {}
 }

@@ -54,6 +54,9 @@ impl Default for Stats {
 }
 
 impl Stats {
+    /// The name of the checker in verdicts.
+    pub const NAME: &str = "stats";
+
     /// Requires that these kinds of operations occur.
     #[must_use]
     pub fn expecting<'a>(mut self, kinds: impl IntoIterator<Item = &'a str>) -> Self {
@@ -107,7 +110,7 @@ impl Count {
 
 impl Checker for Stats {
     fn name(&self) -> &str {
-        "stats"
+        Self::NAME
     }
 
     fn scope(&self) -> Scope {

@@ -25,6 +25,10 @@ pub const NEVER_FIRED: &str = "never_fired";
 /// The detail of the judgement `faults` with the unsynced changes that power losses have spared. It is absent if there are none.
 pub const SPARED: &str = "spared";
 
+/// The detail of the judgement `faults` with the number of faults that an injector has failed to carry out. It is absent if there
+/// are none.
+pub const FAILED_FAULTS: &str = "failed";
+
 /// How many faults without effect are named.
 const NAMED: usize = 10;
 
@@ -87,6 +91,10 @@ pub fn judge_faults(info: &RunInfo, schedule: &Schedule, records: &[FaultRecord]
         judge_kinds(info, schedule, records, &to_judge, &mut judgement);
     }
 
+    let failed = shown.values().filter(|is_effective| !**is_effective).count();
+    if failed > 0 {
+        judgement.detail(FAILED_FAULTS, failed);
+    }
     let never_fired = never_fired(info, schedule, records);
     if !never_fired.is_empty() {
         judgement.detail(NEVER_FIRED, never_fired);
@@ -292,6 +300,14 @@ mod tests {
         assert_eq!(spared(&schedule, &[custom, loss(&[])]).len(), 1);
         let truncation = "the truncation of a";
         assert_eq!(Vec::from_iter(spared(&schedule, &[loss(&[truncation])])), [truncation]);
+    }
+
+    #[test]
+    fn a_fault_that_has_missed_has_not_failed() {
+        let schedule = Schedule::new(3, Some(7), vec![kill(1), kill(2)]);
+        let judgement =
+            judge_faults(&RunInfo::default(), &schedule, &[record(0, None), record(1, Some(false))]);
+        assert_eq!(judgement.details[FAILED_FAULTS], 1);
     }
 
     #[test]

@@ -27,7 +27,7 @@ use std::collections::BTreeMap;
 
 pub use clients::EXCEPTIONS;
 pub use directory::judge_directory;
-pub use faults::{NEVER_FIRED, SPARED, judge_faults};
+pub use faults::{FAILED_FAULTS, NEVER_FIRED, SPARED, judge_faults};
 use final_phase::FinalPhase;
 use names::ANSWERS;
 pub use names::{ASSERTIONS, CLIENTS, JUDGEMENTS, LIVENESS, REQUIRED_AVAILABILITY, STATUS};
@@ -122,7 +122,8 @@ fn conclude(
 /// links cannot have touched them.
 fn judge_traffic(run: &Replayed<'_>, verdict: &TestVerdict, faults: &mut Judgement) {
     let is_silent = run.info.traffic.is_some_and(|sent| sent.between_nodes == 0 && sent.with_services == 0);
-    let has_state = verdict.checkers.get("stats").is_some_and(|stats| stats.details.contains_key("writes"));
+    let has_state =
+        verdict.checkers.get(crate::Stats::NAME).is_some_and(|stats| stats.details.contains_key("writes"));
     let hits_links = run.schedule.faults.iter().any(|timed| timed.fault.kind().is_of_links());
     if is_silent && has_state && hits_links {
         let why = "the nodes never sent a message, so the faults of their links had no effect; they may share their data in another way";

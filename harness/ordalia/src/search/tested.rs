@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use ordalia_campaign::not_valid;
 use ordalia_campaign::shard::TestResult;
 use ordalia_checker::{TestVerdict, Verdict};
-use ordalia_judge::{LEFT_OUT, NEVER_FIRED, STATUS};
+use ordalia_judge::{FAILED_FAULTS, LEFT_OUT, NEVER_FIRED, STATUS};
 use ordalia_runner::TestSettings;
 use serde::{Deserialize, Serialize};
 
@@ -81,7 +81,8 @@ impl Tested {
         let has_no_effect = !self.effective.is_empty() && self.effective.values().all(|count| *count == 0);
         let is_only_doubt =
             self.verdict == Verdict::Unknown && doubts.iter().all(|doubt| doubt.checker == "faults");
-        self.has_missed = settings.has_drawn_kinds && has_no_effect && is_only_doubt;
+        let has_failed_injector = detail("faults", FAILED_FAULTS).is_some();
+        self.has_missed = settings.has_drawn_kinds && has_no_effect && is_only_doubt && !has_failed_injector;
         if let Some(stakes) = ordalia_judge::Stakes::from_verdict(verdict) {
             self.failovers = stakes.failovers;
             self.was_failover_due = stakes.was_failover_due;
@@ -109,5 +110,9 @@ impl TestResult for Tested {
 
     fn verdict(&self) -> Verdict {
         self.verdict
+    }
+
+    fn is_judged(&self) -> bool {
+        self.counts() && !self.has_missed
     }
 }

@@ -143,7 +143,9 @@ impl Worker {
             self.finish_work(left_out.is_empty(), note);
         }
         let interrupted = outcome.is_interrupted();
-        let mut verdict = verdicts.iter().copied().max().unwrap_or(Verdict::Valid);
+        let judged = outcome.tests.iter().filter(|test| test.is_judged());
+        let without_evidence = if verdicts.is_empty() { Verdict::Valid } else { Verdict::Unknown };
+        let mut verdict = judged.map(T::verdict).max().unwrap_or(without_evidence);
         if interrupted || (verdicts.len() as u64) < outcome.planned {
             verdict = verdict.max(Verdict::Unknown);
         }
