@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use ordalia_history::verdict::Verdict;
+use ordalia_judge::Stats;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde::{Deserialize, Serialize};
@@ -12,9 +13,6 @@ use crate::{Observation, Path, Progress, Root};
 
 /// The seeds of random moves. They are far from those that people choose, and exact in every reader of JSON.
 const MOVE_SEEDS: std::ops::Range<u64> = 1 << 50..1 << 53;
-
-/// The checker that asks for enough answers.
-const STATS: &str = "stats";
 
 /// The kinds of test, as positions in the arrays of an explorer.
 const PLAIN: usize = 0;
@@ -132,7 +130,7 @@ impl Explorer {
         account.effort = account.effort.saturating_add(test.effort.max(1));
 
         // A short test often has too few answers, and its branches may have more. Any other doubt would hold for them too.
-        let has_few_answers = test.verdict == Verdict::Unknown && test.checker == Some(STATS);
+        let has_few_answers = test.verdict == Verdict::Unknown && test.checker == Some(Stats::NAME);
         if test.verdict == Verdict::Valid || has_few_answers {
             let mut rng = self.next_rng();
             let effort_per_ms = test.effort as f64 / test.virtual_time.as_millis().max(1) as f64;
@@ -217,7 +215,8 @@ mod tests {
 
     #[test]
     fn a_test_with_too_few_answers_is_continued() {
-        let paths = run_judged_by(&mut Explorer::new(1, Shares::SIMULATED), 100, Verdict::Unknown, STATS);
+        let paths =
+            run_judged_by(&mut Explorer::new(1, Shares::SIMULATED), 100, Verdict::Unknown, Stats::NAME);
         assert!(paths.iter().any(|path| !path.points.is_empty()));
     }
 

@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_history::verdict::Judgement;
 use ordalia_history::verdict::TestVerdict;
-use ordalia_judge::WriteCounts;
 use ordalia_judge::{
     CLIENTS, DOUBTFUL_LEADER, EXCEPTIONS, LEFT_OUT, NEVER_FIRED, NOT_COMPARED, SPARED, STATUS,
 };
+use ordalia_judge::{Stats, WriteCounts};
 use ordalia_store::record::{ConfinedPath, Determinism, RunInfo, UNOPTIMISED_NOTE};
 use serde::Deserialize;
 use serde_json::Value;
@@ -238,7 +238,7 @@ fn latency(loaded: &Loaded, basis: Basis, title: &str, lines: &mut Vec<String>) 
 
 /// How many writes committed, and how many operations saw one.
 fn commits(verdict: &TestVerdict) -> Option<String> {
-    let counts = WriteCounts::deserialize(verdict.checkers.get("stats")?.details.get("writes")?).ok()?;
+    let counts = WriteCounts::deserialize(verdict.checkers.get(Stats::NAME)?.details.get("writes")?).ok()?;
     let committed = format::count(counts.committed);
     let invoked = format::many(counts.invoked, "write");
     Some(format!(

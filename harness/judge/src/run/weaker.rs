@@ -4,14 +4,13 @@ use ordalia_history::verdict::{
     Budget, ClaimInfo, Criteria, History, JudgedClaim, Judgement, TestVerdict, Verdict, WeakerClaims,
 };
 
+use crate::Stats;
+
 /// Each weaker claim gets the memory of the checkers divided by this number, because it only adds to a finding. A search
 /// that cannot decide reaches that limit before the limit of time, so it ends at the same point on every machine.
 const MEMORY_DIVISOR: u64 = 256;
 /// Each weaker claim gets the time of the checkers divided by this number.
 const TIME_DIVISOR: u32 = 6;
-
-/// The checker that says whether a history is evidence for anything.
-const STATS: &str = "stats";
 
 /// The claim of a run with this verdict. If it is violated, the weaker claims are judged too. `history` is `None` if it is
 /// too long to be in memory; the claims that need it are then undecided.
@@ -30,8 +29,8 @@ pub fn judge_claim(
     }
 
     // A system that does nothing violates few claims, so a claim holds only with the evidence that a pass needs.
-    let needs_stats = criteria.checkers.iter().any(|checker| checker.name() == STATS);
-    let has_stats = verdict.checkers.get(STATS).is_some_and(|stats| stats.valid == Verdict::Valid);
+    let needs_stats = criteria.checkers.iter().any(|checker| checker.name() == Stats::NAME);
+    let has_stats = verdict.checkers.get(Stats::NAME).is_some_and(|stats| stats.valid == Verdict::Valid);
     let evidence = if has_stats || !needs_stats { Verdict::Valid } else { Verdict::Unknown };
     let budget =
         Budget { time: budget.time / TIME_DIVISOR, memory_bytes: budget.memory_bytes / MEMORY_DIVISOR };

@@ -16,6 +16,7 @@ use super::completion::NETWORK_NOT_HEALED;
 use super::liveness::{NOT_SETTLED, SETTLED_LATE};
 use super::names::{LIVENESS, REQUIRED_AVAILABILITY};
 use super::recorded::Replayed;
+use crate::Stats;
 
 /// What a finding about time rests on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,7 +48,7 @@ pub(super) fn withdraw_explained(
         let basis = |finding: &Finding| match (name.as_str(), finding.kind.as_str()) {
             (LIVENESS, NOT_SETTLED | SETTLED_LATE) | ("run", NETWORK_NOT_HEALED) => Some(Basis::Heal),
             (LIVENESS | "recovery", _) => Some(Basis::Answers { from_ns: load_end_ns }),
-            ("stats" | "availability" | REQUIRED_AVAILABILITY, _) => Some(Basis::Answers { from_ns: 0 }),
+            (Stats::NAME | "availability" | REQUIRED_AVAILABILITY, _) => Some(Basis::Answers { from_ns: 0 }),
             _ if checker?.is_about_time(finding) => Some(Basis::Deadline),
             _ if has_not_recovered && checker?.relies_on_recovery(finding) => Some(Basis::Recovery),
             _ => None,
