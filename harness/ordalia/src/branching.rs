@@ -75,7 +75,7 @@ impl StateFile {
                 let state = stored.parse_state();
                 if state.is_none() {
                     note(&format!(
-                        "the moments of the earlier search are discarded: {} is damaged",
+                        "the tests and moments of the earlier search are discarded: {} is damaged",
                         file.path.display()
                     ));
                 }
@@ -83,12 +83,12 @@ impl StateFile {
             }
             Ok(_) => {
                 note(
-                    "the program under test has changed, so the moments of the earlier search are discarded",
+                    "the program under test has changed, so the tests and moments of the earlier search are discarded",
                 );
                 None
             }
             Err(error) => {
-                note(&format!("the moments of the earlier search are discarded: {error}"));
+                note(&format!("the tests and moments of the earlier search are discarded: {error}"));
                 None
             }
         };

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
+use std::time::Duration;
 
 use ordalia_campaign::Checkpoint;
 use ordalia_campaign::shard::checksum;
@@ -37,6 +38,38 @@ impl Resume<'_> {
         let name = format!("{kind}-{}", checksum(&identity));
         Ok(Checkpoint::open(self.directory, &name, self.fresh)?)
     }
+
+    /// Notes that a batch has used up its time limit without a finding. The caller keeps its checkpoint.
+    pub(crate) fn note_exhausted(
+        self,
+        kind: &str,
+        settings: &impl Serialize,
+        plans: &[TestPlan],
+        time: Duration,
+    ) -> Result<(), Failure> {
+        let (mut limits, _) = Self { fresh: true, ..self }.open(&exhausted(kind), settings, plans)?;
+        Ok(limits.add(&time)?)
+    }
+
+    /// Decides whether a batch with this time limit goes on from one that was [exhausted](Self::note_exhausted). It does so only
+    /// with more time. With the same time again, the user wants to test anew, probably because the system has changed.
+    pub(crate) fn with_time_limit(
+        self,
+        kind: &str,
+        settings: &impl Serialize,
+        plans: &[TestPlan],
+        time: Option<Duration>,
+    ) -> Result<Self, Failure> {
+        let (limits, mut earlier) = self.open::<Duration>(&exhausted(kind), settings, plans)?;
+        limits.finish()?;
+        let has_no_more_time = earlier.pop().zip(time).is_some_and(|(earlier, time)| time <= earlier);
+        Ok(Self { fresh: self.fresh || has_no_more_time, ..self })
+    }
+}
+
+/// The kind of the checkpoint that has the time limit of an exhausted batch.
+fn exhausted(kind: &str) -> String {
+    format!("{kind}-exhausted")
 }
 
 /// A checksum of this program and of the files that the plans name. If it has changed, earlier results are about other tests.

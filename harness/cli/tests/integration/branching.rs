@@ -152,6 +152,19 @@ fn a_sweep_that_has_used_its_budget_goes_on_only_with_a_larger_one() {
     assert!(sweep("101ms").contains("resuming"));
 }
 
+#[second_tier]
+#[test]
+fn a_sweep_whose_state_is_damaged_begins_anew() {
+    let directory = results();
+    let sweep = |budget: &str| {
+        command_in(directory.path(), &format!("sim raft-kv -t 1s --branching on -j 1 --budget {budget}")).1
+    };
+    sweep("100ms");
+    std::fs::write(state_file(directory.path()).unwrap(), "{").unwrap();
+    let output = sweep("101ms");
+    assert!(output.contains("discarded") && !output.contains("resuming"), "{output}");
+}
+
 #[test]
 fn branching_is_refused_where_no_test_can_branch() {
     let directory = results();

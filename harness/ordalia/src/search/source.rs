@@ -2,7 +2,6 @@
 
 use super::admission::Admission;
 use ordalia_store::record::RunDirectory;
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
@@ -24,6 +23,9 @@ use super::{Search, SearchWatcher, Tested};
 use crate::Failure;
 use crate::branching::StateFile;
 use crate::resume::Resume;
+
+/// The kind of the checkpoint of a search.
+const CHECKPOINT_KIND: &str = "search";
 
 /// How many unknown runs are kept.
 const MAX_KEPT_UNKNOWN: usize = 10;
@@ -54,13 +56,6 @@ pub(super) struct TestSource<'a> {
     branching: Option<(BranchState, StateFile)>,
 }
 
-/// A search that has found nothing in its time. One with more time goes on from it.
-#[derive(Serialize, Deserialize)]
-struct Exhausted {
-    time: Duration,
-    tests: Vec<Tested>,
-}
-
 /// A test that has ended.
 pub(super) struct Ended {
     /// The directory of its run, which may exist even if the test has failed.
@@ -76,9 +71,11 @@ impl<'a> TestSource<'a> {
     pub fn new(
         search: &'a Search<'a>,
         first_seed: u64,
-        mut resume: Resume<'a>,
+        resume: Resume<'a>,
         watcher: SearchWatcher<'a>,
     ) -> Result<Self, Failure> {
+        let plans = std::slice::from_ref(&search.plan);
+        let mut resume = resume.with_time_limit(CHECKPOINT_KIND, &(), plans, Some(search.time))?;
         let mut state_file = None;
         let mut earlier_state: Option<BranchState> = None;
         if search.branches {
@@ -97,20 +94,8 @@ impl<'a> TestSource<'a> {
             resume.fresh = true;
         }
 
-        let (mut checkpoint, mut tests) =
-            resume.open::<Tested>("search", &(), std::slice::from_ref(&search.plan))?;
+        let (mut checkpoint, tests) = resume.open::<Tested>(CHECKPOINT_KIND, &(), plans)?;
         checkpoint.lock()?;
-        // With the same time again, the user wants to test anew, probably because the system has changed.
-        let (_, mut exhausted) =
-            resume.open::<Exhausted>("searched", &(), std::slice::from_ref(&search.plan))?;
-        if let Some(earlier) =
-            exhausted.pop().filter(|earlier| tests.is_empty() && earlier.time < search.time)
-        {
-            for tested in &earlier.tests {
-                checkpoint.add(tested)?;
-            }
-            tests = earlier.tests;
-        }
 
         let time_before = Duration::from_millis(tests.last().map_or(0, |last| last.after_ms));
         if !tests.is_empty() {
@@ -164,20 +149,15 @@ impl<'a> TestSource<'a> {
         }
 
         let expected = self.expected();
-        if self.has_finding() || !*self.watcher.interrupted.borrow() {
-            let plans = std::slice::from_ref(&self.search.plan);
-            let (mut exhausted, _) = Resume { fresh: true, ..self.resume }.open("searched", &(), plans)?;
-            if !self.has_finding() {
-                exhausted.add(&Exhausted { time: self.search.time, tests: self.tests.clone() })?;
-            }
-            // Without a finding, a search with more time goes on from the moments.
-            if self.has_finding()
-                && let Some((_, file)) = self.branching.take()
-            {
+        if self.has_finding() {
+            if let Some((_, file)) = self.branching.take() {
                 file.remove()?;
             }
             // `removed.jsonl` still has the command of each test whose run was not kept.
             self.checkpoint.finish()?;
+        } else if !*self.watcher.interrupted.borrow() {
+            let plans = std::slice::from_ref(&self.search.plan);
+            self.resume.note_exhausted(CHECKPOINT_KIND, &(), plans, self.search.time)?;
         }
         Ok((self.tests, expected))
     }

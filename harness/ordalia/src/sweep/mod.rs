@@ -152,9 +152,6 @@ struct Chunk {
     assertions: Assertions,
     /// The time of the sweep so far in all of its processes, in milliseconds.
     elapsed_ms: u64,
-    /// The time limit, if the sweep has ended at it without a finding. Only a sweep with more time goes on from there.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    exhausted: Option<Duration>,
 }
 
 /// The number of processors of this machine.
@@ -171,6 +168,9 @@ pub fn branches_by_default(tests: &SimTests, given: &TestPlan) -> bool {
         given.time_limit.is_none() && given.fault_interval.is_none() && given.fault_duration.is_none();
     has_free_times && given.faults.is_none() && tests.has_elections() && tests.check_branching().is_ok()
 }
+
+/// The kind of the checkpoint of a sweep.
+const CHECKPOINT_KIND: &str = "sim";
 
 /// The checker name for tests that are not deterministic.
 pub const DETERMINISM: &str = "determinism";
@@ -228,6 +228,11 @@ impl Sweep<'_> {
         source.conclude()
     }
 
+    /// The settings that must be the same for a sweep to go on from an earlier one, besides the plan.
+    fn identity(&self) -> impl Serialize {
+        (self.seeds.clone(), self.check_determinism, self.branches)
+    }
+
     /// Runs and checks a test.
     fn run_test(&self, path: &Path) -> Result<Outcome, Failure> {
         let started = Instant::now();
@@ -283,16 +288,18 @@ struct SeedSource<'a> {
 
 impl SeedSource<'_> {
     /// Takes over the results of earlier processes.
-    fn resume(&mut self, mut resume: Resume<'_>) -> Result<(), Failure> {
-        let settings = (&self.sweep.seeds, self.sweep.check_determinism, self.sweep.branches);
-        let plans = [self.sweep.tests.plan().clone()];
-        let (mut checkpoint, mut chunks) = resume.open::<Chunk>("sim", &settings, &plans)?;
-        let exhausted = chunks.last().and_then(|chunk| chunk.exhausted);
-        if exhausted.zip(self.sweep.time).is_some_and(|(earlier, time)| time <= earlier) {
-            checkpoint.finish()?;
-            resume.fresh = true;
-            (checkpoint, chunks) = resume.open("sim", &settings, &plans)?;
+    fn resume(&mut self, resume: Resume<'_>) -> Result<(), Failure> {
+        let settings = self.sweep.identity();
+        let plans = std::slice::from_ref(self.sweep.tests.plan());
+        let mut resume = resume.with_time_limit(CHECKPOINT_KIND, &settings, plans, self.sweep.time)?;
+        if let Some(brancher) = &mut self.brancher {
+            let (file, earlier) = StateFile::open(resume, &settings, &plans[0], "", self.watcher.note)?;
+            // Only the state has the findings of the branches, so the earlier seeds and their time do not count without it.
+            resume.fresh |= earlier.is_none();
+            brancher.resume(file, earlier);
         }
+
+        let (checkpoint, chunks) = resume.open::<Chunk>(CHECKPOINT_KIND, &settings, plans)?;
         self.checkpoint = Some(checkpoint);
         for chunk in chunks {
             for result in &chunk.results {
@@ -303,10 +310,6 @@ impl SeedSource<'_> {
             }
             self.swept.assertions.merge(&chunk.assertions);
             self.time_before = Duration::from_millis(chunk.elapsed_ms);
-        }
-        if let Some(brancher) = &mut self.brancher {
-            let (file, earlier) = StateFile::open(resume, &settings, &plans[0], "", self.watcher.note)?;
-            brancher.resume(file, earlier);
         }
         let behaviours = self.brancher.as_ref().map_or(0, Brancher::behaviours);
         if self.swept.ran > 0 || behaviours > 0 {
@@ -358,10 +361,18 @@ impl SeedSource<'_> {
         }
 
         // The curve of behaviours may tell the user to give the sweep more time, so its moments must not be lost.
-        if self.brancher.is_some() && !self.swept.interrupted && !has_all_seeds && !self.has_failure() {
-            self.chunk.exhausted = self.sweep.time;
+        let is_exhausted =
+            self.brancher.is_some() && !self.swept.interrupted && !has_all_seeds && !self.has_failure();
+        if is_exhausted
+            && self.checkpoint.is_some()
+            && let Some((resume, time)) = self.sweep.resume.zip(self.sweep.time)
+        {
+            let plans = std::slice::from_ref(self.sweep.tests.plan());
+            if let Err(error) = resume.note_exhausted(CHECKPOINT_KIND, &self.sweep.identity(), plans, time) {
+                (self.watcher.note)(&format!("this sweep cannot be resumed: {error}"));
+            }
         }
-        let may_go_on = self.swept.interrupted || self.chunk.exhausted.is_some();
+        let may_go_on = self.swept.interrupted || is_exhausted;
         if let Some(brancher) = self.brancher.take() {
             let branched = brancher.conclude(may_go_on, self.watcher.note)?;
             self.swept.set_branched(branched);
