@@ -56,7 +56,8 @@ runs:
         export PATH=$RUNNER_TEMP/ordalia/bin:$PATH PYTHONPATH=${PYTHONPATH:+$PYTHONPATH:}$PACKAGE
         status=0
         # The path of the results is relative, so that the printed commands also work on a developer's machine.
-        ordalia gate --baseline "$BASELINE" --budget "$BUDGET" --results ordalia-results --github --plain 2>&1 | tee "$RUNNER_TEMP/gate.log" || status=$?
+        ordalia gate --baseline "$BASELINE" --budget "$BUDGET" --results ordalia-results --junit ordalia-results/gate.xml --github --plain 2>&1 |
+          tee "$RUNNER_TEMP/gate.log" || status=$?
         if [ "$status" -le 2 ]; then
           printf '\nThe reports are in the artifact %s of this run.\n' "$ARTIFACT" >> "$GITHUB_STEP_SUMMARY"
         else

@@ -134,7 +134,7 @@ fn section(document: &Document) -> Option<StarterSection> {
 {SECTION}:
   nodes: [{}] # they get the requests and the faults; all other services just run
   port: {port} # of their clients, inside of the containers
-  defaults: {{ rate: 200 }} # operations per second
+  defaults: {{ rate: 200 }} # operations per second; add `failover-time: none` if the primary is fixed
 {talk}",
         nodes.join(", ")
     );
