@@ -140,28 +140,27 @@ fn a_sweep_with_a_budget_branches_unless_its_faults_are_given() {
     assert!(!is_branched("sim raft-kv --budget 1ms --faults kill"));
 }
 
+/// Runs a sweep that branches with this budget, and returns its output.
+fn sweep_for(directory: &Path, budget: &str) -> String {
+    command_in(directory, &format!("sim raft-kv -t 1s --branching on -j 1 --budget {budget}")).1
+}
+
 #[second_tier]
 #[test]
 fn a_sweep_that_has_used_its_budget_goes_on_only_with_a_larger_one() {
     let directory = results();
-    let sweep = |budget: &str| {
-        command_in(directory.path(), &format!("sim raft-kv -t 1s --branching on -j 1 --budget {budget}")).1
-    };
-    sweep("100ms");
-    assert!(!sweep("100ms").contains("resuming"));
-    assert!(sweep("101ms").contains("resuming"));
+    sweep_for(directory.path(), "100ms");
+    assert!(!sweep_for(directory.path(), "100ms").contains("resuming"));
+    assert!(sweep_for(directory.path(), "101ms").contains("resuming"));
 }
 
 #[second_tier]
 #[test]
 fn a_sweep_whose_state_is_damaged_begins_anew() {
     let directory = results();
-    let sweep = |budget: &str| {
-        command_in(directory.path(), &format!("sim raft-kv -t 1s --branching on -j 1 --budget {budget}")).1
-    };
-    sweep("100ms");
+    sweep_for(directory.path(), "100ms");
     std::fs::write(state_file(directory.path()).unwrap(), "{").unwrap();
-    let output = sweep("101ms");
+    let output = sweep_for(directory.path(), "101ms");
     assert!(output.contains("discarded") && !output.contains("resuming"), "{output}");
 }
 
