@@ -96,9 +96,11 @@ impl Row {
         rows
     }
 
+    /// Drops what only a quotation or the list of runs needs. The kinds alone would triple the memory of a merge.
     fn without_text(mut self) -> Self {
         for found in &mut self.not_valid {
             found.why = String::new();
+            found.kinds.clear();
         }
         Self { repeat: String::new(), ..self }
     }
@@ -214,7 +216,8 @@ mod tests {
             TestPlan { mode: Mode::Sim, seeds: (0..Plan::MAX_LISTED + 1).into(), ..TestPlan::default() };
         let plan = Plan::new("large", vec![Cell::new("cell", tests)]);
         let invalid = |(seed, checker): (u64, &str)| {
-            let found = CheckerVerdict::new(checker, Verdict::Invalid, format!("why {seed}"));
+            let mut found = CheckerVerdict::new(checker, Verdict::Invalid, format!("why {seed}"));
+            found.kinds.insert(format!("kind {seed}"));
             let metrics = Some(Metrics { ok_per_s: seed as f64, ..Metrics::default() });
             let failed = JobResult::failed(String::new(), None, format!("again {seed}"), 1);
             (
@@ -224,7 +227,9 @@ mod tests {
         };
         let worked = Worked { done: [(1, "a"), (2, "a"), (3, "b")].map(invalid).into(), ended: Ended::All };
         let text = serde_json::to_string(&Row::all(&plan, &worked, 0)).unwrap();
-        assert!(!text.contains("why 2") && !text.contains("again 2") && !text.contains("details"), "{text}");
+        for needless in ["why 2", "again 2", "kind 2", "details"] {
+            assert!(!text.contains(needless), "{text}");
+        }
         let rows = serde_json::from_str(&text).unwrap();
         let results =
             Results { rows, not_reached: NotReached::default(), ended: Ended::All, gaps: Vec::new() };
