@@ -67,12 +67,14 @@ impl Node for RaftKv {
     ];
     const CLAIMS: &[Claim] = &[
         Claim::new("election-safety", "a term has at most one leader"),
-        Claim::new("linearizable", "reads and writes are linearizable").fails_with(
+        // The workloads of transactions have another checker.
+        Claim::new("linearizable", "reads and writes are linearizable").tested_by("register").fails_with(
             "--reads local",
             "partition",
             "local reads",
         ),
         Claim::new("linearizable", "reads under a lease are linearizable")
+            .tested_by("transfer")
             .with("--reads lease")
             .fails_under("clock:broken,partition:leader", "slow clocks"),
     ];
