@@ -3,10 +3,11 @@
 //! It is a shell that reads scripts from a pipe, and runs the last one when the pipe ends. Commands that change something hold
 //! the pipe too. So after a `kill -9` of the controller they finish first, and the script sees their result.
 
-use std::io::{self, PipeWriter, Write};
+use std::fs::File;
+use std::io::{self, PipeWriter, Read, Seek, Write};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Command, Output, Stdio};
 use std::sync::Mutex;
 use std::time::Duration;
 
@@ -72,6 +73,24 @@ impl Drop for Janitor {
     }
 }
 
+/// Runs a [`Janitor::command`] to its end, and returns what it has printed.
+///
+/// The output goes to unnamed files. Pipes would break at the death of the controller, and kill the command in the middle of a
+/// change that no script can undo, such as the start of a container.
+pub(super) fn output(command: &mut Command) -> io::Result<Output> {
+    let stdout = tempfile::tempfile()?;
+    let stderr = tempfile::tempfile()?;
+    let status = command.stdout(stdout.try_clone()?).stderr(stderr.try_clone()?).status()?;
+    Ok(Output { status, stdout: content(stdout)?, stderr: content(stderr)? })
+}
+
+fn content(mut file: File) -> io::Result<Vec<u8>> {
+    let mut content = Vec::new();
+    file.rewind()?;
+    file.read_to_end(&mut content)?;
+    Ok(content)
+}
+
 /// Words as a command of the shell.
 pub(super) fn quoted(words: &[String]) -> String {
     ordalia_store::plan::Command::new(words.iter().map(String::as_str)).to_string()
@@ -94,5 +113,13 @@ mod tests {
             janitor.command(&slow, Duration::from_secs(60)).unwrap().current_dir(&directory).spawn().unwrap();
         assert!(janitor.finish() && slow.wait().unwrap().success());
         assert_eq!(fs::read_to_string(directory.path().join("log")).unwrap(), "slow\na\\n'\nb");
+    }
+
+    #[test]
+    fn a_command_does_not_print_to_pipes_that_could_break() {
+        let script = "[ -p /dev/stdout ] || echo out; [ -p /dev/stderr ] || echo err >&2";
+        let printed = output(Command::new("sh").args(["-c", script])).unwrap();
+        assert_eq!(printed.stdout, b"out\n");
+        assert_eq!(printed.stderr, b"err\n");
     }
 }

@@ -93,7 +93,15 @@ impl Lab {
     }
 
     fn wait_until_clean(&mut self) {
-        self.wait_until(r#"test -z "$(leftovers)""#);
+        let mut previous = String::new();
+        eventually("the end of the leftovers that are printed above", || {
+            let leftovers = self.run("leftovers");
+            if leftovers != previous {
+                eprintln!("leftovers: {leftovers:?}");
+                previous = leftovers;
+            }
+            previous.is_empty().then_some(())
+        });
     }
 
     /// The number of faults of the last run that are shown to have had an effect.

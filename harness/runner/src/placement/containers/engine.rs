@@ -15,7 +15,7 @@ use super::startup::Startup;
 use super::stderr::complaints;
 use super::{Compose, Project};
 use crate::placement::PlacementError;
-use crate::placement::janitor::{Janitor, quoted};
+use crate::placement::janitor::{self, Janitor, quoted};
 
 /// The time limit of a command for one container.
 const LIMIT: Duration = Duration::from_secs(120);
@@ -282,7 +282,7 @@ exit 1"#
 
     async fn output(&self, words: &[String], limit: Duration) -> io::Result<Output> {
         let mut command = self.janitor.command(words, limit)?;
-        let output = spawn_blocking(move || command.output()).await??;
+        let output = spawn_blocking(move || janitor::output(&mut command)).await??;
         let text = String::from_utf8_lossy(&output.stdout);
         let stderr = complaints(&String::from_utf8_lossy(&output.stderr));
         Ok(Output { is_success: output.status.success(), text: text.into_owned(), stderr })
