@@ -61,6 +61,8 @@ fn the_failures_in_the_documents_happen() {
         pairs.filter_map(|(line, next)| Some((line.strip_prefix("$ ordalia sim ")?, next))).collect();
     assert!(examples.len() >= 8);
     for (command, sentence) in examples {
+        // The paths in the documents are relative to the root, and the test runs elsewhere.
+        let command = command.replace("--repeat ", &format!("--repeat {ROOT}/"));
         let output = run(&format!("sim {command}"), 1);
         // The story of a finding begins with a capital.
         assert!(
