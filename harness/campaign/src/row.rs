@@ -96,7 +96,7 @@ impl Row {
         rows
     }
 
-    /// Drops what only a quotation or the list of runs needs. The kinds alone would triple the memory of a merge.
+    /// Drops what only a quotation or the list of runs needs. The kinds alone would double the memory of a merge.
     fn without_text(mut self) -> Self {
         for found in &mut self.not_valid {
             found.why = String::new();
