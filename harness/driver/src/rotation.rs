@@ -69,6 +69,7 @@ impl<'a, E: Engine<'a>> Driver<'a, '_, E> {
     /// Replaces the leader until `candidate` leads, or the attempts are used up. Returns false if no attempt had any effect.
     async fn try_to_elect(&mut self, candidate: NodeId) -> Result<bool, E::Error> {
         let mut has_changed = false;
+        let mut previous_leader = None;
         for _ in 0..MAX_ATTEMPTS {
             if self.engine.is_stopping() || !self.has_recovered() {
                 break;
@@ -77,6 +78,10 @@ impl<'a, E: Engine<'a>> Driver<'a, '_, E> {
             match self.engine.leader().await {
                 Some(leader) if leader == candidate => return Ok(true),
                 Some(leader) => {
+                    // If the candidate never wins, another node may be elected only after the cut.
+                    has_changed |= previous_leader.is_some_and(|previous| previous != leader);
+                    previous_leader = Some(leader);
+
                     let is_replaced = self.replace(leader, candidate).await?;
                     has_changed |= is_replaced;
                     has_failed = !is_replaced;
@@ -223,6 +228,12 @@ mod tests {
         let engine = FakeEngine { holds_elections: false, ..rotating() }.run();
         assert!(engine.info.ended_early.unwrap().starts_with("n1 stayed the leader"));
         assert_eq!(engine.recorded.len(), 2 * MAX_ATTEMPTS);
+    }
+
+    #[test]
+    fn a_node_that_never_wins_does_not_keep_the_others_from_leading() {
+        let engine = FakeEngine { slow_node: Some(NodeId::new(2)), ..rotating() }.run();
+        assert_eq!(engine.info.final_leaders, [3, 1].map(NodeId::new));
     }
 
     #[test]

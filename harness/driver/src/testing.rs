@@ -63,6 +63,8 @@ pub(crate) struct FakeEngine {
     pub catch_up_ns: u64,
     /// The end of the latest cut. Before the first one, the load has kept the followers behind.
     pub restored_ns: u64,
+    /// A node that never wins an election. With such a node, a new leader is elected only when a cut has ended.
+    pub slow_node: Option<NodeId>,
     /// A node under which all operations fail.
     pub mute_leader: Option<NodeId>,
 }
@@ -81,8 +83,13 @@ impl FakeEngine {
             holds_elections: true,
             catch_up_ns: 0,
             restored_ns: u64::MAX,
+            slow_node: None,
             mute_leader: None,
         }
+    }
+
+    fn elect_next(&mut self) {
+        self.leader = NodeId::new(self.leader.number() % NODES + 1);
     }
 
     /// Lets the driver run a test.
@@ -175,15 +182,24 @@ impl Engine<'static> for FakeEngine {
     }
 
     async fn cut(&mut self, _: u64, _: &[Link]) {
+        if self.slow_node.is_some() {
+            return;
+        }
         let calm_ns = self.now_ns.saturating_sub(self.restored_ns);
         if self.holds_elections && calm_ns >= self.catch_up_ns {
             self.catch_up_ns = 0;
-            self.leader = NodeId::new(self.leader.number() % NODES + 1);
+            self.elect_next();
         }
     }
 
     async fn restore(&mut self, _: u64, _: &[Link]) {
         self.restored_ns = self.now_ns;
+        if self.slow_node.is_some() {
+            self.elect_next();
+        }
+        if self.slow_node == Some(self.leader) {
+            self.elect_next();
+        }
     }
 
     fn record(&mut self, event: Event) -> Result<(), Infallible> {
