@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use ordalia_history::verdict::Interval;
+use ordalia_store::record::RunInfo;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
@@ -28,12 +29,16 @@ pub(crate) struct StallMeter {
 struct Log {
     /// When the task should run next, in nanoseconds since the start of the load.
     due_ns: u64,
+    /// The number of times that the task has run.
+    wakes: u64,
+    /// The sum of its delays, in nanoseconds.
+    delay_ns: u64,
     stalls: Vec<Interval>,
 }
 
 impl StallMeter {
     pub(crate) fn start(recorder: &Arc<Recorder>) -> Self {
-        let log = Arc::new(Mutex::new(Log { due_ns: recorder.now_ns(), stalls: Vec::new() }));
+        let log = Arc::new(Mutex::new(Log { due_ns: recorder.now_ns(), ..Log::default() }));
         let shared = Arc::clone(&log);
         let clock = Arc::clone(recorder);
         let mut task = JoinSet::new();
@@ -47,17 +52,20 @@ impl StallMeter {
         Self { log, recorder: Arc::clone(recorder), _task: task }
     }
 
-    /// The stalls in order of time, including one that has just ended.
-    pub(crate) fn finish(self) -> Vec<Interval> {
+    /// Records the stalls, including one that has just ended, and the mean delay.
+    pub(crate) fn finish(self, info: &mut RunInfo) {
         let mut log = lock(&self.log);
         log.wake(self.recorder.now_ns());
-        std::mem::take(&mut log.stalls)
+        info.stalls = std::mem::take(&mut log.stalls);
+        info.controller_delay_us = log.mean_delay_us();
     }
 }
 
 impl Log {
     fn wake(&mut self, now_ns: u64) {
         let due_ns = std::mem::replace(&mut self.due_ns, now_ns + PERIOD_NS);
+        self.wakes += 1;
+        self.delay_ns += now_ns.saturating_sub(due_ns);
         if now_ns < due_ns + SHORTEST_NS {
             return;
         }
@@ -66,15 +74,30 @@ impl Log {
             _ => self.stalls.push(Interval { start_ns: due_ns, end_ns: now_ns }),
         }
     }
+
+    fn mean_delay_us(&self) -> Option<u64> {
+        let mean_ns = self.delay_ns.checked_div(self.wakes)?;
+        Some(mean_ns / 1_000)
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    const MS: u64 = 1_000_000;
+
     #[test]
-    fn short_delays_are_ignored_and_consecutive_stalls_are_joined() {
-        const MS: u64 = 1_000_000;
+    fn short_delays_count_for_the_mean() {
+        let mut log = Log::default();
+        for ms in [0, 21, 46] {
+            log.wake(ms * MS);
+        }
+        assert_eq!(log.mean_delay_us(), Some(2_000));
+    }
+
+    #[test]
+    fn short_delays_are_no_stalls_and_consecutive_stalls_are_joined() {
         let mut log = Log::default();
         for ms in [0, 21, 80, 400, 700, 720, 5_000] {
             log.wake(ms * MS);

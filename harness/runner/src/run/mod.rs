@@ -216,7 +216,9 @@ impl Test<'_> {
         // An error of the phases is returned only at the end, so that the nodes are still stopped and the record is completed.
         let outcome = self.run_phases(world, clients, &recorder).await;
         self.info.live_violation = self.live_check.take().and_then(|check| check.borrow().violation.clone());
-        self.info.stalls = stalls.map(StallMeter::finish).unwrap_or_default();
+        if let Some(stalls) = stalls {
+            stalls.finish(&mut self.info);
+        }
         self.info.survivors = world.stopped.survivors();
         self.info.damaged = world.damages.names(&world.nodes);
         self.info.interference = world.interference().await;

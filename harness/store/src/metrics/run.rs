@@ -78,6 +78,10 @@ pub struct Metrics {
     /// The increase of the highest term during the load, which is the number of elections that began. `None` for
     /// systems without terms.
     pub elections: Option<u64>,
+    /// The mean time by which a timer of the controller was late, in microseconds, over the whole run. This describes the
+    /// machine, and not the system. `None` with virtual time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub controller_delay_us: Option<u64>,
 }
 
 impl Metrics {
@@ -142,5 +146,6 @@ pub fn metrics(run: &RunRecord<'_>) -> Metrics {
         fsyncs_per_op: per_op(run.disks.iter().map(|disk| disk.fsyncs).sum()),
         fsyncs_at_least: run.disks.iter().any(|disk| disk.at_least),
         elections: elections.count(),
+        controller_delay_us: run.info.controller_delay_us,
     }
 }

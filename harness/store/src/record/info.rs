@@ -206,6 +206,10 @@ pub struct RunInfo {
     /// The times at which the controller was stopped or overloaded, in order. Clients, proxies and probes did not run then.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stalls: Vec<ordalia_history::verdict::Interval>,
+    /// The mean time by which a timer of the controller was late, in microseconds. It grows on a busy machine. Absent with
+    /// virtual time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub controller_delay_us: Option<u64>,
     /// The requests that had timed out, and were sent again with more time. Only external systems get them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub retries: Vec<Retry>,
