@@ -56,6 +56,8 @@ pub enum Concern {
         metric: Metric,
         /// The values before and now.
         worsening: Worsening,
+        /// The delay of the controller, if that is worse too. The cause may then be the machine, so the result is unknown.
+        controller_delay: Option<Worsening>,
     },
     /// A known finding was not found again, although it should have come.
     MissingFinding {
@@ -91,8 +93,9 @@ impl Concern {
         match self {
             Self::NewFinding { finding, .. } => finding.verdict,
             Self::MoreFrequent { finding, is_significant: true, .. } => finding.verdict,
-            Self::Worse { .. } => Verdict::Invalid,
+            Self::Worse { controller_delay: None, .. } => Verdict::Invalid,
             Self::MoreFrequent { .. }
+            | Self::Worse { .. }
             | Self::MissingFinding { .. }
             | Self::NotRun { .. }
             | Self::TooFewRuns { .. }
@@ -215,7 +218,7 @@ impl GateReport {
         // A run that ends at a violation has bad metrics.
         let has_regression = Comparison { ran, baseline: known, test }.report(self);
         if !has_regression && (ran.has_virtual_time() || same_machine) {
-            for metric in Metric::ALL {
+            for metric in Metric::OF_SYSTEM {
                 self.metric(ran, known, metric);
             }
         }
@@ -242,12 +245,23 @@ impl GateReport {
             Change::Worse(worsening) => {
                 self.compared += 1;
                 self.doubtful.insert(cell.clone());
-                self.concerns.push(Concern::Worse { cell, metric, worsening });
+                let controller_delay = increased_delay(ran, known);
+                self.concerns.push(Concern::Worse { cell, metric, worsening, controller_delay });
             }
             Change::Unknown(why) => {
                 self.notes.push(format!("{} of {cell} was not compared: {why}", metric.name()))
             }
         }
+    }
+}
+
+/// The delay of the controller, if it is longer than in the baseline by more than the noise.
+fn increased_delay(ran: &CellRuns<'_>, known: &CellBaseline) -> Option<Worsening> {
+    let metric = Metric::ControllerDelayMs;
+    let before = known.metrics.get(&metric)?;
+    match noise::real(metric, before, &ran.metric(metric)) {
+        Change::Worse(worsening) => Some(worsening),
+        Change::Noise | Change::Unknown(_) => None,
     }
 }
 

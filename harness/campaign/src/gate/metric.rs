@@ -17,10 +17,16 @@ ordalia_node::named! {
         RecoveryMs = "recovery",
         /// The 99th percentile of the latency of ok operations, from their invocation, in milliseconds.
         P99Ms = "p99 latency",
+        /// The mean time by which a timer of the controller was late, in milliseconds. It shows whether the machine was busier
+        /// than for the baseline.
+        ControllerDelayMs = "delay of the controller",
     }
 }
 
 impl Metric {
+    /// The metrics that describe the system under test. Only these can have a regression.
+    pub(crate) const OF_SYSTEM: [Self; 3] = [Self::Answered, Self::RecoveryMs, Self::P99Ms];
+
     /// The value in a run. `None` if the run does not have it.
     pub fn value(self, metrics: &Metrics) -> Option<f64> {
         match self {
@@ -30,6 +36,7 @@ impl Metric {
                 median(&recoveries.collect::<Vec<_>>())
             }
             Self::P99Ms => Some(metrics.latency?.invocation.p99_us / 1000.0),
+            Self::ControllerDelayMs => Some(metrics.controller_delay_us? as f64 / 1000.0),
         }
     }
 
@@ -37,7 +44,7 @@ impl Metric {
     pub(crate) fn worsening(self, before: f64, now: f64) -> f64 {
         match self {
             Self::Answered => before - now,
-            Self::RecoveryMs | Self::P99Ms => now - before,
+            Self::RecoveryMs | Self::P99Ms | Self::ControllerDelayMs => now - before,
         }
     }
 
@@ -48,6 +55,8 @@ impl Metric {
             Self::Answered => 0.02,
             Self::RecoveryMs => (before * 0.25).max(200.0),
             Self::P99Ms => (before * 0.25).max(5.0),
+            // On an idle machine the delay is the resolution of the timers, about 1 ms, and hardly varies.
+            Self::ControllerDelayMs => (before * 0.1).max(0.1),
         }
     }
 
@@ -55,7 +64,7 @@ impl Metric {
     pub fn text(self, value: f64) -> String {
         match self {
             Self::Answered => Unit::Fraction.text(value),
-            Self::RecoveryMs | Self::P99Ms => Unit::Milliseconds.text(value),
+            Self::RecoveryMs | Self::P99Ms | Self::ControllerDelayMs => Unit::Milliseconds.text(value),
         }
     }
 }

@@ -8,7 +8,8 @@
 //! - A known finding fails if it has a new kind, or if it is more frequent than chance explains.
 //! - A known finding must be found again. If it is missing, either the defect was fixed, or the checks do not work
 //!   any more.
-//! - A metric fails if it is worse by more than the noise in the baseline ([`noise`]).
+//! - A metric fails if it is worse by more than the noise in the baseline ([`noise`]). If the machine was busier too, the
+//!   result is unknown.
 //!
 //! [`markdown`], [`junit`] and [`annotations`] format the report. [`order`] decides which jobs run first if time is
 //! limited.

@@ -67,7 +67,7 @@ impl Words {
                 ),
                 repeat: None,
             },
-            Concern::Worse { metric, worsening, .. } => {
+            Concern::Worse { metric, worsening, controller_delay, .. } => {
                 let text = |value| metric.text(value);
                 let why = format!(
                     "{} before, {} now: worse by {}; the limit is {}",
@@ -76,7 +76,16 @@ impl Words {
                     difference(*metric, (worsening.before - worsening.now).abs()),
                     difference(*metric, worsening.allowed)
                 );
-                Self { title: format!("{} got worse", metric.name()), why, repeat: None }
+                let Some(delay) = controller_delay else {
+                    return Self { title: format!("{} got worse", metric.name()), why, repeat: None };
+                };
+                let why = format!(
+                    "{why}. But the machine was busier than for the baseline: the timers of the controller were {} late, and {} \
+                     before. Repeat the gate on an idle machine. If the machine was idle, the system needs more processor time now",
+                    Metric::ControllerDelayMs.text(delay.now),
+                    Metric::ControllerDelayMs.text(delay.before)
+                );
+                Self { title: format!("{} may have got worse", metric.name()), why, repeat: None }
             }
             Concern::MissingFinding { checker, reason, runs, .. } => {
                 let why = format!(
@@ -102,7 +111,7 @@ impl Words {
 fn difference(metric: Metric, value: f64) -> String {
     match metric {
         Metric::Answered => format!("{:.2} percentage points", value * 100.0),
-        Metric::RecoveryMs | Metric::P99Ms => metric.text(value),
+        Metric::RecoveryMs | Metric::P99Ms | Metric::ControllerDelayMs => metric.text(value),
     }
 }
 

@@ -208,6 +208,35 @@ fn a_metric_fails_beyond_the_noise_and_only_on_the_same_machine() {
     assert!(elsewhere.notes[0].contains("another machine, 2 processors"), "{:?}", elsewhere.notes);
 }
 
+/// The verdict of real runs with this share of answered operations and this delay of the controller. The baseline has 0.9 and 1 ms.
+fn with_delay(answered: f64, delay_us: u64) -> Verdict {
+    let round = |answered, delay_us| {
+        let mut runs = Vec::new();
+        for seed in SEEDS {
+            let mut run = run("real", seed, answered, None);
+            run.result.metrics.as_mut().unwrap().controller_delay_us = Some(delay_us);
+            runs.push(run);
+        }
+        summary(vec![cell("real", Mode::Real, &SEEDS)], runs)
+    };
+    let before = vec![round(0.9, 1_000); 3];
+    let ran = &CellRuns::from_rounds(&before[0], &before[1..])[0];
+    let mut baseline = baseline();
+    baseline.cells.insert("real".to_owned(), CellBaseline::new(ran, |_| None));
+    compare(&round(answered, delay_us), &[], &baseline, None).verdict()
+}
+
+#[test]
+fn a_worse_metric_is_unknown_if_the_machine_was_busier() {
+    assert_eq!(with_delay(0.7, 1_050), Verdict::Invalid);
+    assert_eq!(with_delay(0.7, 3_000), Verdict::Unknown);
+}
+
+#[test]
+fn a_busier_machine_alone_passes() {
+    assert_eq!(with_delay(0.9, 3_000), Verdict::Valid);
+}
+
 #[test]
 fn the_median_of_several_rounds_counts() {
     assert_eq!(real(&[0.7, 0.9, 0.89], None).verdict(), Verdict::Valid, "one bad round");
