@@ -149,6 +149,8 @@ pub(crate) struct Driver<'a> {
     start: Instant,
     /// A cluster has recovered if it works at both ends of this time.
     pub steady_time: Duration,
+    /// How long a recovery waits for a node that took writes before the first fault and does not take any now.
+    pub rejoin_time: Duration,
     /// What the clients have got. `None` if they send nothing.
     service: Option<&'a RefCell<Service>>,
     processes: Processes<'a>,
@@ -185,6 +187,7 @@ impl<'a> Driver<'a> {
             journal,
             start: start.into(),
             steady_time: Duration::ZERO,
+            rejoin_time: Duration::ZERO,
             service,
             processes: Processes::new(world),
             hosts: HostFaults::default(),
@@ -304,9 +307,21 @@ impl<'a> Driver<'a> {
         }
     }
 
+    /// True if the answers to the clients from `since_ns` on show a recovery, or if there are no clients.
+    fn serves_again(&self, since_ns: u64) -> bool {
+        let Some(service) = self.service else { return true };
+        let service = service.borrow();
+        // If the next fault came before a node has rejoined, it could take the quorum away.
+        let waited = self.start.elapsed().saturating_sub(Duration::from_nanos(since_ns));
+        if waited < self.rejoin_time && service.lacks_writer_since(since_ns) {
+            return false;
+        }
+        service.has_write_since(since_ns)
+    }
+
     /// True if the cluster works, and has acknowledged a write that was invoked from `since_ns` on.
     async fn has_recovered(&self, since_ns: u64) -> bool {
-        if self.service.is_some_and(|service| !service.borrow().has_write_since(since_ns)) {
+        if !self.serves_again(since_ns) {
             return false;
         }
         if !works(self.world).await {
@@ -380,6 +395,9 @@ impl<'a> Driver<'a> {
     }
 
     async fn begin(&self, fault: u64, injection: &Injection) -> Outcome {
+        if let Some(service) = self.service {
+            service.borrow_mut().note_fault();
+        }
         match injection {
             Injection::Leave { nodes, one_by_one } => self.membership.begin(fault, nodes, *one_by_one),
             Injection::Restart { .. } => Outcome::default(),

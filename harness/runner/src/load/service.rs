@@ -26,7 +26,10 @@ pub(crate) struct Service {
     requests: BTreeMap<NodeId, BTreeMap<u64, Fate>>,
     /// The latest operation of each thread.
     previous: BTreeMap<Thread, Op>,
-    last_write_ns: Option<u64>,
+    /// The latest acknowledged write of each node.
+    last_writes_ns: BTreeMap<NodeId, u64>,
+    /// The nodes that are expected to take writes again after a fault. `None` before the first fault.
+    writers: Option<Vec<NodeId>>,
 }
 
 impl Service {
@@ -52,13 +55,34 @@ impl Service {
             requests.pop_first();
         }
         if fate == Fate::Acknowledged {
-            self.last_write_ns = self.last_write_ns.max(Some(invoked_ns));
+            let last_ns = self.last_writes_ns.entry(node).or_default();
+            *last_ns = invoked_ns.max(*last_ns);
         }
+    }
+
+    /// Notes that a fault begins. The requests before the first fault show how a healthy cluster serves.
+    pub(crate) fn note_fault(&mut self) {
+        if self.writers.is_some() {
+            return;
+        }
+        // If only some nodes take writes, these have a role that a fault may pass to other nodes for good.
+        let mut writers = Vec::new();
+        if self.last_writes_ns.len() == self.requests.len() {
+            writers.extend(self.last_writes_ns.keys());
+        }
+        self.writers = Some(writers);
+    }
+
+    /// True if all nodes took writes before the first fault, and one of them has acknowledged none from this time on.
+    pub(crate) fn lacks_writer_since(&self, since_ns: u64) -> bool {
+        // A single node may be a primary, whose clients have never had to try another node.
+        let Some(writers @ [_, _, ..]) = self.writers.as_deref() else { return false };
+        writers.iter().any(|node| self.last_writes_ns.get(node) < Some(&since_ns))
     }
 
     /// True if a write that was invoked from this time on is acknowledged.
     pub(crate) fn has_write_since(&self, since_ns: u64) -> bool {
-        self.last_write_ns >= Some(since_ns)
+        self.last_writes_ns.values().any(|last_ns| *last_ns >= since_ns)
     }
 
     /// A node that has answered many requests in a row from this time on, with a write among them. `affected` do not count.
@@ -125,6 +149,33 @@ mod tests {
     #[test]
     fn a_node_that_answers_only_reads_does_not_serve() {
         assert_eq!(service(|_| Fate::Answered).serving_node(0, &[]), None);
+    }
+
+    /// A service whose nodes have had these fates before a fault. After the fault, the first node has acknowledged a write at time 10.
+    fn after_fault(fates: &[Fate]) -> Service {
+        let mut service = Service::default();
+        for (number, fate) in (1..).zip(fates) {
+            service.note(NodeId::new(number), 0, *fate);
+        }
+        service.note_fault();
+        service.note(NodeId::new(1), 10, Fate::Acknowledged);
+        service
+    }
+
+    #[test]
+    fn a_writer_is_missed_until_it_acknowledges_a_write_again() {
+        let mut service = after_fault(&[Fate::Acknowledged; 2]);
+        service.note(NodeId::new(2), 11, Fate::Answered);
+        assert!(service.lacks_writer_since(10));
+        service.note(NodeId::new(2), 12, Fate::Acknowledged);
+        assert!(!service.lacks_writer_since(10));
+    }
+
+    #[test]
+    fn a_former_primary_is_not_missed() {
+        assert!(
+            !after_fault(&[Fate::Acknowledged, Fate::Acknowledged, Fate::Answered]).lacks_writer_since(10)
+        );
     }
 
     #[test]

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ordalia_nemesis::Schedule;
+use ordalia_node::Group;
 use ordalia_store::plan::{Command, span};
 use ordalia_store::record::write_json;
 use tokio::sync::watch;
@@ -21,6 +22,9 @@ use crate::recording::journal::Journal;
 use crate::world::World;
 use crate::world::monitor::SharedView;
 use crate::{NodeState, Progress, Recorder, RunError, lock};
+
+/// Clients avoid a node for a moment after a failure, so their answers cannot show a quicker return of that node than this.
+const MIN_REJOIN_TIME: Duration = Duration::from_secs(1);
 
 /// The time between two progress reports.
 const PROGRESS_PERIOD: Duration = Duration::from_millis(250);
@@ -39,6 +43,22 @@ struct Ending {
 }
 
 impl Test<'_> {
+    /// How long a recovery waits until each node takes writes again.
+    fn rejoin_time(&self, world: &World<'_>) -> Duration {
+        // Where there is a leader, the status of a node says whether the node has rejoined.
+        if !Group::electing(&world.groups).is_empty() {
+            return Duration::ZERO;
+        }
+        // A calibration measures the recovery time. It must go on before its limit, even if a node never returns.
+        if self.settings.ends_after_heal {
+            return self.settings.plan.liveness() / 2;
+        }
+        match self.settings.plan.recovery_time {
+            Some(time) if time > MIN_REJOIN_TIME => time,
+            _ => Duration::ZERO,
+        }
+    }
+
     /// Runs the load and the faults concurrently until the time limit, and reports the progress. Breaks if a violation
     /// has ended the test.
     pub(super) async fn load_under_faults(
@@ -61,6 +81,7 @@ impl Test<'_> {
         let faults_stopped = ending.stop_faults.subscribe();
         let mut driver = Driver::new(world, &journal, &self.schedule, recorder.start(), service);
         driver.steady_time = (plan.recovery_time.unwrap_or_default() / 8).min(Duration::from_secs(2));
+        driver.rejoin_time = self.rejoin_time(world);
         self.observer.schedule(&self.schedule);
 
         // The load runs until its time limit or a violation. Either way, the faults end with it.

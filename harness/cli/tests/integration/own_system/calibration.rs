@@ -92,3 +92,13 @@ fn faults_that_are_too_short_for_a_failover_are_no_pass() {
 fn the_check_prints_the_timing_as_lines_for_the_file() {
     expect(&directory(), "target check store.toml --timeout 2", 0, &["[defaults]", "failover-time = \""]);
 }
+
+#[needs("python3")]
+#[test]
+fn a_node_that_rejoins_slowly_does_not_hide_the_failover() {
+    let directory = results();
+    fs::write(directory.path().join("store.toml"), include_str!("slow_rejoin.toml")).unwrap();
+    fs::write(directory.path().join("store.py"), include_str!("slow_rejoin.py")).unwrap();
+    // A time limit can only be too short for a system that fails over.
+    expect(&directory, "run store.toml -t 100ms", 254, &["too short for one failover"]);
+}
