@@ -48,9 +48,9 @@ fn directory() -> TempDir {
     directory
 }
 
-/// Runs a command with calibration. Expects a status, and each of these texts in its output with single spaces.
+/// Runs a command with calibration. Expects a status, and each of these texts in its output with single spaces. Returns the output.
 #[track_caller]
-fn expect(directory: &TempDir, command: &str, status: i32, texts: &[&str]) {
+fn expect(directory: &TempDir, command: &str, status: i32, texts: &[&str]) -> String {
     let mut program = ordalia();
     program.current_dir(directory.path()).env_remove(ordalia::calibration::VARIABLE);
     let output = program.args(command.split(' ')).output().unwrap();
@@ -60,6 +60,7 @@ fn expect(directory: &TempDir, command: &str, status: i32, texts: &[&str]) {
     for text in texts {
         assert!(words.contains(text), "expected {text:?} in: {said}");
     }
+    said
 }
 
 #[needs("python3")]
@@ -94,11 +95,13 @@ fn the_check_prints_the_timing_as_lines_for_the_file() {
 }
 
 #[needs("python3")]
+#[nightly]
 #[test]
 fn a_node_that_rejoins_slowly_does_not_hide_the_failover() {
     let directory = results();
     fs::write(directory.path().join("store.toml"), include_str!("slow_rejoin.toml")).unwrap();
     fs::write(directory.path().join("store.py"), include_str!("slow_rejoin.py")).unwrap();
-    // A time limit can only be too short for a system that fails over.
-    expect(&directory, "run store.toml -t 100ms", 254, &["too short for one failover"]);
+    // The verdict is invalid because this store keeps no data.
+    let said = expect(&directory, "run store.toml -t 2s --liveness 3s --seed 1", 1, &["failover-time = "]);
+    assert!(!said.contains("failover-time = \"none\""), "{said}");
 }
