@@ -220,11 +220,20 @@ impl Strategy {
             self.test.simpler(self.nodes).into_iter().find(|(way, _)| !refused.contains(way))
         {
             match fails_in_a_row(trials, &test)? {
-                Some(failing) => self.take(test, failing),
-                None => refused.push(way),
+                Some(failing) if !self.is_too_short(trials, &test)? => self.take(test, failing),
+                _ => refused.push(way),
             }
         }
         Ok(())
+    }
+
+    /// Returns true if a test is shorter than the present test, and for that reason has too little evidence for a pass. Such a
+    /// test could show neither which fault is the cause nor, later, a repair.
+    fn is_too_short(&self, trials: &mut dyn Trials, test: &Candidate) -> Result<bool, Stop> {
+        if test.time_limit_ms >= self.test.time_limit_ms || test.faults.is_empty() {
+            return Ok(false);
+        }
+        Ok(has_undecided_control(trials, test)? && !has_undecided_control(trials, &self.test)?)
     }
 
     fn take(&mut self, test: Candidate, smallest: Failing) {
@@ -277,6 +286,12 @@ fn measure(trials: &mut dyn Trials, test: &Candidate, count: u8, repeats: &mut R
         }
     }
     Ok(())
+}
+
+/// Runs a test once without its first fault, and returns true if that run neither passes nor has the finding.
+fn has_undecided_control(trials: &mut dyn Trials, test: &Candidate) -> Result<bool, Stop> {
+    let outcomes = trials.run(&[(&test.without(0), 0)])?;
+    Ok(matches!(outcomes[..], [Outcome::Undecided(_)]))
 }
 
 /// One of the failing runs, if the test fails [`IN_A_ROW`] times.

@@ -15,6 +15,8 @@ struct Ruled {
     fails: Rule,
     /// The number of trials until the time is over.
     left: usize,
+    /// A shorter test has too little evidence for a pass.
+    min_time_ms: u64,
 }
 
 impl Trials for Ruled {
@@ -27,6 +29,9 @@ impl Trials for Ruled {
         let outcome = |&(test, number): &Trial<'_>| match (self.fails)(test, number) {
             true => {
                 Outcome::Failed(Box::new(Failing { run: Some(String::new()), ..failing(test.clone(), None) }))
+            }
+            false if test.time_limit_ms < self.min_time_ms => {
+                Outcome::Undecided("too few answers".to_owned())
             }
             false => Outcome::Passed,
         };
@@ -67,7 +72,7 @@ fn original(finding_ms: Option<u64>) -> Failing {
 
 fn shrunk(finding_ms: Option<u64>, fails: Rule) -> (Strategy, usize) {
     let mut strategy = Strategy::new(original(finding_ms), 3);
-    let mut trials = Ruled { fails, left: 10_000 };
+    let mut trials = Ruled { fails, left: 10_000, min_time_ms: 0 };
     strategy.minimize(&mut trials).and_then(|()| strategy.blame(&mut trials)).unwrap();
     (strategy, 10_000 - trials.left)
 }
@@ -144,7 +149,8 @@ fn the_run_that_chose_a_test_does_not_count_for_its_rate() {
 #[test]
 fn the_smallest_test_so_far_is_kept_when_the_time_is_over() {
     let mut strategy = Strategy::new(original(Some(15_500)), 3);
-    let stopped = strategy.minimize(&mut Ruled { fails: |test, _| origins(test).contains(&7), left: 4 });
+    let mut trials = Ruled { fails: |test, _| origins(test).contains(&7), left: 4, min_time_ms: 0 };
+    let stopped = strategy.minimize(&mut trials);
     assert!(matches!(stopped, Err(Stop::OutOfTime)) && origins(&strategy.test) == [7]);
 }
 
@@ -166,4 +172,13 @@ fn a_rare_second_cause_does_not_clear_a_fault_far_from_the_finding() {
 fn a_rare_finding_that_no_fault_makes_more_frequent_blames_none() {
     let (strategy, _) = shrunk(Some(15_500), |_, number| number % 3 == 0);
     assert!(strategy.test.faults.is_empty());
+}
+
+#[test]
+fn a_test_stays_long_enough_to_pass_without_its_fault() {
+    let mut strategy = Strategy::new(original(Some(15_500)), 3);
+    let mut trials = Ruled { fails: |test, _| origins(test).contains(&7), left: 10_000, min_time_ms: 4_000 };
+    strategy.minimize(&mut trials).unwrap();
+    strategy.blame(&mut trials).unwrap();
+    assert_eq!(strategy.controls, [rate(0, 10)]);
 }
