@@ -6,7 +6,7 @@ inputs:
     description: The baseline that `ordalia gate --update` has written.
     required: true
   budget:
-    description: The longest time for the campaign.
+    description: No test starts after this time.
     default: 10m
   artifact:
     description: The name of the artifact with the reports.
@@ -22,8 +22,9 @@ runs:
       run: |
         cd "$GITHUB_ACTION_PATH/../../.."
         echo "root=$PWD" >> "$GITHUB_OUTPUT"
-        # The program is linked against the C library of this system.
-        checksum=$(find -H /etc/os-release Cargo.lock Cargo.toml harness targets workloads -type f -print0 | sort -z | xargs -0 sha256sum | sha256sum)
+        # The program is linked against the C library of this system. A vendored copy may have the output of builds.
+        checksum=$(find -H /etc/os-release Cargo.lock Cargo.toml harness targets workloads \
+          -type d \( -name __pycache__ -o -exec test -e {}/CACHEDIR.TAG \; \) -prune -o -type f -print0 | sort -z | xargs -0 sha256sum | sha256sum)
         echo "checksum=${checksum%% *}" >> "$GITHUB_OUTPUT"
     - name: Restore the program
       id: cache
@@ -61,7 +62,7 @@ runs:
         if [ "$status" -le 2 ]; then
           printf '\nThe reports are in the artifact %s of this run.\n' "$ARTIFACT" >> "$GITHUB_STEP_SUMMARY"
         else
-          echo "::error::$(tail -n 1 "$RUNNER_TEMP/gate.log")"
+          echo "::error::$(grep -m 1 -E '^(error|ordalia):' "$RUNNER_TEMP/gate.log" || tail -n 1 "$RUNNER_TEMP/gate.log")"
         fi
         exit "$status"
     - name: Attach the reports
