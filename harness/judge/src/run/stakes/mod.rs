@@ -141,7 +141,7 @@ pub(super) fn judge(run: &Replayed<'_>, changes: &[LeaderChange], judgement: &mu
         stakes.failovers = Some(failovers.len() as u64);
         stakes.was_failover_due = is_failover_due(run);
     }
-    stakes.not_tested = untested::list(run, &stakes, &windows, &failovers);
+    stakes.not_tested = untested::list(run, &stakes, &windows, &failovers, &writes);
 
     let is_complete = info.heal.is_some() && info.ended_early.is_none();
     if is_complete && !info.simulated && !info.has_drawn_kinds {

@@ -171,9 +171,16 @@ fn a_group_whose_leader_was_never_replaced_is_named() {
 
 #[test]
 fn without_a_known_leader_the_nodes_that_were_never_away_are_named() {
-    let mut run = leader_kill(&[1, 50]);
+    let mut run = leader_kill(&[1, 35]);
     run.info.has_leader = false;
     assert_eq!(run.judged().1.not_tested[0], "a failover by kill, if n2 or n3 leads");
+}
+
+#[test]
+fn without_a_known_leader_a_node_is_named_if_the_others_took_no_write_in_its_absence() {
+    let mut run = leader_kill(&[1, 10, 50]);
+    run.info.has_leader = false;
+    assert_eq!(run.judged().1.not_tested[0], "a failover by kill, if n1 or n2 or n3 leads");
 }
 
 #[test]

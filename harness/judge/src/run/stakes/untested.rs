@@ -8,7 +8,7 @@ use ordalia_node::{Group, NodeId};
 use ordalia_store::plan::{Failover, span};
 use ordalia_store::record::RunInfo;
 
-use super::{LeaderChange, Stakes, lacks_failover, removed_nodes, removes_leader};
+use super::{LeaderChange, Stakes, Writes, lacks_failover, removed_nodes, removes_leader};
 use crate::run::recorded::Replayed;
 
 /// The common effects of faults, each with its name in the list.
@@ -32,6 +32,7 @@ pub(super) fn list(
     stakes: &Stakes,
     windows: &[&FaultWindow],
     failovers: &[LeaderChange],
+    writes: &Writes,
 ) -> Vec<String> {
     let info = run.info;
     let mut phrases = match stakes.failovers {
@@ -40,7 +41,7 @@ pub(super) fn list(
         }
         Some(0) => vec!["a failover".to_owned()],
         Some(_) => of_known_leaders(run, windows, failovers),
-        None => of_unknown_leaders(run, windows),
+        None => of_unknown_leaders(run, windows, writes),
     };
     for group in info.groups.iter().filter(|group| !stakes.roles.contains(&group.name)) {
         phrases.push(format!("the role {} alone", group.name));
@@ -93,8 +94,9 @@ fn of_known_leaders(run: &Replayed<'_>, windows: &[&FaultWindow], failovers: &[L
     phrases
 }
 
-/// If the target does not say which node leads, a failover is certain only when each node has been away for long enough.
-fn of_unknown_leaders(run: &Replayed<'_>, windows: &[&FaultWindow]) -> Vec<String> {
+/// If the target does not say which node leads, a failover is certain only when each node has been away for long enough,
+/// and the other nodes have taken writes without it.
+fn of_unknown_leaders(run: &Replayed<'_>, windows: &[&FaultWindow], writes: &Writes) -> Vec<String> {
     let info = run.info;
     let serving =
         if info.groups.is_empty() { NodeId::all(info.nodes) } else { Group::for_clients(&info.groups) };
@@ -110,13 +112,20 @@ fn of_unknown_leaders(run: &Replayed<'_>, windows: &[&FaultWindow]) -> Vec<Strin
         let of_kind = Vec::from_iter(windows.iter().filter(|window| window.kind == kind.name()));
         let mut spared = serving.clone();
         for window in &of_kind {
-            let length_ns = window.end_ns.unwrap_or(u64::MAX).saturating_sub(window.start_ns);
+            let end_ns = window.end_ns.unwrap_or(u64::MAX).min(writes.load_end_ns);
+            let length_ns = end_ns.saturating_sub(window.start_ns);
             let removed = removed_nodes(run, window.fault);
             // Only a majority can go on without the others.
-            if u128::from(length_ns) > failover.as_nanos()
-                && (removed.len() == 1 || 2 * removed.len() < serving.len())
-            {
-                spared.retain(|node| !removed.contains(node));
+            let leaves_majority = removed.len() == 1 || 2 * removed.len() < serving.len();
+            if u128::from(length_ns) <= failover.as_nanos() || !leaves_majority {
+                continue;
+            }
+            // A write that is acknowledged early in the fault may have been committed before the fault.
+            let second_half_ns = window.start_ns.midpoint(end_ns)..end_ns;
+            for node in removed {
+                if writes.has_any_within(second_half_ns.clone(), node) {
+                    spared.retain(|other| *other != node);
+                }
             }
         }
         if of_kind.is_empty() || spared.is_empty() {
