@@ -8,7 +8,7 @@ use crate::gate::baseline::{Baseline, CellBaseline};
 use crate::gate::cell_runs::CellRuns;
 use crate::gate::findings::Comparison;
 use crate::gate::metric::Metric;
-use crate::gate::noise::{self, Change, Worsening};
+use crate::gate::noise::{self, BySeed, Change, Worsening};
 use crate::gate::rates::RateTest;
 use crate::shard::Gap;
 use crate::{Finding, Summary};
@@ -54,6 +54,8 @@ pub enum Concern {
         cell: String,
         /// The metric that became worse.
         metric: Metric,
+        /// The seed that became worse. Absent if the median over all seeds did.
+        seed: Option<u64>,
         /// The values before and now.
         worsening: Worsening,
         /// The delay of the controller, if that is worse too. The cause may then be the machine, so the result is unknown.
@@ -241,17 +243,43 @@ impl GateReport {
         let compare = if ran.has_virtual_time() { noise::simulated } else { noise::real };
         let cell = ran.name().to_owned();
         match compare(metric, before, &now) {
-            Change::Noise => self.compared += 1,
+            Change::Noise => {
+                self.compared += 1;
+                if !ran.has_virtual_time() {
+                    self.single_seeds(ran, known, metric, before);
+                }
+            }
             Change::Worse(worsening) => {
                 self.compared += 1;
                 self.doubtful.insert(cell.clone());
                 let controller_delay = increased_delay(ran, known);
-                self.concerns.push(Concern::Worse { cell, metric, worsening, controller_delay });
+                self.concerns.push(Concern::Worse { cell, metric, seed: None, worsening, controller_delay });
             }
             Change::Unknown(why) => {
                 self.notes.push(format!("{} of {cell} was not compared: {why}", metric.name()))
             }
         }
+    }
+
+    /// Reports a seed of real runs that is much worse, although the median over the seeds is not.
+    fn single_seeds(&mut self, ran: &CellRuns<'_>, known: &CellBaseline, metric: Metric, before: &BySeed) {
+        let now = ran.metric(metric);
+        let Some((seed, worsening)) = noise::worst_seed(metric, before, &now) else { return };
+        let cell = ran.name().to_owned();
+        self.doubtful.insert(cell.clone());
+
+        // One slow run is common on any machine.
+        if now.get(&seed).map_or(0, Vec::len) < noise::MIN_REPETITIONS {
+            self.notes.push(format!(
+                "{} of {cell} was {} with seed {seed}, and {} before, but too few rounds were run to exclude chance",
+                metric.name(),
+                metric.text(worsening.now),
+                metric.text(worsening.before)
+            ));
+            return;
+        }
+        let controller_delay = increased_delay(ran, known);
+        self.concerns.push(Concern::Worse { cell, metric, seed: Some(seed), worsening, controller_delay });
     }
 }
 

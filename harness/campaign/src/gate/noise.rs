@@ -6,7 +6,8 @@
 //!   times. Each repetition is compared with the median of the others of its seed, as if it were a new run. The noise
 //!   is the largest median of these deviations over the seeds. New runs fail if they are worse by more than
 //!   `MAX_DEVIATIONS` times the noise. All runs of one round share the state of the machine, so a round is a single
-//!   sample, and the caller confirms a worsening with further rounds.
+//!   sample, and the caller confirms a worsening with further rounds. The median hides a regression that only the faults
+//!   of a few seeds provoke, so [`worst_seed`] also compares each seed alone, with a much wider limit.
 //! - **Simulated runs** with the same seed and program are identical, so repetitions are useless. But any change of the
 //!   program changes the random numbers, and each seed becomes a new sample. So the seeds are the sample: the
 //!   difference of the medians is resampled with replacement from both sides. A run fails if less than one in
@@ -25,6 +26,12 @@ use ordalia_store::metrics::statistics::median;
 /// The largest accepted deviation of a real run, as a multiple of the noise. With five repetitions, the largest
 /// deviation is about 1.2 standard deviations, so this is between 3 and 4 of them.
 const MAX_DEVIATIONS: f64 = 3.0;
+
+/// A single seed must be worse by this multiple of `Metric::min_change`. For a time, that is at least a doubling.
+const SINGLE_SEED_FACTOR: f64 = 4.0;
+
+/// The fewest runs of a seed that tell a property of the system from chance.
+pub(super) const MIN_REPETITIONS: usize = 3;
 
 /// At most one in this number of resampled differences may show no worsening, if a simulated run is to fail.
 const ONE_IN: usize = 2000;
@@ -70,7 +77,7 @@ pub fn real(metric: Metric, baseline: &BySeed, now: &BySeed) -> Change {
         return Change::Unknown("no seed has this metric both now and in the baseline");
     }
     let repetitions = common.values().map(|(before, _)| before.len()).min().unwrap_or(0);
-    if repetitions < 3 {
+    if repetitions < MIN_REPETITIONS {
         return Change::Unknown("the baseline has fewer than 3 repetitions of these seeds");
     }
     let differences =
@@ -84,6 +91,36 @@ pub fn real(metric: Metric, baseline: &BySeed, now: &BySeed) -> Change {
     let befores: Vec<f64> = common.values().filter_map(|(before, _)| median(before)).collect();
     let nows: Vec<f64> = common.values().map(|(_, now)| *now).collect();
     judge(metric, &befores, &nows, worse_by, MAX_DEVIATIONS * noise)
+}
+
+/// The seed of real runs that has become worse by the most, if even its best run is far beyond the noise.
+///
+/// Under faults, a metric often jumps between two levels, and a few repetitions of one seed may show only one level. So the
+/// noise is the widest range that any seed has in the baseline.
+pub fn worst_seed(metric: Metric, baseline: &BySeed, now: &BySeed) -> Option<(u64, Worsening)> {
+    let mut noise: f64 = 0.0;
+    for values in baseline.values() {
+        if let [lowest, .., highest] = sorted(values)[..] {
+            noise = noise.max(highest - lowest);
+        }
+    }
+
+    let mut worst = None;
+    let mut worst_by = 0.0;
+    for (seed, values) in now {
+        let Some(befores) = baseline.get(seed).filter(|befores| befores.len() >= MIN_REPETITIONS) else {
+            continue;
+        };
+        let (Some(before), Some(now)) = (median(befores), median(values)) else { continue };
+        let allowed = (MAX_DEVIATIONS * noise).max(SINGLE_SEED_FACTOR * metric.min_change(before));
+        let is_always_worse = values.iter().all(|value| metric.worsening(before, *value) > allowed);
+        let worse_by = metric.worsening(before, now);
+        if is_always_worse && worse_by > worst_by {
+            worst = Some((*seed, Worsening { before, now, allowed }));
+            worst_by = worse_by;
+        }
+    }
+    worst
 }
 
 /// The deviation of one repetition from the others: the median over the seeds.

@@ -67,10 +67,11 @@ impl Words {
                 ),
                 repeat: None,
             },
-            Concern::Worse { metric, worsening, controller_delay, .. } => {
+            Concern::Worse { metric, seed, worsening, controller_delay, .. } => {
                 let text = |value| metric.text(value);
+                let scope = seed.map_or(String::new(), |seed| format!("in each round of seed {seed}: "));
                 let why = format!(
-                    "{} before, {} now: worse by {}; the limit is {}",
+                    "{scope}{} before, {} now: worse by {}; the limit is {}",
                     text(worsening.before),
                     text(worsening.now),
                     difference(*metric, (worsening.before - worsening.now).abs()),

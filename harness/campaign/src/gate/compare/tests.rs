@@ -208,6 +208,29 @@ fn a_metric_fails_beyond_the_noise_and_only_on_the_same_machine() {
     assert!(elsewhere.notes[0].contains("another machine, 2 processors"), "{:?}", elsewhere.notes);
 }
 
+/// Compares this many rounds of real runs, in which only seed 2 has far fewer answers than in the baseline.
+fn with_one_bad_seed(rounds: usize) -> GateReport {
+    let mut baseline = baseline();
+    let metrics = &mut baseline.cells.entry("real".to_owned()).or_default().metrics;
+    metrics.insert(Metric::Answered, SEEDS.map(|seed| (seed, vec![0.90, 0.91, 0.89])).into());
+    let runs = vec![run("real", 1, 0.9, None), run("real", 2, 0.3, None), run("real", 3, 0.9, None)];
+    let rounds = vec![summary(vec![cell("real", Mode::Real, &SEEDS)], runs); rounds];
+    compare(&rounds[0], &rounds[1..], &baseline, None)
+}
+
+#[test]
+fn one_bad_run_passes_but_asks_for_further_rounds() {
+    let found = with_one_bad_seed(1);
+    assert_eq!(found.verdict(), Verdict::Valid);
+    assert!(found.doubtful.contains("real"), "{found:?}");
+}
+
+#[test]
+fn a_seed_that_is_much_worse_in_each_round_fails() {
+    let found = with_one_bad_seed(3);
+    assert!(matches!(found.concerns[..], [Concern::Worse { seed: Some(2), .. }]), "{found:?}");
+}
+
 /// The verdict of real runs with this share of answered operations and this delay of the controller. The baseline has 0.9 and 1 ms.
 fn with_delay(answered: f64, delay_us: u64) -> Verdict {
     let round = |answered, delay_us| {

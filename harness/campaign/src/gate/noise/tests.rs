@@ -81,3 +81,17 @@ fn too_few_values_are_reported() {
     assert!(matches!(real(Metric::P99Ms, &BySeed::new(), &exact(3, 1)), Change::Unknown(_)));
     assert!(matches!(simulated(Metric::P99Ms, &exact(7, 1), &exact(9, 1)), Change::Unknown(_)));
 }
+
+#[test]
+fn one_good_round_clears_a_seed() {
+    let baseline = BySeed::from([(7, vec![10.0; 5])]);
+    let now = BySeed::from([(7, vec![800.0, 10.0, 800.0])]);
+    assert_eq!(worst_seed(Metric::P99Ms, &baseline, &now), None);
+}
+
+#[test]
+fn a_jump_that_another_seed_has_in_the_baseline_is_noise() {
+    let baseline = BySeed::from([(7, vec![10.0; 3]), (8, vec![10.0, 800.0, 10.0])]);
+    let now = BySeed::from([(7, vec![800.0; 3])]);
+    assert_eq!(worst_seed(Metric::P99Ms, &baseline, &now), None);
+}
