@@ -53,6 +53,11 @@ pub(super) fn schedule(test: &RealTest, may_fail_over: bool, limit: Duration) ->
         let suspects = if nodes == 2 { 1 } else { MAX_SUSPECTS };
         for &node in serving.iter().take(suspects) {
             steps.extend(silence.map(|kind| until(TimedFault::SERVED, kind.to_string(), vec![node])));
+            // A follower may need longer to rejoin than a leader. This node was just replaced, so it is a follower, unless
+            // it always takes the lead back. In that case, the first node was a follower when it was killed.
+            if node == serving[1] {
+                steps.extend(kill.map(|kind| step(kind.to_string(), vec![node])));
+            }
         }
     }
     let other_electing = if may_fail_over { Group::with_other_leaders(&groups) } else { Vec::new() };

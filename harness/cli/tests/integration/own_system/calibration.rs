@@ -104,4 +104,9 @@ fn a_node_that_rejoins_slowly_does_not_hide_the_failover() {
     // The verdict is invalid because this store keeps no data.
     let said = expect(&directory, "run store.toml -t 2s --liveness 3s --seed 1", 1, &["failover-time = "]);
     assert!(!said.contains("failover-time = \"none\""), "{said}");
+
+    // A time below a second is printed in milliseconds.
+    let (_, rest) = said.split_once("recovery-time = \"").unwrap();
+    let (seconds, _) = rest.split_once("s\"").unwrap();
+    assert!(seconds.parse::<f64>().is_ok_and(|seconds| seconds >= 3.0), "{said}");
 }

@@ -1,6 +1,7 @@
-"""Three nodes without a leader, which have the timing of a store and keep no data. Usage: ADDRESS PEERS DATA
+"""Three nodes without a leader, which have the timing of a store and keep no data. Usage: ADDRESS PEERS DATA ID
 
 A member serves while it reaches another member. A restarted node is a member again after it has reached both others for three seconds.
+Only n1 is a member again at once, so a calibration must restart another node too.
 """
 
 import os
@@ -10,8 +11,8 @@ import time
 import urllib.request
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-address, peers, data = sys.argv[1:]
-is_member = not os.path.exists(f"{data}/started")
+address, peers, data, node = sys.argv[1:]
+is_member = node == "n1" or not os.path.exists(f"{data}/started")
 open(f"{data}/started", "w").close()
 has_quorum = False
 direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
