@@ -7,6 +7,9 @@ use serde::{Deserialize, Serialize};
 
 use ordalia_store::metrics::Metrics;
 
+/// What stands for the name of a checker if a test could not be completed.
+const HARNESS: &str = "harness";
+
 /// The verdict of one checker that did not find a run valid, with its reason.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CheckerVerdict {
@@ -72,7 +75,7 @@ pub struct JobResult {
 impl JobResult {
     /// The result of a test that the harness could not complete. Its verdict is unknown.
     pub fn failed(why: String, directory: Option<String>, repeat: String, wall_ms: u64) -> Self {
-        let checked = CheckerVerdict::new("harness", Verdict::Unknown, why);
+        let checked = CheckerVerdict::new(HARNESS, Verdict::Unknown, why);
         Self {
             verdict: Verdict::Unknown,
             not_valid: vec![checked],
@@ -92,6 +95,15 @@ pub fn not_valid(verdict: &TestVerdict) -> Vec<CheckerVerdict> {
         judgements.map(|(checker, judgement)| CheckerVerdict::from_judgement(checker, judgement)).collect();
     not_valid.sort_by(|a, b| (b.verdict, &a.checker).cmp(&(a.verdict, &b.checker)));
     not_valid
+}
+
+/// The path to link to for a stored run, given the checker with the worst verdict. That is the report of the run, or the
+/// directory with the logs if the test could not be completed, because such a test has no report.
+pub fn link_to_run(directory: &str, checker: Option<&str>) -> String {
+    if checker == Some(HARNESS) {
+        return format!("{directory}/");
+    }
+    format!("{directory}/report/index.html")
 }
 
 /// The metrics, if they can be written to a file. JSON has no infinite numbers, and the journal must be readable.

@@ -11,7 +11,7 @@ use crate::gate::metric::Metric;
 use crate::gate::noise::{self, BySeed, Change, Worsening};
 use crate::gate::rates::RateTest;
 use crate::shard::Gap;
-use crate::{Finding, Summary};
+use crate::{Finding, Summary, link_to_run};
 use ordalia_store::metrics::Proportion;
 
 /// The share of the seeds of each cell that must have been run for a pass.
@@ -150,11 +150,8 @@ impl GateReport {
         let (Concern::NewFinding { finding, .. } | Concern::MoreFrequent { finding, .. }) = concern else {
             return None;
         };
-        Some(format!(
-            "{}/{}/report/index.html",
-            self.results.trim_end_matches('/'),
-            finding.first.directory.as_ref()?
-        ))
+        let path = link_to_run(finding.first.directory.as_ref()?, Some(&finding.checker));
+        Some(format!("{}/{path}", self.results.trim_end_matches('/')))
     }
 
     /// The time of the runs of one cell, or of all, in seconds.

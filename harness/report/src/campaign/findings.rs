@@ -40,7 +40,9 @@ fn judgement(number: usize, cell: &CellSummary, finding: &Finding) -> Markup {
                 @if finding.seeds.len() == 1 { "seed " } @else { "seeds " } (seeds(finding)) }
             p.reason {
                 "Seed " (first.seed) ": " (first.why)
-                @if let Some(directory) = &first.directory { " " a href=(report_of(directory)) { "See the run." } }
+                @if let Some(directory) = &first.directory {
+                    " " a href=(report_of(directory, Some(&finding.checker))) { "See the run." }
+                }
             }
             @if !first.repeat.is_empty() {
                 div.command {

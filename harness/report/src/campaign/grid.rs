@@ -63,12 +63,13 @@ fn square(seed: u64, result: Option<&JobResult>) -> Markup {
         return html! { span.square title={ "seed " (seed) " · not run yet" } { (seed) } };
     };
     let (class, _) = appearance(result.verdict);
-    let why = result.not_valid.first();
-    let why = why.map_or(String::new(), |worst| format!(" · {}: {}", worst.checker, worst.why));
+    let worst = result.not_valid.first();
+    let checker = worst.map(|worst| worst.checker.as_str());
+    let why = worst.map_or(String::new(), |worst| format!(" · {}: {}", worst.checker, worst.why));
     let title = format::shorten(&format!("seed {seed} · {}{why}", result.verdict), MAX_TITLE);
     html! {
         @match &result.directory {
-            Some(directory) => a.square.kept.(class) href=(report_of(directory)) title=(title) { (seed) },
+            Some(directory) => a.square.kept.(class) href=(report_of(directory, checker)) title=(title) { (seed) },
             None => span.square.(class) title=(title) { (seed) },
         }
     }

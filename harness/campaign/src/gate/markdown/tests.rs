@@ -51,3 +51,13 @@ fn a_finding_in_several_cells_of_a_target_is_said_once() {
     let text = markdown(&GateReport { concerns: concerns.into(), ..GateReport::default() });
     assert!(text.matches("stale").count() == 1 && text.contains("Also in `real a · pause`"), "{text}");
 }
+
+#[test]
+fn a_test_that_has_no_report_links_to_its_directory() {
+    let mut concern = new_violation("real kv", "harness", "n1 did not start");
+    let Concern::NewFinding { finding, .. } = &mut concern else { panic!("{concern:?}") };
+    finding.first.directory = Some("kv/7".to_owned());
+    let report = GateReport { concerns: vec![concern], results: "results".into(), ..GateReport::default() };
+    let text = markdown(&report);
+    assert!(text.contains("(<results/kv/7/>)"), "{text}");
+}
