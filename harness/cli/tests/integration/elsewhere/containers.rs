@@ -73,7 +73,8 @@ fn the_sensor_barrier_runs_on_zookeeper_and_redis_in_containers() {
     let mut lab = example("sensors", "/usr/lib/jvm/default-java /usr/share/java /usr/bin/redis-server");
     let run = "ordalia run sensor-barrier --ensemble compose.yaml --sink redis -t 15s --faults kill,pause,partition --seed 1";
     lab.expect(run, 0, "VALID");
-    lab.expect("ordalia run compose.yaml -t 15s --seed 1", 0, "VALID");
+    // With a timing, a fault waits until the servers have started again. Otherwise it may find no leader on a slow machine.
+    lab.expect("ordalia run compose.yaml --failover-time 2s --recovery-time 15s -r 50 --seed 1", 0, "VALID");
     lab.assert_clean();
 }
 
