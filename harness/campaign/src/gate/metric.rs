@@ -52,7 +52,8 @@ impl Metric {
     /// significant.
     pub(crate) fn min_change(self, before: f64) -> f64 {
         match self {
-            Self::Answered => 0.02,
+            // The unanswered share grows with the time of each restart, so it may vary as much as a time does.
+            Self::Answered => (before.min(1.0 - before) * 0.25).max(0.02),
             Self::RecoveryMs => (before * 0.25).max(200.0),
             Self::P99Ms => (before * 0.25).max(5.0),
             // On an idle machine the delay is the resolution of the timers, about 1 ms, and hardly varies.

@@ -74,6 +74,13 @@ fn improvements_and_small_changes_pass() {
 }
 
 #[test]
+fn the_unanswered_share_may_grow_by_a_quarter() {
+    let exact = |answered: f64| BySeed::from([(1, vec![answered; 3])]);
+    assert_eq!(real(Metric::Answered, &exact(0.8), &exact(0.76)), Change::Noise);
+    assert_ne!(real(Metric::Answered, &exact(0.8), &exact(0.74)), Change::Noise);
+}
+
+#[test]
 fn too_few_values_are_reported() {
     let exact =
         |count: u64, times: usize| -> BySeed { (0..count).map(|seed| (seed, vec![1.0; times])).collect() };
