@@ -11,9 +11,10 @@ use tempfile::TempDir;
 
 use crate::support::{expect_in, json, results};
 
-/// Kills n2, and then cuts off n1. Both faults leave a majority of three nodes.
+/// Waits for a write, kills n2, and then cuts off n1. Both faults leave a majority of three nodes.
 const KILL_AND_PARTITION: &str = r#"[
-    {"id": 0, "at_ms": 500, "for_ms": 500, "kind": "kill", "targets": {"nodes": ["n2"]}},
+    {"id": 0, "at_ms": 500, "for_ms": 500, "kind": "kill", "targets": {"nodes": ["n2"]},
+     "wait": {"recovery": {"limit_ms": 3000}}},
     {"id": 1, "at_ms": 2000, "for_ms": 1500, "kind": "partition", "shape": "one",
      "links": [["n1", "n2"], ["n1", "n3"], ["n2", "n1"], ["n3", "n1"]]}]"#;
 
@@ -51,7 +52,7 @@ fn raft_kv_is_valid_under_a_kill_and_a_partition() {
     let directory = directory_with_schedule(3, KILL_AND_PARTITION);
     expect_in(
         directory.path(),
-        "run raft-kv -n 3 -r 100 -t 5s --schedule schedule.json --seed 1",
+        "run raft-kv -n 3 -r 100 -t 6s --schedule schedule.json --seed 1",
         0,
         "VALID",
     );
@@ -71,7 +72,7 @@ fn the_sensor_barrier_is_valid_under_a_kill_and_a_partition() {
     let directory = directory_with_schedule(5, KILL_AND_PARTITION);
     expect_in(
         directory.path(),
-        "run sensor-barrier -n 5 -t 4s --schedule schedule.json --seed 1",
+        "run sensor-barrier -n 5 -t 6s --schedule schedule.json --seed 1",
         0,
         "VALID",
     );
@@ -93,7 +94,7 @@ fn a_program_in_a_target_file_is_valid_under_a_kill_and_a_partition() {
     fs::write(directory.path().join("kv.toml"), file).unwrap();
     expect_in(
         directory.path(),
-        "run kv.toml -n 3 -r 100 -t 5s --schedule schedule.json --seed 1",
+        "run kv.toml -n 3 -r 100 -t 6s --schedule schedule.json --seed 1",
         0,
         "VALID",
     );
