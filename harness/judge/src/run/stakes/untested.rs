@@ -40,8 +40,8 @@ pub(super) fn list(
             vec!["a failover, because failover-time is none".to_owned()]
         }
         Some(0) => vec!["a failover".to_owned()],
-        Some(_) => of_known_leaders(run, windows, failovers),
-        None => of_unknown_leaders(run, windows, writes),
+        Some(_) => missing_failovers(run, windows, failovers),
+        None => unproven_failovers(run, windows, writes),
     };
     for group in info.groups.iter().filter(|group| !stakes.roles.contains(&group.name)) {
         phrases.push(format!("the role {} alone", group.name));
@@ -73,7 +73,11 @@ pub(super) fn preload_bytes(info: &RunInfo) -> u64 {
 }
 
 /// The groups whose leader was never replaced, and the kinds of fault that were aimed at a leader and never replaced one.
-fn of_known_leaders(run: &Replayed<'_>, windows: &[&FaultWindow], failovers: &[LeaderChange]) -> Vec<String> {
+fn missing_failovers(
+    run: &Replayed<'_>,
+    windows: &[&FaultWindow],
+    failovers: &[LeaderChange],
+) -> Vec<String> {
     let mut phrases = Vec::new();
     for set in Group::replica_sets(&run.info.groups).iter().filter(|set| set.elects && set.nodes.len() > 1) {
         if !failovers.iter().any(|failover| set.nodes.contains(&failover.leader)) {
@@ -96,7 +100,7 @@ fn of_known_leaders(run: &Replayed<'_>, windows: &[&FaultWindow], failovers: &[L
 
 /// If the target does not say which node leads, a failover is certain only when each node has been away for long enough,
 /// and the other nodes have taken writes without it.
-fn of_unknown_leaders(run: &Replayed<'_>, windows: &[&FaultWindow], writes: &Writes) -> Vec<String> {
+fn unproven_failovers(run: &Replayed<'_>, windows: &[&FaultWindow], writes: &Writes) -> Vec<String> {
     let info = run.info;
     let serving =
         if info.groups.is_empty() { NodeId::all(info.nodes) } else { Group::for_clients(&info.groups) };
