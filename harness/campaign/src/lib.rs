@@ -57,7 +57,7 @@ pub use expectation::Expectation;
 pub use file::{FileError, file_schema, parse_plan, read_plan, read_schedulers};
 pub use journal::{JobId, Journal, Line, Past, open_journal};
 pub use plan::{FailFast, Plan, PlanRecord};
-pub use result::{CheckerVerdict, JobResult, link_to_run, not_valid, storable};
+pub use result::{CheckerVerdict, HARNESS, JobResult, link_to_run, not_valid, storable};
 pub use row::{NotReached, Row};
 pub use scheduled::{KubernetesSettings, Schedulers, SlurmSettings, Workers};
 pub use summary::{

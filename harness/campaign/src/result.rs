@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use ordalia_store::metrics::Metrics;
 
 /// What stands for the name of a checker if a test could not be completed.
-const HARNESS: &str = "harness";
+pub const HARNESS: &str = "harness";
 
 /// The verdict of one checker that did not find a run valid, with its reason.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

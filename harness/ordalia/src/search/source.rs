@@ -204,7 +204,7 @@ impl<'a> TestSource<'a> {
         state.explorer.finish(&Finished {
             path: &job.path,
             verdict: verdict.map_or(Verdict::Unknown, |verdict| verdict.valid),
-            checker: Some(checkers.first().map_or("harness", |worst| &worst.checker)),
+            checker: Some(checkers.first().map_or(ordalia_campaign::HARNESS, |worst| &worst.checker)),
             observation: &ended.watched.observation,
             effort: ended.watched.events,
             virtual_time: ended.watched.virtual_time,
