@@ -6,6 +6,9 @@ use ordalia_store::metrics::Metrics;
 use ordalia_store::metrics::comparison::Unit;
 use ordalia_store::metrics::statistics::median;
 
+/// A single seed must be worse by this multiple of `Metric::min_change`. For a time, that is at least a doubling.
+const SINGLE_SEED_FACTOR: f64 = 4.0;
+
 ordalia_node::named! {
     /// A metric that is compared with a baseline.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -59,6 +62,17 @@ impl Metric {
             // On an idle machine the delay is the resolution of the timers, about 1 ms, and hardly varies.
             Self::ControllerDelayMs => (before * 0.1).max(0.1),
         }
+    }
+
+    /// The minimum change that is reported if only one seed has that change.
+    pub(crate) fn min_single_seed_change(self, before: f64) -> f64 {
+        let min_change = self.min_change(before);
+        let multiple = SINGLE_SEED_FACTOR * min_change;
+        if self != Self::Answered {
+            return multiple;
+        }
+        // The multiple may be all of a small share, and no run can lose more than that. So a halving counts too.
+        multiple.min(before / 2.0).max(min_change)
     }
 
     /// Formats a value with its unit.

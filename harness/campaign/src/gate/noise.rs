@@ -27,9 +27,6 @@ use ordalia_store::metrics::statistics::median;
 /// deviation is about 1.2 standard deviations, so this is between 3 and 4 of them.
 const MAX_DEVIATIONS: f64 = 3.0;
 
-/// A single seed must be worse by this multiple of `Metric::min_change`. For a time, that is at least a doubling.
-const SINGLE_SEED_FACTOR: f64 = 4.0;
-
 /// The fewest runs of a seed that tell a property of the system from chance.
 pub(super) const MIN_REPETITIONS: usize = 3;
 
@@ -112,7 +109,7 @@ pub fn worst_seed(metric: Metric, baseline: &BySeed, now: &BySeed) -> Option<(u6
             continue;
         };
         let (Some(before), Some(now)) = (median(befores), median(values)) else { continue };
-        let allowed = (MAX_DEVIATIONS * noise).max(SINGLE_SEED_FACTOR * metric.min_change(before));
+        let allowed = (MAX_DEVIATIONS * noise).max(metric.min_single_seed_change(before));
         let is_always_worse = values.iter().all(|value| metric.worsening(before, *value) > allowed);
         let worse_by = metric.worsening(before, now);
         if is_always_worse && worse_by > worst_by {

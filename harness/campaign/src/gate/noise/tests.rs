@@ -90,6 +90,13 @@ fn too_few_values_are_reported() {
 }
 
 #[test]
+fn a_seed_with_few_answers_may_lose_at_most_half_of_them() {
+    let exact = |answered: f64| BySeed::from([(7, vec![answered; 3])]);
+    assert!(worst_seed(Metric::Answered, &exact(0.4), &exact(0.21)).is_none());
+    assert!(worst_seed(Metric::Answered, &exact(0.4), &exact(0.19)).is_some());
+}
+
+#[test]
 fn one_good_round_clears_a_seed() {
     let baseline = BySeed::from([(7, vec![10.0; 5])]);
     let now = BySeed::from([(7, vec![800.0, 10.0, 800.0])]);
