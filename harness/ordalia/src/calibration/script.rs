@@ -59,6 +59,12 @@ pub(super) fn schedule(test: &RealTest, may_fail_over: bool, limit: Duration) ->
                 steps.extend(kill.map(|kind| step(kind.to_string(), vec![node])));
             }
         }
+        // Only the first of two nodes was replaced. It is the follower now, unless it has taken the lead back.
+        if nodes == 2 {
+            for &node in &serving {
+                steps.extend(kill.map(|kind| step(kind.to_string(), vec![node])));
+            }
+        }
     }
     let other_electing = if may_fail_over { Group::with_other_leaders(&groups) } else { Vec::new() };
     for group in other_electing {

@@ -98,11 +98,24 @@ fn the_check_prints_the_timing_as_lines_for_the_file() {
 #[nightly]
 #[test]
 fn a_node_that_rejoins_slowly_does_not_hide_the_failover() {
+    expect_slow_recovery(3);
+}
+
+#[needs("python3")]
+#[nightly]
+#[test]
+fn the_slow_rejoin_of_the_second_of_two_nodes_is_measured() {
+    expect_slow_recovery(2);
+}
+
+/// Checks that the calibration of `slow_rejoin.py` finds its failover, and the three seconds of its recovery.
+fn expect_slow_recovery(nodes: u16) {
     let directory = results();
     fs::write(directory.path().join("store.toml"), include_str!("slow_rejoin.toml")).unwrap();
     fs::write(directory.path().join("store.py"), include_str!("slow_rejoin.py")).unwrap();
+    let command = format!("run store.toml -n {nodes} -t 2s --liveness 3s --seed 1");
     // The verdict is invalid because this store keeps no data.
-    let said = expect(&directory, "run store.toml -t 2s --liveness 3s --seed 1", 1, &["failover-time = "]);
+    let said = expect(&directory, &command, 1, &["failover-time = "]);
     assert!(!said.contains("failover-time = \"none\""), "{said}");
 
     // A time below a second is printed in milliseconds.

@@ -1,6 +1,7 @@
-"""Three nodes without a leader, which have the timing of a store and keep no data. Usage: ADDRESS PEERS DATA ID
+"""Two or three nodes without a leader, which have the timing of a store and keep no data. Usage: ADDRESS PEERS DATA ID
 
-A member serves while it reaches another member. A restarted node is a member again after it has reached both others for three seconds.
+A member serves while it reaches another member, or always if there are only two nodes.
+A restarted node is a member again after it has reached all others for three seconds.
 Only n1 is a member again at once, so a calibration must restart another node too.
 """
 
@@ -14,6 +15,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 address, peers, data, node = sys.argv[1:]
 is_member = node == "n1" or not os.path.exists(f"{data}/started")
 open(f"{data}/started", "w").close()
+is_pair = "," not in peers
 has_quorum = False
 direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
@@ -36,7 +38,7 @@ def watch_peers():
             incomplete_at = time.monotonic()
         if time.monotonic() - incomplete_at > 3:
             is_member = True
-        has_quorum = is_member and any(reached)
+        has_quorum = is_member and (is_pair or any(reached))
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -58,7 +60,7 @@ class Handler(BaseHTTPRequestHandler):
 
     def do_PUT(self):
         self.rfile.read(int(self.headers["Content-Length"]))
-        is_replicated = has_quorum and any(reaches_member(peer) for peer in peers.split(","))
+        is_replicated = has_quorum and (is_pair or any(reaches_member(peer) for peer in peers.split(",")))
         self.answer(200 if is_replicated else 503)
 
 
