@@ -158,8 +158,8 @@ impl RealTest {
             return Err(anyhow::anyhow!("the calibration was interrupted").into());
         }
 
-        let Measured { mut timing, problem, note } = measured?;
-        if let Some(note) = note {
+        let Measured { mut timing, problem, notes } = measured?;
+        for note in notes {
             observer.note(&note);
         }
         if let Some(start_ms) = info.and_then(|info| info.start_ms) {

@@ -26,8 +26,8 @@ pub(super) struct Measured {
     /// A plan that has only the settings of the timing. It is empty if the system never served.
     pub timing: TestPlan,
     pub problem: Option<Problem>,
-    /// What was concluded from a fault during which no other node served in full, in a system without a known leader.
-    pub note: Option<String>,
+    /// Why a time is uncertain, in a system without a known leader.
+    pub notes: Vec<String>,
 }
 
 /// What a calibration has waited for in vain.
@@ -92,7 +92,7 @@ pub(super) fn read(run: &RunDirectory) -> Result<Measured, Failure> {
             return Ok(Measured {
                 timing: TestPlan::default(),
                 problem: Some(Problem::NoService),
-                note: None,
+                notes: Vec::new(),
             });
         }
     };
@@ -191,6 +191,11 @@ fn from_faults(
         }
     }
 
+    let mut notes = Vec::from_iter(note);
+    if problem.is_none() && !info.has_leader {
+        notes.extend(describe_slow_rejoin(&info.plan, Duration::from_nanos(recovery_ns)));
+    }
+
     let failover = match failover_ns {
         Some(time_ns) if !is_needed => Failover::After(rounded(time_ns)),
         _ => Failover::Never,
@@ -200,7 +205,20 @@ fn from_faults(
         recovery_time: Some(rounded(recovery_ns)),
         ..TestPlan::default()
     };
-    Measured { timing, problem, note }
+    Measured { timing, problem, notes }
+}
+
+/// A warning, if a recovery took so long that the calibration may have gone on without a node.
+fn describe_slow_rejoin(plan: &TestPlan, recovery: Duration) -> Option<String> {
+    let limit = plan.rejoin_limit();
+    if recovery < limit {
+        return None;
+    }
+    Some(format!(
+        "the calibration waits only {} for each node to take writes again, so its times may be wrong; if a node needs longer to \
+         rejoin, set recovery-time and failover-time",
+        span::text(limit)
+    ))
 }
 
 /// The names of the nodes that a fault has taken away.
@@ -353,6 +371,13 @@ mod tests {
     fn a_time_is_rounded_up_to_two_digits() {
         let rounded_ms = [0, 7, 432, 20_001].map(|ms| rounded(ms * NANOS_PER_MS).as_millis());
         assert_eq!(rounded_ms, [1, 7, 440, 21_000]);
+    }
+
+    #[test]
+    fn only_a_recovery_that_reaches_the_limit_of_the_wait_gets_a_warning() {
+        let plan = timing(&[("liveness", "90s")]);
+        assert_eq!(describe_slow_rejoin(&plan, Duration::from_secs(44)), None);
+        assert!(describe_slow_rejoin(&plan, Duration::from_secs(45)).unwrap().contains("waits only 45s"));
     }
 
     #[test]

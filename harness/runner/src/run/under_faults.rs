@@ -49,9 +49,9 @@ impl Test<'_> {
         if !Group::electing(&world.groups).is_empty() {
             return Duration::ZERO;
         }
-        // A calibration measures the recovery time. It must go on before its limit, even if a node never returns.
+        // A calibration measures the recovery time.
         if self.settings.ends_after_heal {
-            return self.settings.plan.liveness() / 2;
+            return self.settings.plan.rejoin_limit();
         }
         match self.settings.plan.recovery_time {
             Some(time) if time > MIN_REJOIN_TIME => time,
