@@ -49,6 +49,13 @@ pub(super) fn schedule(test: &RealTest, may_fail_over: bool, limit: Duration) ->
         }
     } else if serving.len() > 1 {
         steps.extend(kill.map(|kind| until(TimedFault::SERVED, kind.to_string(), vec![serving[0]])));
+        // Either of two nodes may be the follower now. The restarts come before the cut, because only a later fault waits until
+        // each node has rejoined.
+        if nodes == 2 {
+            for &node in &serving {
+                steps.extend(kill.map(|kind| step(kind.to_string(), vec![node])));
+            }
+        }
         // Of two nodes, a cut does not say which one is away.
         let suspects = if nodes == 2 { 1 } else { MAX_SUSPECTS };
         for &node in serving.iter().take(suspects) {
@@ -56,12 +63,6 @@ pub(super) fn schedule(test: &RealTest, may_fail_over: bool, limit: Duration) ->
             // A follower may need longer to rejoin than a leader. This node was just replaced, so it is a follower, unless
             // it always takes the lead back. In that case, the first node was a follower when it was killed.
             if node == serving[1] {
-                steps.extend(kill.map(|kind| step(kind.to_string(), vec![node])));
-            }
-        }
-        // Only the first of two nodes was replaced. It is the follower now, unless it has taken the lead back.
-        if nodes == 2 {
-            for &node in &serving {
                 steps.extend(kill.map(|kind| step(kind.to_string(), vec![node])));
             }
         }
