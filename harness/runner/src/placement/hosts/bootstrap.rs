@@ -58,8 +58,10 @@ fn script(bytes: usize) -> String {
         "trap clean EXIT; trap exit HUP INT PIPE TERM",
         &format!(r#"echo; echo "{GREETING}$(uname -sm)"; i=0"#),
         &format!("while [ $i -lt {blocks} ]; do i=$((i+1))"),
-        &format!(r#"timeout {lease} dd bs={BLOCK} count=1 iflag=fullblock status=none >>"$d/ordalia" || {{ echo "{COPIED}$?"; exit 1; }}; done"#),
-        &format!(r#"[ $(wc -c <"$d/ordalia") -eq {bytes} ] && echo "{COPIED}0" && chmod +x "$d/ordalia" && "$d/ordalia" agent "$d""#),
+        &format!(r#"timeout {lease} dd bs={BLOCK} count=1 iflag=fullblock status=none >>"$d/ordalia" || {{ echo "{COPIED}$?"; exit 1; }}"#),
+        // `dd` also succeeds at the end of its input, so only the size shows that the controller is gone.
+        &format!(r#"[ $(wc -c <"$d/ordalia") -eq $((i*{BLOCK})) ] || exit; done"#),
+        &format!(r#"echo "{COPIED}0" && chmod +x "$d/ordalia" && "$d/ordalia" agent "$d""#),
     ]
     .join("; ")
 }
@@ -144,6 +146,15 @@ mod tests {
         assert!(!output.contains("started") && left == 0, "{output}");
         assert_eq!(check_system(output.trim().strip_prefix(GREETING).unwrap()), Ok(()));
         assert!(check_system("Linux sparc64").is_err());
+    }
+
+    #[test]
+    fn no_further_block_is_read_after_the_end_of_the_input() {
+        let directory = tempfile::tempdir().unwrap();
+        let mut shell = Command::new("sh");
+        shell.args(["-xc", &script(5 * BLOCK)]).env("TMPDIR", directory.path()).stdin(Stdio::null());
+        let trace = String::from_utf8(shell.output().unwrap().stderr).unwrap();
+        assert_eq!(trace.matches(" dd ").count(), 1, "{trace}");
     }
 
     /// The result of sending two blocks to the script, which runs after these commands of the shell.
