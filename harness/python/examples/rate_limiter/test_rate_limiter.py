@@ -44,7 +44,8 @@ def limiter(variant):
     return dict(node=node, client=Limiter, workload=requests, model=Bucket)
 
 
-FAULTS = dict(faults="kill,partition", time_limit="10s", rate=100, concurrency=9, seed=1)
+# No other node ever takes the place of n1, so there is no failover to measure.
+FAULTS = dict(faults="kill,partition", failover_time="none", time_limit="10s", rate=100, concurrency=9, seed=1)
 
 
 def test_a_limiter_that_fails_open_admits_too_much(ordalia_run):
