@@ -210,7 +210,7 @@ impl Writes {
     fn describe_lack(&self, kind: &str, is_random: bool) -> String {
         let first = duration(self.acknowledged.first().map_or(0, |(time_ns, _)| *time_ns));
         let remedy = if is_random {
-            "Use a longer --time-limit, or tell the faults to wait with --first-write-time"
+            "Use a longer --time-limit, or tell the faults to wait with --failover-time and --first-write-time"
         } else {
             "Let such a fault begin later"
         };
