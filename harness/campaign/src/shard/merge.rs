@@ -189,6 +189,8 @@ impl Shards {
         let headers: Vec<&Header<X>> = results.iter().map(|(attempt, _)| &attempt.header).collect();
         let outdated = outdated_attempts(&headers, self.common.shards);
         merged.outdated = outdated.len();
+        // A growing vector would leave its former copies behind, and the allocator returns them to the system only later.
+        merged.tests.reserve_exact(results.iter().map(|(_, tests)| tests.len()).sum());
         for (position, (attempt, tests)) in results.into_iter().enumerate() {
             if !outdated.contains(&position) {
                 merged.add(attempt, tests);
