@@ -31,7 +31,7 @@ mod test;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-pub use batch::{BatchArgs, Branching, LimitArgs, On};
+pub use batch::{BatchArgs, LimitArgs, On};
 pub use bench::{BenchArgs, BenchBugsArgs, BenchClaimsArgs, BenchCommand};
 pub use browser::{OpenArgs, ServeArgs};
 pub use campaign::CampaignArgs;

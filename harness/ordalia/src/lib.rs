@@ -34,7 +34,6 @@
 //! | [`results`] | finds and removes stored runs |
 //! | [`requests`] | records which workloads make the requests of each target |
 
-pub mod branching;
 mod builder;
 #[cfg(feature = "real")]
 pub mod calibration;

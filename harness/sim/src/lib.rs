@@ -58,10 +58,6 @@ pub struct Watch {
     pub status: bool,
     /// Whether to record the trace of all events.
     pub trace: bool,
-    /// Whether to record an outline in place of the trace: roles, log lines, writes, and the beginning of each message. That is what
-    /// can be seen of any program from outside, and it costs much less.
-    #[serde(default)]
-    pub outline: bool,
 }
 
 /// A function that simulates one kind of node. A target passes it to the command line.

@@ -92,10 +92,3 @@ pub enum On {
     Slurm,
     Kubernetes,
 }
-
-/// Whether tests branch from the rare moments of earlier tests.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-pub enum Branching {
-    On,
-    Off,
-}

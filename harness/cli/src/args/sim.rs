@@ -5,10 +5,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use ordalia::run::SimTests;
 use ordalia_store::plan::{Mode, Seeds, TestPlan, span};
 
-use super::{BatchArgs, Branching, OutputArgs, TargetArgs, TestArgs};
+use super::{BatchArgs, OutputArgs, TargetArgs, TestArgs};
 
 /// The arguments of `sim`.
 #[derive(Debug, Args)]
@@ -35,10 +34,6 @@ pub struct SimArgs {
     /// Count the sweep as unknown if its runs did not reach every coverage point of the nodes
     #[arg(long, conflicts_with_all = ["seed", "repeat"], help_heading = "Seeds")]
     pub require_points: bool,
-    /// Between the seeds, return to rare moments of earlier tests and go on with other faults [default: on with --budget, if the
-    /// target elects a leader and no flag chooses the faults or the length of a test]
-    #[arg(long, value_name = "on|off", hide_possible_values = true, conflicts_with_all = ["seed", "repeat"], help_heading = "Seeds")]
-    pub branching: Option<Branching>,
     /// Run each seed twice and compare all events
     #[arg(long, help_heading = "Seeds")]
     pub check_determinism: bool,
@@ -61,16 +56,6 @@ impl SimArgs {
     /// The plan of the tests.
     pub fn plan(&self) -> TestPlan {
         TestPlan { fail_fast: false, ..self.target.plan(&self.test, Mode::Sim) }
-    }
-
-    /// Whether the sweep of these tests branches.
-    pub fn branches(&self, tests: &SimTests) -> bool {
-        match self.branching {
-            Some(choice) => choice == Branching::On,
-            None => {
-                self.batch.limits.budget.is_some() && ordalia::sweep::branches_by_default(tests, &self.plan())
-            }
-        }
     }
 
     /// Whether the sweep stops at its first failing seed. The flag is not for a single test, whose history is checked at its end.

@@ -17,7 +17,6 @@ mod list;
 mod manual;
 mod new;
 mod node;
-mod progress;
 mod report;
 mod results;
 mod run;

@@ -4,7 +4,6 @@
 
 mod aimed_reads;
 mod algorithms;
-mod branching;
 mod campaign;
 mod check;
 mod claims;

@@ -68,7 +68,6 @@ impl Test<Simulated> {
             fail_fast: true,
             check_determinism: self.driver.check_determinism,
             requires_points: false,
-            branches: false,
             resume: None,
         };
         let swept = sweep.run(SweepWatcher::SILENT)?;

@@ -33,7 +33,7 @@ pub fn keep(
     budget: &Budget,
     on_directory: &dyn Fn(&Path),
 ) -> Result<Kept, Failure> {
-    let mut run = test.run(Watch { status: true, trace: true, outline: false })?;
+    let mut run = test.run(Watch { status: true, trace: true })?;
     let name = format!("{}.{}.sim", test.settings.target.name, test.workload_name());
     let directory =
         RunDirectory::create(results, &name, &ordalia_store::record::time_stamp(), test.settings.seed)?;

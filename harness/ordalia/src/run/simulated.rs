@@ -3,12 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
-use std::time::Duration;
 
 use anyhow::Context;
 use ordalia_checker::{Budget, History};
-use ordalia_explore::{Cluster, LightLoad, Root};
-use ordalia_generator::{Bursts, Workload};
+use ordalia_generator::Workload;
 use ordalia_judge::RunVerdict;
 use ordalia_nemesis::{FaultKind, Profile, Schedule, TimedFault};
 use ordalia_sim::{Effort, SimRun, SimSettings, Swarm, Watch, first_difference};
@@ -171,8 +169,7 @@ impl SimTest {
     pub fn difference(&self) -> Result<Option<String>, Failure> {
         // The output is not compared, because it may contain addresses and process ids.
         let run = |trace| {
-            self.run(Watch { status: true, trace, outline: false })
-                .map(|run| SimRun { output: String::new(), ..run })
+            self.run(Watch { status: true, trace }).map(|run| SimRun { output: String::new(), ..run })
         };
         let compare = |trace| Ok::<_, Failure>(first_difference(&run(trace)?, &run(trace)?));
         if self.target.simulator.abilities().is_in_process {
@@ -363,72 +360,8 @@ impl SimTests {
         self.workloads.iter().chain(&self.rare).map(|workload| workload.name.as_str()).collect()
     }
 
-    /// Whether tests can branch from these. The error says what prevents that.
-    pub(crate) fn check_branching(&self) -> Result<(), &'static str> {
-        if !self.target.simulator.abilities().is_in_process {
-            return Err("the simulator of this target records no outline of its runs");
-        }
-        if self.swarm.schedule.is_some() {
-            return Err("a given schedule leaves no faults to choose");
-        }
-        if self.plan().nodes.is_some_and(|nodes| nodes > TestPlan::MAX_PROCESSES) {
-            return Err("a cluster of this size has no trace");
-        }
-        if self.swarm.scope_of(&self.test(0).settings).claimed.is_empty() {
-            return Err("the tests have no kind of fault that a branch could add");
-        }
-        Ok(())
-    }
-
-    /// Whether the nodes of the target elect a leader.
-    pub(crate) fn has_elections(&self) -> bool {
-        (self.swarm.fault_model)(&self.plan().options).election_timeout.is_some()
-    }
-
-    /// The test of a path, and the time of its last point in milliseconds.
-    pub fn test_of_path(&self, path: &ordalia_explore::Path) -> (SimTest, u64) {
-        let light = match path.root {
-            Root::Moves(seed) => Some(LightLoad::new(seed)),
-            Root::Seed(_) => None,
-        };
-        let mut swarm = self.swarm.clone();
-        let is_small = |nodes: &u16| *nodes <= LightLoad::MAX_NODES;
-        if light.is_some_and(|light| light.has_few_nodes) && swarm.sizes.iter().any(is_small) {
-            swarm.sizes.retain(is_small);
-        }
-        let root = self.test_from(&swarm, path.root.seed());
-
-        let mut settings = root.settings.clone();
-        let options = &settings.target.options;
-        let groups = (swarm.groups)(settings.nodes, options);
-        let fault_model = (swarm.fault_model)(options);
-        let mut triggers = self.target.simulator.abilities().triggers.to_vec();
-        triggers.extend(fault_model.triggers.iter().map(|trigger| trigger.name));
-        let cluster =
-            Cluster::new(settings.nodes, &groups, fault_model.election_timeout, swarm.scope_of(&settings))
-                .simulated(triggers);
-        let Some(continued) = path.faults(&settings.schedule, &cluster) else { return (root, 0) };
-        settings.schedule = continued.schedule;
-        settings.time_limit = Duration::from_millis(continued.load_ms);
-
-        let plan = self.plan();
-        if let Some(light) = light {
-            lighten(&mut settings, plan, light, &cluster);
-        }
-        // A branch makes its suspect matter by itself. More elections at its end would almost double its cost.
-        if !path.points.is_empty() {
-            settings.leaders_in_turn = plan.leaders_in_turn;
-        }
-        (root.with(&settings), continued.from_ms)
-    }
-
     /// The test of a seed.
     pub fn test(&self, seed: u64) -> SimTest {
-        self.test_from(&self.swarm, seed)
-    }
-
-    /// The test of a seed, with the settings that this swarm draws.
-    fn test_from(&self, swarm: &Swarm, seed: u64) -> SimTest {
         let plan = self.plan();
 
         // The seeds take turns with the workloads. One seed in `RARE` takes its turn among the rare workloads instead.
@@ -444,7 +377,7 @@ impl SimTests {
             ..plan.with_seed(seed)
         };
         let command = Some(explicit.command(&self.program).to_string());
-        let mut test = SimTest { target: self.target, workload, settings: swarm.test(seed), command };
+        let mut test = SimTest { target: self.target, workload, settings: self.swarm.test(seed), command };
 
         // Adjust the drawn settings to the simulator and the workload.
         if !self.target.simulator.abilities().has_clock_drift {
@@ -464,24 +397,6 @@ impl SimTests {
             limit_rate(&mut test.settings, max_rate);
         }
         test
-    }
-}
-
-/// Makes a test with random moves cheaper. What the plan gives stays as it is.
-fn lighten(settings: &mut SimSettings, plan: &TestPlan, light: LightLoad, cluster: &Cluster) {
-    if plan.rate.is_none() {
-        if let Some(max_rate) = light.max_rate(cluster, settings.aimed_reads) {
-            limit_rate(settings, max_rate);
-        }
-        if let Some(every_ms) = light.burst_period_ms(cluster) {
-            settings.shape.bursts = Some(Bursts { every_ms, for_ms: every_ms / 3 });
-        }
-    }
-    if plan.value_size.is_none() {
-        settings.shape.value_bytes = None;
-    }
-    if light.has_one_final_leader {
-        settings.leaders_in_turn = plan.leaders_in_turn;
     }
 }
 

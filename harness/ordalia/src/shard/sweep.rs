@@ -15,15 +15,13 @@ use super::{
 };
 use crate::resume::{Resume, plan_fingerprint};
 use crate::run::SimTests;
-use crate::sweep::{Branched, SeedResult, Sweep, SweepWatcher, Swept};
+use crate::sweep::{SeedResult, Sweep, SweepWatcher, Swept};
 use crate::{Catalog, Failure};
 
 #[derive(Serialize, Deserialize)]
 struct Totals {
     wall_s: f64,
     assertions: Assertions,
-    #[serde(default)]
-    branched: Option<Branched>,
 }
 
 impl TestResult for SeedResult {
@@ -57,18 +55,8 @@ impl SweepSettings {
     }
 
     fn sweep<'a>(&self, tests: &'a SimTests, seeds: Range<u64>, jobs: usize) -> Sweep<'a> {
-        let Self { fail_fast, check_determinism, requires_points, branches, .. } = *self;
-        Sweep {
-            tests,
-            seeds,
-            jobs,
-            time: None,
-            fail_fast,
-            check_determinism,
-            requires_points,
-            branches,
-            resume: None,
-        }
+        let Self { fail_fast, check_determinism, requires_points, .. } = *self;
+        Sweep { tests, seeds, jobs, time: None, fail_fast, check_determinism, requires_points, resume: None }
     }
 }
 
@@ -92,7 +80,7 @@ pub fn sweep_shard(
 
     let mut results = Vec::new();
     let swept = sweep.run_each(watcher, &mut |result| results.push(result.clone()))?;
-    let totals = Totals { wall_s: swept.wall_s, assertions: swept.assertions, branched: swept.branched };
+    let totals = Totals { wall_s: swept.wall_s, assertions: swept.assertions };
     let outcome =
         Outcome { totals, tests: &results, planned, runs: Vec::new(), interrupted: swept.interrupted };
     worker.publish(&outcome, watcher.note)
@@ -128,18 +116,9 @@ pub fn merge_sweep(
     for (_, result) in &merged.tests {
         swept.add(result);
     }
-    let mut all_branched: Option<Branched> = None;
-    for Totals { wall_s, assertions, branched } in
-        merged.attempts.iter().map(|attempt| &attempt.header.totals)
-    {
+    for Totals { wall_s, assertions } in merged.attempts.iter().map(|attempt| &attempt.header.totals) {
         swept.wall_s = swept.wall_s.max(*wall_s);
         swept.assertions.merge(assertions);
-        if let Some(branched) = branched {
-            all_branched.get_or_insert_default().merge(branched);
-        }
-    }
-    if let Some(branched) = all_branched {
-        swept.set_branched(branched);
     }
     let is_whole = swept.ran == settings.seeds.end.saturating_sub(settings.seeds.start);
     swept.interrupted = !(is_whole || settings.fail_fast && !swept.failures.is_empty());

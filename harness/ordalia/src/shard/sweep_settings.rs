@@ -19,9 +19,6 @@ pub struct SweepSettings {
     pub check_determinism: bool,
     /// Whether the shards together must reach every coverage point of the nodes.
     pub requires_points: bool,
-    /// Whether each shard branches from the rare moments of its own tests.
-    #[serde(default)]
-    pub branches: bool,
     /// The time limit for shrinking the first failing test of all shards.
     pub shrink_time: Duration,
 }

@@ -105,16 +105,6 @@ impl Swarm {
         }
     }
 
-    /// The faults that may be added to a test of this swarm: those that the plan names, or else all that a seed could draw.
-    pub fn scope_of(&self, settings: &SimSettings) -> Scope {
-        let mut scope = self.scope_under(&(self.fault_model)(&settings.target.options).assumes);
-        match &self.profile {
-            Some(profile) => scope.claimed.retain(|kind| profile.kinds.contains_key(kind)),
-            None => scope.claimed.retain(|kind| self.scope.sweeps(*kind) || *kind == FaultKind::Membership),
-        }
-        scope
-    }
-
     /// Draws each setting without regard to the others.
     fn independent(&self, seed: u64) -> Draws {
         let mut rng = Rng::new(seed, Purpose::Swarm);

@@ -152,7 +152,7 @@ impl World<'_> {
         let request = self.workload.request(&op, process);
         let number = self.clients.next_number();
         self.digest.add([6, self.now_ns, thread as u64, number]);
-        self.tracer.note_detail(self.now_ns, || Happened::Asked {
+        self.tracer.note(self.now_ns, || Happened::Asked {
             node: id,
             thread,
             call: number,
@@ -179,7 +179,7 @@ impl World<'_> {
         let Some(call) = self.clients.call(thread, number).filter(|call| !call.broken) else { return };
         if self.nodes[id.index()].runs_incarnation(incarnation) {
             let request = self.program.read_request(&call.request);
-            self.tracer.note_detail(self.now_ns, || Happened::Heard { node: id, call: number });
+            self.tracer.note(self.now_ns, || Happened::Heard { node: id, call: number });
             self.deliver_request(id, ticket(thread, number), request);
         }
     }
@@ -194,7 +194,7 @@ impl World<'_> {
         if thread == ADMINISTRATOR {
             return self.note_change_reply(number, result.is_ok());
         }
-        self.tracer.note_detail(self.now_ns, || Happened::Replied {
+        self.tracer.note(self.now_ns, || Happened::Replied {
             node: id,
             call: number,
             text: format!("{result:?}"),
@@ -252,7 +252,7 @@ impl World<'_> {
         let completion = self.workload.complete(&call.op, &call.request, reply);
         // The digest is a checksum that shows whether two runs differ. 7 is the tag of a completion.
         self.digest.add([7, self.now_ns, thread as u64, completion.kind as u64]);
-        self.tracer.note_detail(self.now_ns, || Happened::Ended {
+        self.tracer.note(self.now_ns, || Happened::Ended {
             thread,
             call: number,
             outcome: completion.kind,

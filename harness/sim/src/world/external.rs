@@ -58,16 +58,8 @@ impl External {
 impl World<'_> {
     /// A node adds an event to the history.
     pub(super) fn add_node_event(&mut self, id: NodeId, event: NodeEvent) {
-        let is_outline = self.tracer.is_outline();
         self.tracer.note(self.now_ns, || {
-            let mut text = format!("{} {}", event.kind.name(), event.f);
-            // The value tells kinds of events apart. The diagram takes it from the history.
-            if is_outline && let Some(fields) = event.value.as_object() {
-                for word in fields.values().filter_map(Value::as_str) {
-                    text.push(' ');
-                    text.push_str(word);
-                }
-            }
+            let text = format!("{} {}", event.kind.name(), event.f);
             Happened::NodeEvent { node: id, slot: event.slot, text }
         });
         self.record_node_event(Actor::Node(id), event);

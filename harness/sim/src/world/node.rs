@@ -67,8 +67,6 @@ pub(super) struct Running {
     pub(super) writing: bool,
     /// When the node checks its timers next, by the world's clock.
     pub(super) wake_ns: u64,
-    /// The role and the term that the outline last had.
-    pub(super) noted_role: Option<(String, Option<u64>)>,
 }
 
 /// An input that waits until the node handles it.

@@ -54,7 +54,6 @@ impl World<'_> {
                     unsent: Vec::new(),
                     writing: false,
                     wake_ns: u64::MAX,
-                    noted_role: None,
                 }));
                 self.digest.add([2, now_ns, u64::from(id.number())]);
                 self.tracer.note(now_ns, || Happened::Up { node: id });

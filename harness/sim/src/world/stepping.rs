@@ -14,7 +14,7 @@ use super::{World, WorldEvent};
 use crate::disk::Disk;
 use crate::network::Delivery;
 use crate::panics::guarded;
-use crate::trace::{Happened, beginning};
+use crate::trace::Happened;
 
 impl World<'_> {
     /// Runs a batch: handles all waiting inputs and then all timers that are due. Then it executes the effects. Those
@@ -36,7 +36,7 @@ impl World<'_> {
         let mut ready = std::mem::take(&mut self.pending);
         let outcome = node.work(self.program, now_ns, &mut ready, |timer| {
             self.digest.add([4, now_ns, u64::from(id.number())]);
-            self.tracer.note_detail(now_ns, || Happened::Timer { node: id, timer: format!("{timer:?}") });
+            self.tracer.note(now_ns, || Happened::Timer { node: id, timer: format!("{timer:?}") });
         });
         if let Err(panic) = outcome {
             // The records of this batch are lost with the process, as in the real host.
@@ -57,9 +57,6 @@ impl World<'_> {
 
     /// Ends a batch: executes the effects that need not wait, and begins a write if one is needed.
     fn end_batch(&mut self, id: NodeId, mut ready: Vec<Effect>) {
-        if self.tracer.is_outline() {
-            self.note_role(id);
-        }
         self.take_asserted(id);
         self.check_invariants(id);
         let is_running = self.execute(id, &mut ready);
@@ -68,17 +65,6 @@ impl World<'_> {
             self.begin_write(id);
             self.set_wake(id);
         }
-    }
-
-    /// Adds the role and the term of a node to the outline, if they have changed.
-    fn note_role(&mut self, id: NodeId) {
-        let Some(running) = self.nodes[id.index()].running() else { return };
-        let Status { role, term, .. } = running.process.brief_status();
-        if running.noted_role.as_ref().is_some_and(|noted| noted.0 == role && noted.1 == term) {
-            return;
-        }
-        self.tracer.note(self.now_ns, || Happened::role(id, &role, term));
-        running.noted_role = Some((role, term));
     }
 
     /// Executes the effects that have waited for a write, or were left when the process was paused. Returns false if a fault
@@ -245,9 +231,8 @@ impl World<'_> {
         }
 
         let number = self.clients.next_number();
-        let is_outline = self.tracer.is_outline();
         self.tracer.note(self.now_ns, || {
-            let text = if is_outline { beginning(&message) } else { format!("{message:?}") };
+            let text = format!("{message:?}");
             Happened::Sent { node: from, to, message: number, text }
         });
         if !self.nodes[to.index()].is_up() {

@@ -12,7 +12,7 @@ use ordalia_sim::{SimRun, SimSettings, Watch, first_difference, simulate};
 use crate::toy;
 use crate::toy::{Message, Toy, Writes};
 
-const ALL: Watch = Watch { status: true, trace: true, outline: false };
+const ALL: Watch = Watch { status: true, trace: true };
 
 fn settings(schedule: Schedule) -> SimSettings {
     SimSettings { seed: 7, liveness: Duration::from_secs(1), ..SimSettings::under(schedule) }
@@ -115,18 +115,4 @@ fn a_nondeterministic_node_is_detected() {
     let difference = first_difference(&run(), &run()).expect("some of hundreds of maps differ in order");
     assert!(difference.contains("Sent"), "{difference}");
     assert_ne!(run().digest, run().digest, "the checksums differ too");
-}
-
-#[test]
-fn a_branch_repeats_the_run_up_to_its_point() {
-    let kill = |at_ms| TimedFault::new(at_ms, 200, Kill { targets: Targets::Nodes(vec![NodeId::new(2)]) });
-    let early_outline = |faults, time_limit| {
-        let settings = SimSettings { time_limit, ..SimSettings::under(Schedule::new(3, None, faults)) };
-        let mut run = simulate::<Toy>(&settings, &Writes, Watch { outline: true, ..Watch::default() });
-        run.trace.retain(|event| event.at < run.load_start_ns + 1_000_000_000);
-        run.trace
-    };
-    let root = early_outline(vec![kill(300), kill(2_000)], Duration::from_secs(3));
-    assert!(root.iter().any(|event| event.what.as_role().is_some()));
-    assert_eq!(root, early_outline(vec![kill(300), kill(1_000), kill(1_300)], Duration::from_secs(2)));
 }

@@ -180,14 +180,4 @@ impl Happened {
     pub fn role(node: NodeId, role: &str, term: Option<u64>) -> Self {
         Self::Traced { node, event: format!("become-{role}"), detail: Self::FROM_STATUS.to_owned(), term }
     }
-
-    /// The role and the term, if [`Happened::role`] has made this event.
-    pub fn as_role(&self) -> Option<(&str, Option<u64>)> {
-        match self {
-            Self::Traced { event, detail, term, .. } if detail == Self::FROM_STATUS => {
-                Some((event.strip_prefix("become-")?, *term))
-            }
-            _ => None,
-        }
-    }
 }

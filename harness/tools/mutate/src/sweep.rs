@@ -91,7 +91,7 @@ impl<'a> Hunter<'a> {
         if let Some(Finding { seed: Some(seed), why, .. }) =
             detection.as_ref().map(|detection| &detection.finding)
         {
-            // A branch has no seed of its own, so the control repeats the stored run.
+            // The control replays the stored run without the bug.
             let results = self.directory.join("results");
             let mut control = Command::new(self.program);
             control.args(["sim", "--repeat"]).arg(results.join("latest")).arg("--results").arg(&results);

@@ -9,7 +9,7 @@ use ordalia::Failure;
 use ordalia::resume::Resume;
 use ordalia::run::{SimTest, SimTests, fault_lines, shrink};
 use ordalia::shard::{SweepSettings, merge_sweep, sweep_shard};
-use ordalia::sweep::{Branched, DETERMINISM, Sweep, SweepWatcher, Swept};
+use ordalia::sweep::{DETERMINISM, Sweep, SweepWatcher, Swept};
 use ordalia_campaign::shard::Shards;
 use ordalia_history::verdict::text::{count, many};
 use ordalia_node::Assertions;
@@ -21,7 +21,7 @@ use ordalia_store::record::read_json;
 use super::{Storing, record, repeat};
 use crate::args::SimArgs;
 use crate::commands::batch::{self, Outputs, Size, Submitter, print_note};
-use crate::commands::{interrupt, progress};
+use crate::commands::interrupt;
 use crate::exit::Outcome;
 use crate::streams::{note, print_json, stdout};
 use crate::view::{Tally, View, waiting};
@@ -44,7 +44,6 @@ pub fn sweep(catalog: &Catalog, tests: &SimTests, seeds: Range<u64>, args: &SimA
         fail_fast: args.fails_fast(),
         check_determinism: args.check_determinism,
         requires_points: args.require_points,
-        branches: args.branches(tests),
         resume: Some(Resume { directory: &outputs.results, fresh: limits.fresh }),
     };
     let swept = with_progress(&sweep.seeds, args, |watcher| sweep.run(watcher))?;
@@ -66,7 +65,6 @@ pub fn distribute(catalog: &Catalog, tests: &SimTests, seeds: Range<u64>, args: 
         fail_fast: args.fails_fast(),
         check_determinism: args.check_determinism,
         requires_points: args.require_points,
-        branches: args.branches(tests),
         shrink_time: args.shrink_time,
     };
     if let Some(assignment) = batch::assignment(&args.batch, &outputs, size)? {
@@ -121,19 +119,10 @@ fn conclude(
     outputs.write_junit(|| vec![swept.test_case(tests)])?;
     if let Some((seed, checker, _)) = swept.failures.first().filter(|(_, checker, _)| checker != DETERMINISM)
     {
-        note!("shrinking {} while {checker} still fails", name(swept, *seed));
-        shrink_and_store(catalog, &swept.test_of(tests, *seed), checker, storing)?;
+        note!("shrinking seed {seed} while {checker} still fails");
+        shrink_and_store(catalog, &tests.test(*seed), checker, storing)?;
     }
     Ok(Some(swept.verdict()))
-}
-
-/// What a failing test is called: `seed 7`, or `a branch of seed 7`.
-fn name(swept: &Swept, seed: u64) -> String {
-    match swept.path_of(seed) {
-        None => format!("seed {seed}"),
-        Some(path) if path.points.is_empty() => format!("random moves on seed {seed}"),
-        Some(_) => format!("a branch of seed {seed}"),
-    }
 }
 
 /// Shrinks a test as long as the same checker fails, and stores it.
@@ -194,10 +183,7 @@ fn print_shrunk(shrunk: &Shrunk, operations: u64) {
 /// The progress of a sweep.
 fn line(swept: &Swept) -> String {
     let Swept { invalid, unknown, ran, wall_s, .. } = swept;
-    format!(
-        "{invalid} invalid, {unknown} unknown, {} runs/min",
-        per_minute(ran.saturating_add(swept.further), *wall_s)
-    )
+    format!("{invalid} invalid, {unknown} unknown, {} runs/min", per_minute(*ran, *wall_s))
 }
 
 fn per_minute(number: u64, wall_s: f64) -> String {
@@ -216,21 +202,15 @@ fn print(tests: &SimTests, swept: &Swept, json: bool) -> anyhow::Result<()> {
     if swept.coverage.thin > 0 {
         write!(out, ", {} thin", swept.coverage.thin)?;
     }
-    if let Some(Branched { invalid, .. }) = &swept.branched {
-        write!(out, "; between the seeds {}, {invalid} invalid", many(swept.further, "test"))?;
-    }
     writeln!(out)?;
     writeln!(
         out,
         "{wall_s:.1} s for {} s of virtual time; {} runs/min, {} messages/s",
         count(*virtual_s as u64),
-        per_minute(ran.saturating_add(swept.further), *wall_s),
+        per_minute(*ran, *wall_s),
         count((*messages as f64 / wall_s) as u64)
     )?;
     crate::commands::note_if_unoptimised();
-    for line in swept.branched.iter().flat_map(|branched| progress::lines(&branched.progress)) {
-        writeln!(out, "{line}")?;
-    }
     if swept.failures.is_empty() {
         write!(out, "{}", crate::streams::wrapped(&batch::describe_coverage(&swept.coverage)))?;
     } else {
@@ -252,8 +232,8 @@ fn print(tests: &SimTests, swept: &Swept, json: bool) -> anyhow::Result<()> {
             if *count > LISTED {
                 continue;
             }
-            writeln!(out, "  {} {what}: {checker}: {why}", name(swept, *seed))?;
-            writeln!(out, "    with {}", swept.test_of(tests, *seed).described())?;
+            writeln!(out, "  seed {seed} {what}: {checker}: {why}")?;
+            writeln!(out, "    with {}", tests.test(*seed).described())?;
         }
         for (checker, total) in counts.into_iter().filter(|(_, total)| *total > LISTED) {
             writeln!(
@@ -262,17 +242,6 @@ fn print(tests: &SimTests, swept: &Swept, json: bool) -> anyhow::Result<()> {
                 count((total - LISTED) as u64)
             )?;
         }
-    }
-    if let Some(branched) = swept.branched.as_ref().filter(|branched| branched.invalid > 0) {
-        let unlisted = branched.invalid.saturating_sub(branched.findings.len() as u64);
-        if unlisted > 0 {
-            writeln!(
-                out,
-                "  and {} more invalid between the seeds, which were only counted",
-                count(unlisted)
-            )?;
-        }
-        writeln!(out, "--seed does not repeat a branch or random moves; use --repeat with the stored run")?;
     }
     // A finding ends its run, so much is not reached then.
     if !swept.failures.is_empty() { Ok(()) } else { print_missing(&swept.assertions, &mut out) }

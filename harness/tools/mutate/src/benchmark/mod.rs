@@ -87,12 +87,11 @@ fn choose<'a>(args: &Args, bugs: &'a [Bug]) -> anyhow::Result<Vec<(u32, &'a Bug)
     Ok(chosen)
 }
 
-/// Runs the directed test and the two blind sweeps of a bug. In all of them, only what clients see counts.
+/// Runs the directed test and the blind sweep of a bug. In both, only what clients see counts.
 fn measure<'a>(hunter: &Hunter<'_>, number: u32, bug: &'a Bug, limit: Duration) -> anyhow::Result<Row<'a>> {
     let blind_sweep = format!("{} --no-invariants", bug.sweep);
     let directed_sweep = format!("{blind_sweep} {}", bug.directed);
     let directed = hunter.detect(number, &directed_sweep, limit)?;
-    let plain = hunter.detect(number, &blind_sweep, limit)?;
-    let blind = hunter.detect(number, &format!("{blind_sweep} --branching on"), limit)?;
-    Ok(Row { bug, directed, plain, blind })
+    let blind = hunter.detect(number, &blind_sweep, limit)?;
+    Ok(Row { bug, directed, blind })
 }

@@ -12,9 +12,7 @@ pub struct Row<'a> {
     pub bug: &'a Bug,
     /// The finding of its directed test.
     pub directed: Option<Detection>,
-    /// The finding of plain seeds that know nothing of it.
-    pub plain: Option<Detection>,
-    /// The finding of the same sweep with branching.
+    /// The finding of a sweep that knows nothing of it.
     pub blind: Option<Detection>,
 }
 
@@ -22,10 +20,9 @@ impl Row<'_> {
     /// The row as one line for the terminal.
     pub fn line(&self) -> String {
         format!(
-            "{}: directed {}, plain seeds {}, branching {}",
+            "{}: directed {}, blind {}",
             self.bug.name,
             cell(self.directed.as_ref()),
-            cell(self.plain.as_ref()),
             cell(self.blind.as_ref())
         )
     }
@@ -48,23 +45,21 @@ pub fn tables(rows: &[Row<'_>], limit: Duration) -> String {
             continue;
         }
         let found = of_half.iter().filter(|row| row.blind.is_some()).count();
-        let found_by_seeds = of_half.iter().filter(|row| row.plain.is_some()).count();
         text += &format!("### {title}\n\n");
         text += &format!(
-            "Branching finds {found} of {} bugs within {} CPU seconds each, and plain seeds find {found_by_seeds}.\n\n",
+            "A blind sweep finds {found} of {} bugs within {} CPU seconds each.\n\n",
             of_half.len(),
             limit.as_secs()
         );
-        text += "| area | bug | what is wrong | directed, CPU s | plain seeds, CPU s | branching, CPU s |\n|---|---|---|---|---|---|\n";
-        for Row { bug, directed, plain, blind } in of_half {
+        text += "| area | bug | what is wrong | directed, CPU s | blind, CPU s |\n|---|---|---|---|---|\n";
+        for Row { bug, directed, blind } in of_half {
             let name = match &bug.model {
                 Some(address) => format!("[`{}`]({address})", bug.name),
                 None => format!("`{}`", bug.name),
             };
             let directed = cell(directed.as_ref());
-            let plain = cell(plain.as_ref());
             let blind = cell(blind.as_ref());
-            text += &format!("| {} | {name} | {} | {directed} | {plain} | {blind} |\n", bug.area, bug.about);
+            text += &format!("| {} | {name} | {} | {directed} | {blind} |\n", bug.area, bug.about);
         }
         text += "\n";
     }

@@ -2,44 +2,32 @@
 //!
 //! A seed takes milliseconds, and a durable line for each would slow the sweep down. So the journal gets a line for all seeds of
 //! a second. A killed sweep loses that second, whose seeds give the same results when they run again.
-//!
-//! A sweep that [branches](ordalia_explore) runs further tests between its seeds. They can find a violation, but only the seeds are
-//! evidence of a pass.
-
-mod branches;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
-pub use branches::{BranchFinding, Branched};
-use branches::{Brancher, Watched};
 use ordalia_campaign::junit::TestCase;
 use ordalia_campaign::pool::{self, JobSource};
 use ordalia_campaign::shard::Gap;
 use ordalia_campaign::{CheckerVerdict, Checkpoint, not_valid};
 use ordalia_checker::Verdict;
-use ordalia_explore::{Observation, Path};
 use ordalia_history::verdict::text::many;
 use ordalia_judge::{BatchVerdict, Coverage, Pool, Requirement};
 use ordalia_node::Assertions;
 use ordalia_sim::Watch;
-use ordalia_store::plan::{TestPlan, span};
+use ordalia_store::plan::span;
 use serde::{Deserialize, Serialize};
 
 use crate::Failure;
-use crate::branching::StateFile;
 use crate::resume::{Note, Resume, StoredBatch, plan_fingerprint};
-use crate::run::{SimTest, SimTests};
+use crate::run::SimTests;
 
 /// The least time between two lines of the journal.
 const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How many seeds of each verdict a test case describes.
 const MAX_DESCRIBED: usize = 20;
-
-/// The latest moment from which a test branches, in milliseconds. Each branch runs everything before its moment again.
-const LATEST_MOMENT_MS: u64 = 15_000;
 
 /// A range of seeds to run.
 pub struct Sweep<'a> {
@@ -58,8 +46,6 @@ pub struct Sweep<'a> {
     pub check_determinism: bool,
     /// Whether the sweep is valid only if it reached every coverage point of the nodes.
     pub requires_points: bool,
-    /// Whether tests with random moves, and branches from rare moments, run between the seeds.
-    pub branches: bool,
     /// Where the sweep keeps its journal. Without a journal it cannot be resumed.
     pub resume: Option<Resume<'a>>,
 }
@@ -92,9 +78,6 @@ pub struct Swept {
     pub seeds: [u64; 2],
     /// The number of seeds that were run.
     pub ran: u64,
-    /// The number of tests that were run between the seeds.
-    #[serde(skip)]
-    pub further: u64,
     /// The number of valid runs.
     pub valid: u64,
     /// The number of unknown runs, without the thin ones.
@@ -111,15 +94,12 @@ pub struct Swept {
     pub virtual_s: f64,
     /// The number of messages that nodes received.
     pub messages: u64,
-    /// For each checker, the number of seeds whose runs it did not accept, and of branches in which it found a violation.
+    /// For each checker, the number of seeds whose runs it did not accept.
     pub by_checker: BTreeMap<String, u64>,
-    /// The invalid seeds in ascending order, each with a checker and its reason. A branch has the seed of its root.
+    /// The invalid seeds in ascending order, each with a checker and its reason.
     pub failures: Vec<(u64, String, String)>,
     /// The seeds with an unknown verdict in ascending order, each with a checker and its reason.
     pub unknowns: Vec<(u64, String, String)>,
-    /// The result of the tests between the seeds, if the sweep has branched. The numbers of runs do not include these tests.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub branched: Option<Branched>,
     /// What the nodes asserted in all runs together.
     pub assertions: Assertions,
     /// Whether all coverage points must be reached.
@@ -156,8 +136,6 @@ impl SeedResult {
 struct Outcome {
     result: SeedResult,
     assertions: Assertions,
-    /// `None` unless the sweep branches.
-    watched: Option<Watched>,
 }
 
 /// A line of the journal: the seeds that were finished since the last line.
@@ -174,16 +152,6 @@ pub fn processors() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)
 }
 
-/// Whether a sweep with a time limit branches if the user does not say. `given` is the plan as the user has given it.
-///
-/// Its moves are made for targets that elect a leader, and it has found slightly more than plain seeds in three of them. It chooses
-/// the faults and the length of its tests, so it is not used if the user has chosen any of these.
-pub fn branches_by_default(tests: &SimTests, given: &TestPlan) -> bool {
-    let has_free_times =
-        given.time_limit.is_none() && given.fault_interval.is_none() && given.fault_duration.is_none();
-    has_free_times && given.faults.is_none() && tests.has_elections() && tests.check_branching().is_ok()
-}
-
 /// The kind of the checkpoint of a sweep.
 const CHECKPOINT_KIND: &str = "sim";
 
@@ -194,8 +162,7 @@ impl Sweep<'_> {
     /// Runs and checks all seeds that no earlier process has finished.
     ///
     /// # Errors
-    /// Fails if a test recorded no history, if the threads cannot be started, if the journal is damaged, or if the sweep is to
-    /// branch and cannot.
+    /// Fails if a test recorded no history, if the threads cannot be started, or if the journal is damaged.
     pub fn run(&self, watcher: SweepWatcher<'_>) -> Result<Swept, Failure> {
         self.run_each(watcher, &mut |_| {})
     }
@@ -217,11 +184,6 @@ impl Sweep<'_> {
         watcher: SweepWatcher<'_>,
         on_result: &mut dyn FnMut(&SeedResult),
     ) -> Result<Swept, Failure> {
-        if self.branches {
-            self.tests
-                .check_branching()
-                .map_err(|why| Failure::wrong("branching", format!("--branching on: {why}")))?;
-        }
         let mut source = SeedSource {
             sweep: self,
             watcher,
@@ -235,30 +197,25 @@ impl Sweep<'_> {
             checkpoint: None,
             chunk: Chunk::default(),
             chunk_started: Instant::now(),
-            brancher: self.branches.then(|| Brancher::new(self.seeds.start)),
         };
         if let Some(resume) = self.resume {
             source.resume(resume)?;
         }
-        pool::run(&mut source, self.jobs, |path| self.run_test(path))?;
+        pool::run(&mut source, self.jobs, |seed| self.run_test(*seed))?;
         source.conclude()
     }
 
     /// The settings that must be the same for a sweep to go on from an earlier one, besides the plan.
     fn identity(&self) -> impl Serialize {
-        (self.seeds.clone(), self.check_determinism, self.branches)
+        (self.seeds.clone(), self.check_determinism)
     }
 
     /// Runs and checks a test.
-    fn run_test(&self, path: &Path) -> Result<Outcome, Failure> {
-        let started = Instant::now();
-        let seed = path.root.seed();
-        let (test, from_ms) =
-            if path.is_plain() { (self.tests.test(seed), 0) } else { self.tests.test_of_path(path) };
+    fn run_test(&self, seed: u64) -> Result<Outcome, Failure> {
+        let test = self.tests.test(seed);
         let difference = if self.check_determinism { test.difference()? } else { None };
 
-        let watch = Watch { outline: self.branches, ..Watch::default() };
-        let (verdict, run, _) = test.judged(watch, &self.tests.plan().budget())?;
+        let (verdict, run, _) = test.judged(Watch::default(), &self.tests.plan().budget())?;
         let mut result = SeedResult {
             seed,
             verdict: verdict.valid,
@@ -272,15 +229,7 @@ impl Sweep<'_> {
             result.not_valid = vec![CheckerVerdict::new(DETERMINISM, Verdict::Invalid, why)];
         }
 
-        let end_ms = span::in_ms(test.settings.time_limit).min(LATEST_MOMENT_MS);
-        let watched = self.branches.then(|| Watched {
-            observation: Observation::new(&run.trace, run.load_start_ns, from_ms..end_ms),
-            events: run.effort.events,
-            messages: run.effort.messages,
-            virtual_time: Duration::from_nanos(run.effort.virtual_ns),
-            test_time: started.elapsed(),
-        });
-        Ok(Outcome { result, assertions: run.info.assertions, watched })
+        Ok(Outcome { result, assertions: run.info.assertions })
     }
 }
 
@@ -300,8 +249,6 @@ struct SeedSource<'a> {
     /// The results that are not in the journal yet.
     chunk: Chunk,
     chunk_started: Instant,
-    /// `None` unless the sweep branches.
-    brancher: Option<Brancher>,
 }
 
 impl<'a> SeedSource<'a> {
@@ -310,13 +257,7 @@ impl<'a> SeedSource<'a> {
         let plan = self.sweep.tests.plan();
         let settings = (self.sweep.identity(), plan);
         let batch = resume.batch(CHECKPOINT_KIND, &settings, plan_fingerprint([plan]), self.watcher.note)?;
-        let mut batch = batch.with_time_limit(self.sweep.time)?;
-        if let Some(brancher) = &mut self.brancher {
-            let (file, earlier) = StateFile::open(&batch);
-            // Only the state has the findings of the branches, so the earlier seeds and their time do not count without it.
-            batch.fresh |= earlier.is_none();
-            brancher.resume(file, earlier);
-        }
+        let batch = batch.with_time_limit(self.sweep.time)?;
 
         let (checkpoint, chunks) = batch.open::<Chunk>()?;
         self.batch = Some(batch);
@@ -331,12 +272,8 @@ impl<'a> SeedSource<'a> {
             self.swept.assertions.merge(&chunk.assertions);
             self.time_before = Duration::from_millis(chunk.elapsed_ms);
         }
-        let behaviours = self.brancher.as_ref().map_or(0, Brancher::behaviours);
-        if self.swept.ran > 0 || behaviours > 0 {
-            let mut done = many(self.swept.ran, "seed");
-            if behaviours > 0 {
-                done += &format!(", with the moments of {}", many(behaviours, "behaviour"));
-            }
+        if self.swept.ran > 0 {
+            let done = many(self.swept.ran, "seed");
             (self.watcher.note)(&format!("resuming after {done}; --fresh starts over"));
         }
         Ok(())
@@ -353,7 +290,7 @@ impl<'a> SeedSource<'a> {
     }
 
     fn has_failure(&self) -> bool {
-        self.swept.invalid > 0 || self.brancher.as_ref().is_some_and(|brancher| brancher.invalid() > 0)
+        self.swept.invalid > 0
     }
 
     /// Writes the waiting results to the journal. If that fails, the sweep goes on without a journal.
@@ -380,9 +317,8 @@ impl<'a> SeedSource<'a> {
             self.swept.seeds[1] = seeds.start + self.swept.ran;
         }
 
-        // The curve of behaviours may tell the user to give the sweep more time, so its moments must not be lost.
-        let is_exhausted =
-            self.brancher.is_some() && !self.swept.interrupted && !has_all_seeds && !self.has_failure();
+        // A larger budget resumes the sweep, instead of repeating its seeds.
+        let is_exhausted = !self.swept.interrupted && !has_all_seeds && !self.has_failure();
         if is_exhausted
             && self.checkpoint.is_some()
             && let Some((batch, time)) = self.batch.as_ref().zip(self.sweep.time)
@@ -391,10 +327,6 @@ impl<'a> SeedSource<'a> {
             (self.watcher.note)(&format!("this sweep cannot be resumed: {error}"));
         }
         let may_go_on = self.swept.interrupted || is_exhausted;
-        if let Some(brancher) = self.brancher.take() {
-            let branched = brancher.conclude(may_go_on, self.watcher.note)?;
-            self.swept.set_branched(branched);
-        }
         // The tests finish in any order, but the output must not depend on it.
         self.swept.failures.sort();
         self.swept.unknowns.sort();
@@ -410,11 +342,11 @@ impl<'a> SeedSource<'a> {
 }
 
 impl JobSource for SeedSource<'_> {
-    type Job = Path;
+    type Job = u64;
     type Outcome = Result<Outcome, Failure>;
     type Error = Failure;
 
-    fn next_job(&mut self) -> Result<Option<Path>, Failure> {
+    fn next_job(&mut self) -> Result<Option<u64>, Failure> {
         while self.done_before.remove(&self.next_seed) {
             self.next_seed += 1;
         }
@@ -427,33 +359,21 @@ impl JobSource for SeedSource<'_> {
         {
             return Ok(None);
         }
-        if !is_hole && let Some(path) = self.brancher.as_mut().and_then(Brancher::next_path) {
-            return Ok(Some(path));
-        }
         self.next_seed += 1;
-        Ok(Some(Path::plain(self.next_seed - 1)))
+        Ok(Some(self.next_seed - 1))
     }
 
-    fn finish(&mut self, path: Path, outcome: Self::Outcome) -> Result<(), Failure> {
-        let Outcome { mut result, assertions, watched } = outcome?;
-        if let (Some(brancher), Some(watched)) = (&mut self.brancher, &watched) {
-            brancher.finish(&path, result.not_valid.first(), watched, self.watcher.note);
-        }
-        if path.is_plain() {
-            result.coverage.take_if(|coverage| !self.swept.pool.needs(coverage));
-            self.swept.add(&result);
-            (self.on_result)(&result);
-        } else {
-            self.swept.add_further(&result);
-        }
+    fn finish(&mut self, _seed: u64, outcome: Self::Outcome) -> Result<(), Failure> {
+        let Outcome { mut result, assertions } = outcome?;
+        result.coverage.take_if(|coverage| !self.swept.pool.needs(coverage));
+        self.swept.add(&result);
+        (self.on_result)(&result);
         self.swept.assertions.merge(&assertions);
         self.swept.wall_s = self.elapsed().as_secs_f64();
         (self.watcher.on_progress)(&self.swept);
 
         if self.checkpoint.is_some() {
-            if path.is_plain() {
-                self.chunk.results.push(result);
-            }
+            self.chunk.results.push(result);
             self.chunk.assertions.merge(&assertions);
             if self.chunk_started.elapsed() >= CHECKPOINT_INTERVAL {
                 self.write_chunk();
@@ -469,10 +389,7 @@ impl Swept {
         let mut case = TestCase::new(&format!("sim {}", tests.plan().target_words()), self.wall_s);
         for (verdict, list) in [(Verdict::Invalid, &self.failures), (Verdict::Unknown, &self.unknowns)] {
             for (seed, checker, why) in list.iter().take(MAX_DESCRIBED) {
-                let command = self.test_of(tests, *seed).command;
-                let command = command.unwrap_or(
-                    "`sim --repeat` with the stored run, because this test is a branch".to_owned(),
-                );
+                let command = tests.test(*seed).command.unwrap_or_default();
                 let title = format!("{checker} is {verdict} with seed {seed}");
                 case.add_problem(verdict, &title, &format!("{why}\nto repeat: {command}"));
             }
@@ -499,54 +416,13 @@ impl Swept {
         };
         *count += 1;
         list.extend(not_valid.first().map(|worst| (*seed, worst.checker.clone(), worst.why.clone())));
-        self.count_checkers(result);
-    }
-
-    /// Adds a test that is not a plain seed. Only a violation counts for the verdict.
-    fn add_further(&mut self, result: &SeedResult) {
-        self.further += 1;
-        if result.verdict == Verdict::Invalid {
-            self.count_checkers(result);
-        }
-    }
-
-    fn count_checkers(&mut self, result: &SeedResult) {
-        for CheckerVerdict { checker, .. } in &result.not_valid {
+        for CheckerVerdict { checker, .. } in not_valid {
             *self.by_checker.entry(checker.clone()).or_default() += 1;
-        }
-    }
-
-    /// Takes over the result of the branches, and lists their findings among the failures.
-    pub(crate) fn set_branched(&mut self, branched: Branched) {
-        for (seed, finding) in &branched.findings {
-            self.failures.push((*seed, finding.checker.clone(), finding.why.clone()));
-        }
-        self.failures.sort();
-        self.further = branched.progress.branches.saturating_add(branched.progress.move_tests);
-        self.virtual_s += Duration::from_millis(branched.virtual_ms).as_secs_f64();
-        self.messages = self.messages.saturating_add(branched.messages);
-        self.branched = Some(branched);
-    }
-
-    /// The path of a failure, if it is not the test of a plain seed.
-    pub fn path_of(&self, seed: u64) -> Option<&Path> {
-        Some(&self.branched.as_ref()?.findings.get(&seed)?.path)
-    }
-
-    /// The test of a seed in [`failures`](Self::failures) or [`unknowns`](Self::unknowns).
-    pub fn test_of(&self, tests: &SimTests, seed: u64) -> SimTest {
-        match self.path_of(seed) {
-            Some(path) => tests.test_of_path(path).0,
-            None => tests.test(seed),
         }
     }
 
     /// Pools the evidence of the seeds that were run, out of the `planned` ones.
     pub(crate) fn conclude(&mut self, planned: &Range<u64>) {
-        if !self.failures.is_empty() {
-            // A branch is no evidence for a pass, but its violation counts.
-            self.pool.add(Verdict::Invalid, None);
-        }
         if planned.end != u64::MAX && !self.interrupted {
             let change =
                 format!("use a longer --budget, or --seeds {}.. for as many seeds as fit", planned.start);
