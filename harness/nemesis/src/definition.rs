@@ -151,9 +151,4 @@ pub(crate) trait Definition {
         let _ = other;
         None
     }
-
-    /// Scales the times in it.
-    fn scale(&mut self, scaled: &dyn Fn(u64) -> u64) {
-        let _ = scaled;
-    }
 }

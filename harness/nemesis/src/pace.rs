@@ -1,7 +1,9 @@
 //! The times of a system, from which the lengths and the gaps of its faults follow.
 
-/// The failover time for which the tables of the kinds are written, in milliseconds: twice the shortest election timeout.
-pub(crate) const TABLE_FAILOVER_MS: u64 = 2 * crate::presets::ELECTION_MS;
+/// The minimum election timeout for which the tables of the kinds are written, in milliseconds.
+pub(crate) const ELECTION_MS: u64 = 300;
+/// The failover time of such a system.
+pub(crate) const TABLE_FAILOVER_MS: u64 = 2 * ELECTION_MS;
 /// A fault up to this length is a blink for any system, such as a restart by a service manager.
 const BLINK_MS: u64 = 300;
 /// The longest fault of the tables.

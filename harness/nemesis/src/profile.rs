@@ -33,7 +33,7 @@ pub struct Profile {
     pub is_swept: bool,
     /// The presets, which run in addition to the other faults.
     pub presets: BTreeSet<Preset>,
-    /// The faults that the target tolerates. Present only with a preset that is a mix of moves.
+    /// The faults that the target tolerates. Presets need it, and generate nothing without it.
     pub mix_scope: Option<Scope>,
     /// The mean time between the starts of two faults, in milliseconds.
     pub interval_ms: u64,
@@ -262,9 +262,7 @@ impl Profile {
         }
         if let Some(preset) = Preset::named(name) {
             self.presets.insert(preset);
-            if preset.mix().is_some() {
-                self.mix_scope = Some(scope.clone());
-            }
+            self.mix_scope = Some(scope.clone());
             return true;
         }
         if let Some(custom) = scope.support.custom.iter().find(|custom| custom.name == name) {
@@ -375,7 +373,7 @@ mod tests {
         for wrong in ["kil", "kill:halves", "partition:all", "loss:one", "kill:"] {
             let error = Profile::parse(&format!("pause,{wrong}")).unwrap_err().to_string();
             assert!(error.starts_with(&format!("unknown fault {wrong:?}; expected none, or some of: kill,")));
-            assert!(error.contains("partition:majorities-ring") && error.contains("vote-storm"), "{error}");
+            assert!(error.contains("partition:majorities-ring") && error.contains("figure-8"), "{error}");
         }
         assert_eq!(Profile::parse(" , "), Err(ProfileError::Empty));
         assert!(matches!(Profile::parse("kill,none"), Err(ProfileError::NoneAndOthers(_))));

@@ -191,17 +191,6 @@ impl TimedFault {
             .collect()
     }
 
-    /// Scales all times in it. No duration becomes 0.
-    pub(crate) fn scale(&mut self, scaled: &dyn Fn(u64) -> u64) {
-        self.at_ms = scaled(self.at_ms);
-        self.for_ms = scaled(self.for_ms).max(1);
-        self.trigger_delay_ms = scaled(self.trigger_delay_ms).min(self.for_ms - 1);
-        if let Some(until) = &mut self.until {
-            until.delay_ms = scaled(until.delay_ms);
-        }
-        self.fault.definition_mut().scale(scaled);
-    }
-
     /// When the fault is healed at the latest, in milliseconds since the start of the load.
     pub fn end_ms(&self) -> u64 {
         self.at_ms.saturating_add(self.for_ms)

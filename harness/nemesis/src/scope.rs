@@ -368,7 +368,7 @@ mod tests {
         );
         let kills = Scope::new(&[FaultKind::Kill], Assumptions::ASYNCHRONOUS, true);
         assert_eq!(refused("loss", &kills), "loss faults are not supported by this target");
-        assert!(refused("vote-storm", &kills).starts_with("partition faults are not supported"));
+        assert!(refused("churn", &kills).starts_with("partition faults are not supported"));
     }
 
     #[test]

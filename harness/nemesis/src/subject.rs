@@ -14,7 +14,7 @@ pub struct Subject {
     pub within_first: bool,
     /// The triggers at which faults may begin.
     pub triggers: Vec<DrawnTrigger>,
-    /// The minimum election timeout. Without it, there are no presets.
+    /// The minimum election timeout. Moves are scaled to it.
     pub election_timeout: Option<Duration>,
     /// The number of nodes that a Byzantine fault affects.
     pub byzantine_nodes: u16,
@@ -42,7 +42,7 @@ impl Subject {
         Self { groups, within_first: true, triggers: Vec::new(), election_timeout: None, byzantine_nodes: 1 }
     }
 
-    /// A cluster like [`Subject::new`], with three triggers and the election timeout for which the presets are written.
+    /// A cluster like [`Subject::new`], with three triggers and the election timeout for which the tables are written.
     #[cfg(test)]
     pub(crate) fn electing(nodes: u16) -> Self {
         let trigger = |name: &str, has_leader| DrawnTrigger { name: name.to_owned(), has_leader };

@@ -155,7 +155,7 @@ pub(super) fn request(
             request.faults.push(any);
         }
     }
-    for preset in profile.presets.iter().filter(|preset| preset.mix().is_some()) {
+    for preset in &profile.presets {
         let unlisted = preset.kinds().iter().filter(|kind| !profile.kinds.contains_key(kind));
         request.faults.extend(unlisted.map(|kind| RequestedFault::new(*kind)));
     }

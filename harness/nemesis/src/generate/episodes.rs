@@ -7,7 +7,7 @@ use super::agenda::{self, Item, Purpose};
 use crate::aim::{hit, retarget};
 use crate::definition::{Trait, Weighted};
 use crate::draw::Draw;
-use crate::presets::ELECTION_MS;
+use crate::pace::ELECTION_MS;
 use crate::rng::Rng;
 use crate::table::FaultTable;
 use crate::{DrawnTrigger, Fault, FaultKind, Profile, Role, Subject, Targets, TimedFault};

@@ -2,7 +2,6 @@
 
 mod agenda;
 mod episodes;
-mod late;
 #[cfg(test)]
 mod tests;
 
@@ -12,9 +11,6 @@ use crate::rng::Rng;
 use crate::{Profile, Schedule, Subject};
 
 pub use agenda::Agenda;
-
-/// The stream of random numbers for late messages. The episodes and the presets have the first ones.
-const LATE_STREAM: u64 = 100;
 
 /// Generates the faults for a load of `duration_ms` and a cluster of `nodes` nodes.
 ///
@@ -30,7 +26,7 @@ pub fn generate(seed: u64, nodes: u16, duration_ms: u64, profile: &Profile) -> S
 ///
 /// With several groups, process, clock and disk faults first draw a group, each with the same probability, so that a
 /// small group is tested too. In a group of more than 5 nodes they target at most 3 nodes, or all. Half of the
-/// partitions divide only the first group, because all others depend on its agreement. Damaged disks and presets
+/// partitions divide only the first group, because all others depend on its agreement. Damaged disks
 /// affect only the first group, because they depend on a majority.
 ///
 /// With a [pace](Profile::pace), the schedule begins with its [`Agenda`]. Without one, the system is so quick that random faults
@@ -75,7 +71,7 @@ pub fn needed_ms(subject: &Subject, profile: &Profile) -> NeededTime {
     Episodes::new(0, subject, 0, profile).with_agenda().needed()
 }
 
-/// Makes a schedule of episodes, with the late messages and the presets of the profile.
+/// Makes a schedule of episodes, with the presets of the profile.
 fn complete(
     mut faults: Vec<crate::TimedFault>,
     seed: u64,
@@ -83,29 +79,20 @@ fn complete(
     duration_ms: u64,
     profile: &Profile,
 ) -> Schedule {
-    let groups = subject.members();
-    let first_group = groups.first().map_or(&[][..], Vec::as_slice);
-
-    // Late messages and presets are timed by elections. Each has its own stream of random numbers, which the
-    // episodes do not use.
-    if subject.has_leader()
-        && let Some(timeout) = subject.election_timeout
-    {
-        if profile.is_swept {
-            late::await_receivers(&mut faults, subject, duration_ms, &mut Rng::new(seed, LATE_STREAM));
-        }
-        for (stream, preset) in (2..).zip(&profile.presets) {
-            faults.extend(preset.faults(first_group, duration_ms, timeout, &mut Rng::new(seed, stream)));
-        }
-    }
-
+    // Each preset has its own stream of random numbers, which the episodes do not use.
     for (stream, preset) in (2..).zip(&profile.presets) {
-        if let Some((mix, mut scope)) = preset.mix().zip(profile.mix_scope.clone()) {
+        if let Some(mut scope) = profile.mix_scope.clone() {
             scope.claimed = preset.kinds_within(Some(&scope));
             // A wait would separate the faults of the mix from those that are meant to overlap with them.
             let is_alone = faults.is_empty() && profile.presets.len() == 1;
             let pace = if is_alone { profile.pace.as_ref() } else { None };
-            faults.extend(mix.faults(subject, scope, pace, duration_ms, &mut Rng::new(seed, stream)));
+            faults.extend(preset.mix().faults(
+                subject,
+                scope,
+                pace,
+                duration_ms,
+                &mut Rng::new(seed, stream),
+            ));
         }
     }
 

@@ -11,7 +11,7 @@ use crate::{
 
 #[test]
 fn same_arguments_give_the_same_bytes_and_other_seeds_other_schedules() {
-    let profile = Profile::parse("all,vote-storm,figure-8").unwrap();
+    let profile = Profile::parse("all,rounds,figure-8").unwrap();
     let text = |seed| generate_for(seed, &Subject::electing(5), 30_000, &profile).to_json();
     assert_eq!(text(7), text(7));
     assert_ne!(text(7), text(8));
@@ -30,7 +30,7 @@ const FIRST_OF_SEED_1: &str =
 #[test]
 fn schedules_for_real_processes_do_not_change() {
     let kinds = "kill,pause,partition,delay,loss,duplicate,reorder,bandwidth";
-    let real = Profile::parse(&format!("{kinds},vote-storm,figure-8")).unwrap();
+    let real = Profile::parse(kinds).unwrap();
     let schedule = |seed| generate_for(seed, &Subject::electing(5), 60_000, &real);
     let text: Vec<String> = (1..9).map(|seed| schedule(seed).to_json()).collect();
     let sum = text.concat().bytes().fold(0xcbf2_9ce4_8422_2325_u64, |sum, byte| {
@@ -40,7 +40,7 @@ fn schedules_for_real_processes_do_not_change() {
 }
 
 /// FNV-1a over the schedules.
-const SUM_OF_EIGHT_SEEDS: u64 = 0x7333_5326_cd1c_5c75;
+const SUM_OF_EIGHT_SEEDS: u64 = 0x6f01_96b5_1b94_fac0;
 
 fn two_groups(first: u16, all: u16) -> Subject {
     let (ensemble, sensors) = NodeId::all(all).into_iter().partition(|node| node.number() <= first);
@@ -51,7 +51,7 @@ fn two_groups(first: u16, all: u16) -> Subject {
 
 #[test]
 fn one_group_is_the_whole_cluster() {
-    let profile = Profile::parse("all,vote-storm,figure-8,triggers").unwrap();
+    let profile = Profile::parse("all,rounds,figure-8,triggers").unwrap();
     for seed in 0..10 {
         let whole = generate_for(seed, &Subject::electing(5), 30_000, &profile);
         assert_eq!(generate_for(seed, &two_groups(5, 5), 30_000, &profile).to_json(), whole.to_json());
@@ -148,7 +148,7 @@ fn some_faults_begin_at_triggers() {
 #[test]
 fn without_a_leader_no_fault_targets_the_leader() {
     let subject = Subject { groups: Group::all_leaderless(5), ..Subject::electing(5) };
-    let profile = Profile::parse("all,triggers,vote-storm").unwrap();
+    let profile = Profile::parse("all,triggers,rounds").unwrap();
     for seed in 0..10 {
         let schedule = generate_for(seed, &subject, 60_000, &profile);
         assert!(schedule.faults.len() > 10);

@@ -80,8 +80,4 @@ impl Definition for Bandwidth {
         let steady = Self { jam_ms: 0, ..self.clone() };
         if self.jam_ms > 0 { vec![steady.into()] } else { Vec::new() }
     }
-
-    fn scale(&mut self, scaled: &dyn Fn(u64) -> u64) {
-        self.jam_ms = scaled(self.jam_ms);
-    }
 }

@@ -65,9 +65,4 @@ impl Definition for Delay {
             found => Err(format!("expected delay_ms and jitter_ms up to {MAX_DELAY_MS}, found {found}")),
         }
     }
-
-    fn scale(&mut self, scaled: &dyn Fn(u64) -> u64) {
-        self.delay_ms = scaled(self.delay_ms);
-        self.jitter_ms = scaled(self.jitter_ms);
-    }
 }

@@ -97,10 +97,6 @@ macro_rules! kinds {
             pub(crate) fn definition(&self) -> &dyn Definition {
                 match self { $(Fault::$name(fault) => fault,)+ }
             }
-
-            pub(crate) fn definition_mut(&mut self) -> &mut dyn Definition {
-                match self { $(Fault::$name(fault) => fault,)+ }
-            }
         }
     };
 }

@@ -240,6 +240,16 @@ impl Nemesis {
         }
     }
 
+    /// Answers [`Next::CheckRecovery`] for a driver that judges the recovery by a view alone, and follows the leader in that view.
+    pub fn prepare_stage(&mut self, handle: Handle, view: &ClusterView) -> Input {
+        if view.settled()
+            && let Some(leader) = view.roles().leader
+        {
+            self.follow_leader(handle, leader);
+        }
+        Input::Recovered(view.settled())
+    }
+
     /// The group at which a fault is aimed. Its views must be those of the nodes that [elect](ordalia_node::Group::electing_for)
     /// for this group.
     pub fn group(&self, handle: Handle) -> Option<&str> {

@@ -1,11 +1,12 @@
 //! Collects the faults of moves, and chooses their nodes and their lengths.
 
 use ordalia_node::NodeId;
+use rand::seq::SliceRandom;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
+use super::Cluster;
 use super::cluster::without;
-use super::{Cluster, Moment};
 use crate::{CutMode, Fault, Link, Partition, PartitionShape, TimedFault};
 
 /// The longest faults last at least this long, in milliseconds. Sessions and leases outlast even many short elections.
@@ -37,17 +38,15 @@ impl Span {
     }
 }
 
-/// The faults of one continuation so far.
+/// The faults of one bout so far.
 pub struct MoveBuilder<'a> {
     /// The cluster at which the moves are aimed.
     pub cluster: &'a Cluster,
     /// The source of all random choices.
     pub rng: ChaCha8Rng,
-    /// `None` for a test that has only random moves.
-    moment: Option<Moment>,
     /// The actor of all moves, if they are aimed at one node.
     aim: Option<NodeId>,
-    /// Stands for the suspect in a test without a moment, so that several moves hit the same node.
+    /// A node that is preferred as the actor, so that several moves hit the same one.
     focus: NodeId,
     /// The node that probably leads.
     pub(super) leader: Option<NodeId>,
@@ -60,15 +59,11 @@ pub struct MoveBuilder<'a> {
 
 impl<'a> MoveBuilder<'a> {
     /// Creates a builder without faults.
-    pub fn new(seed: u64, cluster: &'a Cluster, moment: Option<Moment>) -> Self {
+    pub fn new(seed: u64, cluster: &'a Cluster, leader: Option<NodeId>) -> Self {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         let mode = if rng.random() { CutMode::Drop } else { CutMode::Reject };
-        let leader = match moment {
-            Some(moment) => moment.leader,
-            None => cluster.assumed_leader(),
-        };
         let focus = cluster.nodes[rng.random_range(0..cluster.nodes.len())];
-        Self { cluster, rng, moment, aim: None, focus, leader, favourite: None, mode, faults: Vec::new() }
+        Self { cluster, rng, aim: None, focus, leader, favourite: None, mode, faults: Vec::new() }
     }
 
     /// Makes this node the actor of all further moves.
@@ -83,9 +78,7 @@ impl<'a> MoveBuilder<'a> {
             return;
         }
         // A long sequence of random moves would soon be wrong about the leader, so it forgets one that it has not elected.
-        if favourite.is_some() || self.moment.is_none() {
-            self.leader = favourite;
-        }
+        self.leader = favourite;
     }
 
     /// The faults of all moves, including those that the cluster does not tolerate.
@@ -120,24 +113,16 @@ impl<'a> MoveBuilder<'a> {
         (!nodes.is_empty()).then(|| nodes[self.rng.random_range(0..nodes.len())])
     }
 
-    /// The node that a move hits: mostly the suspect, and otherwise the leader, the sender or any node.
+    /// The node that a move hits: the preferred one, the leader or any node.
     pub(super) fn actor(&mut self) -> NodeId {
         if let Some(node) = self.aim {
             return node;
         }
         let nodes = &self.cluster.nodes;
         let any = nodes[self.rng.random_range(0..nodes.len())];
-        let Some(moment) = self.moment else {
-            return match self.rng.random_range(0..100) {
-                0..25 => self.focus,
-                25..50 => self.leader.unwrap_or(any),
-                _ => any,
-            };
-        };
-        match self.rng.random_range(0..100) {
-            0..45 => moment.suspect,
-            45..70 => self.leader.unwrap_or(any),
-            70..80 => moment.peer.unwrap_or(any),
+        match self.rng.random_range(0..4) {
+            0 => self.focus,
+            1 => self.leader.unwrap_or(any),
             _ => any,
         }
     }
@@ -156,10 +141,20 @@ impl<'a> MoveBuilder<'a> {
     }
 
     /// A trigger that marks a step of the protocol, such as an election or a restart.
-    pub(super) fn step_trigger(&mut self) -> &'static str {
+    pub(super) fn step_trigger(&mut self) -> &'a str {
         let mut names = vec![TimedFault::NEW_LEADER];
-        names.extend(self.cluster.triggers.iter().filter(|name| **name != TimedFault::MESSAGE));
+        names.extend(
+            self.cluster.triggers.iter().map(String::as_str).filter(|name| *name != TimedFault::MESSAGE),
+        );
         names[self.rng.random_range(0..names.len())]
+    }
+
+    /// The voters in a random order, beginning with the leader if it is known.
+    pub(super) fn voters_from_leader(&mut self) -> Vec<NodeId> {
+        let mut voters = self.cluster.voters.clone();
+        voters.shuffle(&mut self.rng);
+        voters.sort_by_key(|voter| Some(*voter) != self.leader);
+        voters
     }
 
     /// All nodes but one.
@@ -171,7 +166,7 @@ impl<'a> MoveBuilder<'a> {
         self.faults.push(timed);
     }
 
-    /// A partition in the mode of this continuation.
+    /// A partition in the mode of this bout.
     pub(super) fn partition(&self, shape: PartitionShape, links: Vec<Link>) -> Partition {
         Partition { shape, links, mode: self.mode, hub: None }
     }

@@ -1,56 +1,63 @@
 //! What the moves need to know about a system.
 
-use std::time::Duration;
-
 use ordalia_node::{Group, NodeId};
 
-use crate::{Scope, TimedFault};
-
-/// The time scale of a system that declares no election timeout, in milliseconds.
-const DEFAULT_ELECTION_MS: u64 = 300;
+use crate::pace::ELECTION_MS;
+use crate::{Scope, Subject, TimedFault};
 
 /// The range of time scales, in milliseconds. Within it, no fraction of a timeout is zero, and no multiple overflows.
 const MIN_ELECTION_MS: u128 = 30;
 const MAX_ELECTION_MS: u128 = 3_600_000;
+/// An external system without a leader fails over at once, but faults of a few milliseconds would test nothing.
+const MIN_EXTERNAL_ELECTION_MS: u128 = 120;
 
 /// The nodes of one test, and the faults that they tolerate.
 #[derive(Clone, Debug)]
 pub struct Cluster {
     /// All nodes.
     pub nodes: Vec<NodeId>,
-    /// The nodes that elect the main leader. Empty if the system has none.
+    /// The nodes that elect the main leader. If the system names none, its main replicas, which may still form quorums.
     pub voters: Vec<NodeId>,
     /// The unit of most lengths of faults.
     pub election_ms: u64,
     /// The faults that moves may use.
     pub scope: Scope,
     /// The triggers for which moves may wait, besides a new leader.
-    pub triggers: Vec<&'static str>,
+    pub triggers: Vec<String>,
 }
 
 impl Cluster {
-    /// Describes a cluster of `nodes` nodes, at least 1. Moves use only the faults that `scope` claims.
-    pub fn new(nodes: u16, groups: &[Group], election_timeout: Option<Duration>, scope: Scope) -> Self {
-        let election_ms = match election_timeout {
-            Some(timeout) => timeout.as_millis().clamp(MIN_ELECTION_MS, MAX_ELECTION_MS) as u64,
-            None => DEFAULT_ELECTION_MS,
+    /// Describes the cluster of a subject. Moves use only the faults that `scope` claims.
+    pub fn new(subject: &Subject, mut scope: Scope) -> Self {
+        scope.claimed.retain(|kind| subject.size() > 1 || !kind.is_of_links());
+        let min_ms = if scope.support.is_external { MIN_EXTERNAL_ELECTION_MS } else { MIN_ELECTION_MS };
+        let election_ms = match subject.election_timeout {
+            Some(timeout) => timeout.as_millis().clamp(min_ms, MAX_ELECTION_MS) as u64,
+            None => ELECTION_MS,
         };
-        Self {
-            nodes: NodeId::all(nodes.max(1)),
-            voters: Group::electing(groups),
-            election_ms,
-            scope,
-            triggers: Vec::new(),
+        let mut voters = Group::electing(&subject.groups);
+        if voters.is_empty() {
+            voters = Group::for_clients(&subject.groups);
         }
+        let mut triggers = Vec::from_iter(subject.triggers.iter().map(|trigger| trigger.name.clone()));
+        if scope.support.is_simulated {
+            triggers.extend(TimedFault::SIMULATED_TRIGGERS.map(str::to_owned));
+        }
+        let scope = scope.with_groups(subject.groups.clone());
+        Self { nodes: NodeId::all(subject.size().max(1)), voters, election_ms, scope, triggers }
     }
 
-    /// The same cluster in a simulator that sees these triggers.
-    #[must_use]
-    pub fn simulated(self, triggers: Vec<&'static str>) -> Self {
-        Self { triggers, ..self }
+    /// This percentage of the election timeout, in milliseconds.
+    pub fn percent(&self, percent: u64) -> u64 {
+        self.election_ms * percent / 100
     }
 
-    /// The node that the first moves of a test take for the leader. The engine lets it change places with the real one.
+    /// Whether moves may wait for this trigger.
+    pub fn has_trigger(&self, name: &str) -> bool {
+        self.triggers.iter().any(|trigger| trigger == name)
+    }
+
+    /// The node that the first moves of a bout take for the leader. The engine lets it change places with the real one.
     pub fn assumed_leader(&self) -> Option<NodeId> {
         self.voters.first().copied()
     }
@@ -66,8 +73,9 @@ impl Cluster {
     }
 
     /// A cluster of voters with an election timeout of 300 ms, which tolerates all faults.
+    #[cfg(test)]
     pub fn with_voters(nodes: u16) -> Self {
-        Self::new(nodes, &Group::all_electing(nodes), None, Scope::everything())
+        Self::new(&Subject::new(nodes), Scope::everything())
     }
 }
 

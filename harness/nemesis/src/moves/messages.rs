@@ -70,7 +70,7 @@ impl MoveBuilder<'_> {
     pub(super) fn unanswered(&mut self, span: Span) {
         let actor = self.actor();
         let timed = span.with(self.partition(PartitionShape::OneWay, one_way(&self.others(actor), &[actor])));
-        let sees_messages = self.cluster.triggers.contains(&TimedFault::MESSAGE);
+        let sees_messages = self.cluster.has_trigger(TimedFault::MESSAGE);
         self.add(if sees_messages { timed.on(TimedFault::MESSAGE, 0) } else { timed });
     }
 
@@ -114,14 +114,14 @@ impl MoveBuilder<'_> {
         let actor = self.actor();
         let links = self.links_of(actor);
 
-        // If the fault begins before the moment, it also copies the message that has caused the moment.
+        // If the fault begins early, it also copies messages of the previous step.
         let early_ms = if self.rng.random() { self.log_between(1, self.cluster.election_ms) } else { 0 };
         let copying = Span::between(span.start_ms.saturating_sub(early_ms), span.end_ms());
         let timed = copying.with(Replay { links, probability: 1.0 });
 
         let timed = match self.rng.random_range(0..4) {
             0 => timed.until(Until::at(actor, TimedFault::NEW_LEADER)),
-            1 if self.cluster.triggers.contains(&TimedFault::RESTART) => {
+            1 if self.cluster.has_trigger(TimedFault::RESTART) => {
                 timed.until(Until::at(actor, TimedFault::RESTART))
             }
             _ => timed,

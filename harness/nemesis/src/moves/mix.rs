@@ -4,18 +4,16 @@
 //! *bouts*. Each bout waits until the cluster has recovered from the previous one and has acknowledged a write. A system that
 //! cannot keep up thus gets fewer faults per minute, and is never starved.
 
-use std::time::Duration;
-
-use ordalia_node::{Group, NodeId};
+use ordalia_node::NodeId;
 
 use super::{Cluster, Move, MoveBuilder, Span};
 use crate::rng::Rng;
 use crate::{FaultKind, Pace, Scope, Subject, TimedFault, Wait};
 
-/// The shortest time scale. A system without a leader fails over at once, but faults of a few milliseconds would test nothing.
-const MIN_ELECTION: Duration = Duration::from_millis(120);
 /// The load before the first bout, in milliseconds.
 const LEAD_MS: u64 = 300;
+/// The longest time that sessions get to recover after a bout, in milliseconds.
+const MAX_SESSION_CALM_MS: u64 = 3_000;
 /// Consecutive moves overlap, so that no held message is delivered between them.
 const OVERLAP_MS: u64 = 3;
 
@@ -23,14 +21,16 @@ const OVERLAP_MS: u64 = 3;
 #[derive(Debug)]
 pub(crate) struct Mix {
     /// The first one also begins the schedule, because it is certain to have the kind of fault that the mix requires.
-    bouts: &'static [Bout],
+    pub bouts: &'static [Bout],
+    /// The kinds of fault that it needs.
+    pub kinds: &'static [FaultKind],
     /// The kinds of fault that it also uses, if the target claims to tolerate them.
     pub optional_kinds: &'static [FaultKind],
 }
 
 /// A few moves in a row. Times are in percent of the election timeout.
 #[derive(Clone, Copy, Debug)]
-struct Bout {
+pub(crate) struct Bout {
     /// Each step makes one of these moves. Without any, the bout only has its background.
     moves: &'static [Move],
     steps: u64,
@@ -40,80 +40,33 @@ struct Bout {
     gap: u64,
     /// The moves that last through the whole bout.
     background: &'static [Move],
+    /// Whether its moves must know which node leads when the bout begins.
+    needs_leader: bool,
     /// Whether the actor of its moves is the node that leads when the bout begins.
     is_at_leader: bool,
 }
 
-const fn bout(moves: &'static [Move], steps: u64, length: (u64, u64)) -> Bout {
-    Bout { moves, steps, length, gap: 0, background: &[], is_at_leader: false }
+pub(crate) const fn bout(moves: &'static [Move], steps: u64, length: (u64, u64)) -> Bout {
+    Bout { moves, steps, length, gap: 0, background: &[], needs_leader: false, is_at_leader: false }
 }
 
 impl Bout {
-    const fn under(self, background: &'static [Move]) -> Self {
+    pub const fn under(self, background: &'static [Move]) -> Self {
         Self { background, ..self }
     }
 
-    const fn at_leader(self) -> Self {
-        Self { is_at_leader: true, ..self }
+    pub const fn with_known_leader(self) -> Self {
+        Self { needs_leader: true, ..self }
     }
 
-    const fn with_gap(self, gap: u64) -> Self {
+    pub const fn at_leader(self) -> Self {
+        Self { is_at_leader: true, ..self.with_known_leader() }
+    }
+
+    pub const fn with_gap(self, gap: u64) -> Self {
         Self { gap, ..self }
     }
 }
-
-const LATENCY: &[Move] = &[Move::Latency];
-const RARE_POINTS: &[Move] = &[Move::CrashAtRarePoints];
-/// Moves that leave nodes with different views of the cluster.
-const ASYMMETRIC: &[Move] =
-    &[Move::Stale, Move::Lag, Move::OneWay, Move::CutLink, Move::Elect, Move::Pivot, Move::Restart];
-
-pub(crate) const CHURN: Mix = Mix {
-    bouts: &[
-        bout(&[Move::Split], 6, (130, 550)).under(LATENCY),
-        bout(&[Move::Reverse], 1, (400, 500)).at_leader(),
-        bout(&[Move::Reverse], 1, (400, 500)).at_leader(),
-        bout(&[Move::Reverse, Move::Stale], 1, (400, 500)),
-        bout(&[Move::Freeze], 2, (250, 350)).with_gap(100),
-        bout(&[Move::CutLeader], 2, (180, 300)).with_gap(100).under(LATENCY),
-        bout(ASYMMETRIC, 3, (200, 450)).under(LATENCY),
-    ],
-    optional_kinds: &[FaultKind::Delay, FaultKind::Pause, FaultKind::Kill],
-};
-
-pub(crate) const SUCCESSION: Mix = Mix {
-    bouts: &[
-        bout(&[Move::Succession], 1, (1_100, 1_300)).under(LATENCY),
-        bout(&[Move::Succession], 1, (1_100, 1_300)).under(LATENCY),
-        bout(&[Move::Succession], 1, (1_100, 1_300)).under(LATENCY),
-        bout(&[Move::Split, Move::Elect, Move::CutLeader], 5, (150, 400)).under(LATENCY),
-    ],
-    optional_kinds: &[FaultKind::Delay],
-};
-
-pub(crate) const BLACKOUTS: Mix = Mix {
-    bouts: &[
-        bout(&[Move::Blackout], 1, (50, 100)),
-        bout(&[Move::Blackout], 2, (50, 100)).with_gap(300),
-        bout(&[Move::Stagger], 1, (400, 500)),
-        bout(&[Move::Stagger], 1, (400, 500)).at_leader(),
-        bout(&[Move::Stagger], 1, (400, 500)).at_leader(),
-    ],
-    optional_kinds: &[],
-};
-
-pub(crate) const CRASH_POINTS: Mix = Mix {
-    bouts: &[
-        bout(&[Move::CrashInRecovery], 1, (400, 800)),
-        // Only an undisturbed cluster writes enough to take snapshots.
-        bout(&[], 1, (1_500, 2_000)).under(RARE_POINTS),
-        bout(&[Move::CutLeader, Move::Split], 2, (200, 350)).under(RARE_POINTS),
-        bout(&[Move::SplitVote], 1, (450, 500)).at_leader(),
-        bout(&[Move::SplitVote], 1, (450, 500)).at_leader(),
-        bout(&[Move::SplitVote], 1, (450, 500)).at_leader(),
-    ],
-    optional_kinds: &[FaultKind::Kill, FaultKind::Partition, FaultKind::Delay, FaultKind::PowerLoss],
-};
 
 impl Mix {
     /// The faults for a load of `duration_ms`. They are only of the kinds that `scope` claims. Without a `pace`, no bout waits.
@@ -125,10 +78,9 @@ impl Mix {
         duration_ms: u64,
         rng: &mut Rng,
     ) -> Vec<TimedFault> {
-        let cluster = cluster(subject, scope);
+        let cluster = Cluster::new(subject, scope);
         // The planned times leave out the waits, so each wait takes its share of the load.
         let mut end_ms = duration_ms.saturating_sub(pace.map_or(0, |pace| pace.first_write_ms));
-        let calm_ms = cluster.election_ms * if pace.is_some() { 1 } else { 3 };
 
         // The actual leader takes the place of this one when a bout has waited for the recovery.
         let leader = if pace.is_some() && subject.has_leader() { cluster.assumed_leader() } else { None };
@@ -155,23 +107,21 @@ impl Mix {
                 end_ms = end_ms.saturating_sub(pace.recovery_ms / 2);
             }
             faults.append(&mut added);
-            start_ms = last_ms + calm_ms;
+            start_ms = last_ms + calm_ms(&cluster, pace.is_some(), last_ms.saturating_sub(start_ms));
             misses = 0;
         }
         faults
     }
 }
 
-/// The cluster of a subject. If it names no leader, its main replicas may still form quorums.
-fn cluster(subject: &Subject, mut scope: Scope) -> Cluster {
-    scope.claimed.retain(|kind| subject.size() > 1 || !kind.is_of_links());
-    let timeout = subject.election_timeout.map(|timeout| timeout.max(MIN_ELECTION));
-    let mut cluster =
-        Cluster::new(subject.size(), &subject.groups, timeout, scope.with_groups(subject.groups.clone()));
-    if cluster.voters.is_empty() {
-        cluster.voters = Group::for_clients(&subject.groups);
+/// The time without faults after a bout, in which clients see the result.
+fn calm_ms(cluster: &Cluster, has_waited: bool, bout_ms: u64) -> u64 {
+    if has_waited {
+        return cluster.election_ms;
     }
-    cluster
+    // Nodes that do not vote usually hold sessions. A long bout has ended those, which has slow consequences.
+    let sessions_ms = if cluster.non_voters().is_empty() { 0 } else { MAX_SESSION_CALM_MS.min(bout_ms / 2) };
+    sessions_ms.max(3 * cluster.election_ms)
 }
 
 impl Bout {
@@ -180,23 +130,24 @@ impl Bout {
         &self,
         cluster: &Cluster,
         leader: Option<NodeId>,
-        room: Span,
+        mut room: Span,
         rng: &mut Rng,
     ) -> Vec<TimedFault> {
-        let scaled = |percent: u64| cluster.election_ms * percent / 100;
-        let mut builder = MoveBuilder::new(rng.between(0, u64::MAX), cluster, None);
-        builder.leader = leader;
+        let mut builder = MoveBuilder::new(rng.between(0, u64::MAX), cluster, leader);
+        if self.needs_leader && leader.is_none() {
+            room = Span::between(builder.install_leader(room.start_ms), room.end_ms());
+        }
         if self.is_at_leader
-            && let Some(leader) = leader
+            && let Some(leader) = builder.leader
         {
             builder.aim_at(leader);
         }
 
         // The background begins first, so that messages are already in flight at the first step.
-        let mut start_ms = room.start_ms + if self.background.is_empty() { 0 } else { scaled(50) };
+        let mut start_ms = room.start_ms + if self.background.is_empty() { 0 } else { cluster.percent(50) };
         let mut end_ms = None;
         for _ in 0..self.steps {
-            let length_ms = scaled(rng.between(self.length.0, self.length.1));
+            let length_ms = cluster.percent(rng.between(self.length.0, self.length.1));
             let span = Span { start_ms, length_ms: length_ms + OVERLAP_MS };
             if span.end_ms() > room.end_ms() {
                 break;
@@ -206,7 +157,7 @@ impl Bout {
             }
             builder.end_step(length_ms);
             end_ms = Some(span.end_ms());
-            start_ms += length_ms + scaled(self.gap);
+            start_ms += length_ms + cluster.percent(self.gap);
         }
         let Some(end_ms) = end_ms else { return Vec::new() };
         for chosen in self.background {
@@ -229,7 +180,7 @@ mod tests {
     use ordalia_history::FaultEffect;
 
     use super::*;
-    use crate::{Agenda, Profile, RequestedFault, Support, generate_for};
+    use crate::{Agenda, Preset, Profile, RequestedFault, Support, generate_for};
 
     /// A minute of a mix for a target file, which claims all faults but those that are `on_request`.
     fn minute(name: &str, nodes: u16, on_request: &[FaultKind]) -> Vec<TimedFault> {
@@ -279,5 +230,26 @@ mod tests {
         let profile = Profile { agenda: Agenda::Required, ..Profile::parse("crash-points").unwrap() };
         let request = generate_for(1, &Subject::electing(3), 10_000, &profile).request.unwrap();
         assert_eq!(request.faults, [RequestedFault::new(FaultKind::Crash)]);
+    }
+
+    #[test]
+    fn every_preset_is_valid_in_every_cluster_size() {
+        for preset in Preset::ALL {
+            let profile = Profile::parse(preset.name()).unwrap();
+            for nodes in 1..=7 {
+                for seed in 0..5 {
+                    let schedule = generate_for(seed, &Subject::electing(nodes), 30_000, &profile);
+                    assert_eq!(schedule.check(), Ok(()), "{preset}, {nodes} nodes, seed {seed}");
+                    assert!(schedule.end_ms() <= 30_000);
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn random_moves_use_only_the_faults_that_the_target_claims() {
+        let faults = minute("rounds", 5, Preset::Rounds.mix().optional_kinds);
+        assert!(faults.len() > 10);
+        assert!(faults.iter().all(|timed| timed.fault.kind() == FaultKind::Partition));
     }
 }

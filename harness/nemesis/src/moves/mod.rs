@@ -1,21 +1,24 @@
 //! General moves: a few faults with one purpose, for any system.
 //!
-//! A move chooses its nodes by their part in the moment: the suspect, the sender of its message, and the leader. Its times are
-//! fractions and multiples of the election timeout.
+//! A move chooses its nodes by their roles, and its times are fractions and multiples of the election timeout.
 
 mod builder;
+mod catch_up;
 mod cluster;
+mod comeback;
 mod elections;
+mod figure_8;
 mod messages;
 pub(crate) mod mix;
-mod moment;
+mod phases;
 mod processes;
 mod quorums;
+mod random;
+mod split_change;
 mod storage;
 
 pub use builder::{MIN_LONGEST_MS, MoveBuilder, Span};
 pub use cluster::Cluster;
-pub use moment::Moment;
 
 /// One move. The *actor* is the node that the builder chooses for it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -100,63 +103,28 @@ pub enum Move {
     ReplayAtStep,
     /// Half of the messages are lost.
     Loss,
+
+    /// Steps of up to three random moves each.
+    Random,
+    /// An entry of an old term reaches a majority, and is then overwritten.
+    Figure8,
+    /// A deposed leader leads again, and gets the responses of its earlier term.
+    Comeback,
+    /// An isolated leader is asked to remove all other members.
+    LoneLeader,
+    /// Two leaders in a row each remove a different member.
+    CompetingChanges,
+    /// A member restarts, and then reaches only nodes that were removed.
+    RestartedMember,
+    /// The leader builds up an uncommitted log, and returns when its successor has committed a little and is cut off.
+    Overtake,
+    /// A lagging follower returns just as the leader needs it for a majority, and then changes sides.
+    Relieve,
+    /// The actor is cut off, restarts while its log is repaired, and is then made the leader.
+    Relapse,
+    /// A follower that is far behind catches up over a slow link, which then breaks.
+    InterruptTransfer,
 }
-
-/// The moves of random steps, with their weights.
-pub const RANDOM: &[(Move, u32)] = &[
-    (Move::Restart, 4),
-    (Move::Kill, 2),
-    (Move::Crash, 3),
-    (Move::Pause, 2),
-    (Move::Freeze, 3),
-    (Move::Depose, 4),
-    (Move::Remove, 6),
-    (Move::Isolate, 4),
-    (Move::OneWay, 4),
-    (Move::CutLink, 2),
-    (Move::CutNonVoters, 4),
-    (Move::Elect, 6),
-    (Move::Decide, 6),
-    (Move::WithLeader, 4),
-    (Move::Pivot, 2),
-    (Move::Challenge, 5),
-    (Move::Flicker, 2),
-    (Move::ReplayAtStep, 2),
-    (Move::KillAtStep, 3),
-    (Move::Lag, 2),
-    (Move::Slow, 3),
-    (Move::Stale, 3),
-    (Move::Unanswered, 2),
-    (Move::Hold, 2),
-    (Move::Duplicate, 2),
-    (Move::Replay, 3),
-    (Move::Loss, 1),
-];
-
-/// The moves that may last through a whole test.
-pub const BACKGROUND: &[Move] = &[Move::ReplayAtStep, Move::DuplicateAll, Move::Slow];
-
-/// The moves that make a suspect matter if it votes.
-pub const FOR_VOTER: &[(Move, u32)] = &[
-    (Move::Pivot, 8),
-    (Move::WithLeader, 4),
-    (Move::Elect, 4),
-    (Move::Stale, 3),
-    (Move::Decide, 2),
-    (Move::Isolate, 2),
-    (Move::Freeze, 2),
-];
-
-/// The moves for a suspect that does not vote. They leave it alone with what it believes.
-pub const FOR_NON_VOTER: &[(Move, u32)] = &[
-    (Move::Isolate, 3),
-    (Move::OneWay, 2),
-    (Move::CutNonVoters, 2),
-    (Move::Pause, 1),
-    (Move::Kill, 1),
-    (Move::Restart, 1),
-    (Move::Lag, 1),
-];
 
 impl MoveBuilder<'_> {
     /// Adds the faults of a move. It has none if the cluster is too small for it.
@@ -200,6 +168,16 @@ impl MoveBuilder<'_> {
             Move::Duplicate => self.duplicate(span),
             Move::Replay => self.replay(span),
             Move::Loss => self.loss(span),
+            Move::Random => self.random_steps(span),
+            Move::Figure8 => self.figure_8(span),
+            Move::Comeback => self.comeback(span),
+            Move::LoneLeader => self.lone_leader(span),
+            Move::CompetingChanges => self.competing_changes(span),
+            Move::RestartedMember => self.restarted_member(span),
+            Move::Overtake => self.overtake(span),
+            Move::Relieve => self.relieve(span),
+            Move::Relapse => self.relapse(span),
+            Move::InterruptTransfer => self.interrupt_transfer(span),
         }
     }
 }

@@ -170,7 +170,7 @@ impl MoveBuilder<'_> {
         let mut first_side = rest;
         first_side.push(leader);
 
-        // The first majority commits either before the moment or after it.
+        // The first majority commits either before this step or during it.
         let is_early = self.rng.random();
         let early_ms = if is_early { self.log_between(election_ms / 3, election_ms) } else { 0 };
         let start_ms = span.start_ms.saturating_sub(early_ms);
@@ -201,20 +201,18 @@ mod tests {
     use crate::{Fault, Link};
 
     use super::*;
+    use crate::moves::Cluster;
     use crate::moves::Move;
-    use crate::moves::{Cluster, Moment};
 
     const LEADER: NodeId = NodeId::new(1);
-    const SUSPECT: NodeId = NodeId::new(2);
+    const ACTOR: NodeId = NodeId::new(2);
     const SPAN: Span = Span { start_ms: 1_000, length_ms: 1_000 };
 
-    /// The faults of a move that is aimed at the suspect, among five voters.
+    /// The faults of a move that is aimed at the actor, among five voters.
     fn faults_of(chosen: Move, seed: u64) -> Vec<TimedFault> {
         let cluster = Cluster::with_voters(5);
-        let moment =
-            Moment { at_ms: 1_000, suspect: SUSPECT, peer: None, leader: Some(LEADER), first_leader: None };
-        let mut builder = MoveBuilder::new(seed, &cluster, Some(moment));
-        builder.aim_at(SUSPECT);
+        let mut builder = MoveBuilder::new(seed, &cluster, Some(LEADER));
+        builder.aim_at(ACTOR);
         builder.make(chosen, SPAN);
         builder.into_faults()
     }
@@ -231,12 +229,12 @@ mod tests {
     }
 
     #[test]
-    fn only_the_suspect_can_be_elected() {
+    fn only_the_actor_can_be_elected() {
         for seed in 0..20 {
             let faults = faults_of(Move::Elect, seed);
             let mut candidates = NodeId::all(5);
             candidates.retain(|node| reached(&faults, *node, SPAN.start_ms).len() >= 3);
-            assert_eq!(candidates, [SUSPECT]);
+            assert_eq!(candidates, [ACTOR]);
         }
     }
 
@@ -247,18 +245,18 @@ mod tests {
             assert_eq!(reached(&faults, LEADER, SPAN.start_ms), [LEADER]);
             faults.retain(|timed| timed.trigger.is_none());
             let majority = reached(&faults, LEADER, SPAN.start_ms);
-            assert_eq!((majority.len(), majority.contains(&SUSPECT)), (3, false));
+            assert_eq!((majority.len(), majority.contains(&ACTOR)), (3, false));
         }
     }
 
     #[test]
-    fn the_majorities_of_a_pivot_share_only_the_suspect() {
+    fn the_majorities_of_a_pivot_share_only_the_actor() {
         for seed in 0..20 {
             let faults = faults_of(Move::Pivot, seed);
             let first = reached(&faults, LEADER, faults[0].at_ms);
-            let second = reached(&faults, SUSPECT, SPAN.end_ms() - 1);
+            let second = reached(&faults, ACTOR, SPAN.end_ms() - 1);
             assert_eq!([first.len(), second.len()], [3, 3]);
-            assert_eq!(Vec::from_iter(first.into_iter().filter(|node| second.contains(node))), [SUSPECT]);
+            assert_eq!(Vec::from_iter(first.into_iter().filter(|node| second.contains(node))), [ACTOR]);
         }
     }
 }

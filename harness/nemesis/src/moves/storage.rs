@@ -27,7 +27,7 @@ impl MoveBuilder<'_> {
         LOSSES[self.rng.random_range(0..LOSSES.len())]
     }
 
-    fn cut_power(&mut self, span: Span, mut nodes: Vec<NodeId>, loses: Unsynced) {
+    pub(super) fn cut_power(&mut self, span: Span, mut nodes: Vec<NodeId>, loses: Unsynced) {
         nodes.sort_unstable();
         self.add(span.with(PowerLoss { targets: Targets::Nodes(nodes), loses, directories: None }));
     }

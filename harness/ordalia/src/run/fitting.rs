@@ -97,8 +97,6 @@ pub(crate) fn time_limit(plan: &TestPlan, subject: &Subject, profile: &Profile) 
     if !profile.presets.is_empty() {
         limit =
             limit.max(subject.election_timeout.unwrap_or_default().saturating_mul(PRESET_ELECTION_TIMEOUTS));
-    }
-    if profile.mix_scope.is_some() {
         let bouts = subject
             .election_timeout
             .unwrap_or_default()

@@ -130,8 +130,8 @@ fn impossible_faults(plan: &TestPlan, nodes: u16, profile: &Profile) -> Failure 
         "; data is damaged only on a minority, unless `damaged_nodes` in [disk] of a target file says otherwise"
     } else if profile.kinds.values().any(|variants| variants.contains("leader")) {
         "; the variant leader needs nodes that elect one, or [leader] in a target file"
-    } else if !profile.presets.is_empty() && profile.mix_scope.is_none() {
-        "; sequences of faults need three nodes that elect a leader, and a failover time"
+    } else if !profile.presets.is_empty() {
+        "; most mixes need nodes that elect a leader, and about ten failover times"
     } else {
         ""
     };

@@ -52,6 +52,7 @@ pub struct Swarm {
 }
 
 /// What a seed has drawn. The plan overrides it.
+#[derive(Clone)]
 struct Draws {
     nodes: u16,
     clients_per_node: usize,
@@ -60,7 +61,9 @@ struct Draws {
     keys: Option<u64>,
     writes_per_key: Option<u64>,
     kinds: BTreeSet<FaultKind>,
-    presets: Vec<Preset>,
+    preset: Option<Preset>,
+    /// The time from one burst of operations to the next, in election timeouts, if the profile has bursts.
+    burst_period: Option<u32>,
     interval_ms: u64,
     at_triggers: bool,
     environment: Environment,
@@ -84,13 +87,14 @@ impl Swarm {
         };
         let (options, drawn) = self.target_options(seed, nodes, draws.has_extremes);
         let schedule = self.schedule.clone().unwrap_or_else(|| self.schedule(seed, nodes, &options, &draws));
+        let shape = self.load_shape(seed, &draws, (self.fault_model)(&options).election_timeout);
         SimSettings {
             seed,
             nodes,
             target: TargetSettings { name: plan.target.clone(), options, bugs: plan.bugs.clone() },
             concurrency: plan.concurrency.unwrap_or(clients).total(nodes),
             rate: plan.rate.map_or(Some(draws.rate), |rate| rate.0),
-            shape: self.load_shape(seed, &draws),
+            shape,
             time_limit: plan.time_limit(),
             client_timeout: plan.client_timeout.unwrap_or(draws.client_timeout),
             environment: draws.environment,
@@ -125,7 +129,8 @@ impl Swarm {
             keys: None,
             writes_per_key: None,
             kinds,
-            presets: self.presets(&mut rng),
+            preset: None,
+            burst_period: None,
             interval_ms,
             at_triggers: rng.chance(0.3),
             environment,
@@ -144,8 +149,13 @@ impl Swarm {
         // A fault names each of its links, and a large cluster has up to a million.
         scope.claimed.retain(|kind| !(nodes > TestPlan::MAX_PROCESSES && kind.is_of_links()));
         let kinds = draws.kinds.iter().copied().filter(|kind| scope.claimed.contains(kind));
-        let presets = draws.presets.iter().copied().filter(|preset| scope.claims(*preset)).collect();
-        let swept = Profile { presets, at_triggers: draws.at_triggers, ..Profile::new(kinds) };
+        let presets = draws.preset.into_iter().filter(|preset| scope.claims(*preset)).collect();
+        let swept = Profile {
+            presets,
+            mix_scope: Some(scope.clone()),
+            at_triggers: draws.at_triggers,
+            ..Profile::new(kinds)
+        };
         let interval_ms = plan.fault_interval.map_or(draws.interval_ms, span::in_ms);
         let fixed_ms = plan.fault_duration.map(span::in_ms);
         let mut profile = Profile { interval_ms, fixed_ms, ..self.profile.clone().unwrap_or(swept) };
@@ -239,11 +249,6 @@ impl Swarm {
             drawn.insert(*rng.pick(&candidates));
         }
         drawn
-    }
-
-    /// Rarely, a preset is added.
-    fn presets(&self, rng: &mut Rng) -> Vec<Preset> {
-        Preset::ALL.into_iter().filter(|preset| preset.is_swept() && rng.chance(0.1)).collect()
     }
 }
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use ordalia_nemesis::{FaultKind, Preset};
 use ordalia_node::Group;
-use ordalia_store::plan::{SIMULATED_SHARES, TestProfile};
+use ordalia_store::plan::{Load, SIMULATED_SHARES, TestProfile};
 
 use super::{Draws, Swarm};
 use crate::rng::Rng;
@@ -17,70 +17,80 @@ use crate::{Environment, Latency};
 /// A shorter test would have too few answers at the rates of the profiles.
 const SHORTEST_LOAD: Duration = Duration::from_secs(20);
 
+/// The rate of a cluster with several roles under random moves, in operations per second.
+const LIGHT_RATE: f64 = 40.0;
+
 impl Swarm {
     /// What a seed draws from its profile. `None` if it has none, or if the target or the plan does not allow it.
     pub(super) fn correlated(&self, seed: u64, independent: &Draws) -> Option<Draws> {
         let mut rng = Rng::for_setting(seed, "profile");
-        let share = *rng.pick(&SIMULATED_SHARES);
-        let profiles = Vec::from_iter(share.iter().filter_map(|name| TestProfile::find(name)));
-        let load = profiles.first()?.simulated.as_ref()?;
+        let shares = Vec::from_iter(
+            SIMULATED_SHARES.iter().flat_map(|&(name, weight)| std::iter::repeat_n(name, weight)),
+        );
+        let name = *rng.pick(&shares);
+        let profile = TestProfile::find(name)?;
+        let load = profile.simulated.as_ref()?;
+        let preset = profile.preset().filter(|preset| self.scope.claims(*preset))?;
 
-        // The target must allow one of the sizes, and one of the sequences of faults.
-        let sizes = Vec::from_iter(load.nodes.iter().copied().filter(|nodes| self.sizes.contains(nodes)));
-        let mut presets = Vec::from_iter(profiles.iter().filter_map(|profile| profile.preset()));
-        presets.retain(|preset| self.scope.claims(*preset));
-        if sizes.is_empty() || presets.is_empty() {
+        let mut sizes = Vec::from_iter(load.nodes.iter().copied().filter(|nodes| self.sizes.contains(nodes)));
+        if sizes.is_empty() {
+            sizes.push(independent.nodes);
+        }
+        let nodes = self.plan.nodes.unwrap_or(*rng.pick(&sizes));
+        if !self.allows_profiles(nodes) {
             return None;
         }
-        let nodes = *rng.pick(&sizes);
-        let preset = *rng.pick(&presets);
-        if !self.allows_profiles(self.plan.nodes.unwrap_or(nodes)) {
-            return None;
-        }
+        let faults = Draws {
+            nodes,
+            // Other faults would disturb the steps of an exact sequence.
+            kinds: if preset == Preset::Rounds { self.added_kinds(&mut rng) } else { BTreeSet::new() },
+            preset: Some(preset),
+            interval_ms: rng.between(1_000, 3_000),
+            environment: fast(independent.environment),
+            ..independent.clone()
+        };
 
+        // The loads and the exact sequences are made for a plain replica set. Other clusters only get the random moves.
+        if Group::electing(&(self.groups)(nodes, &self.plan.options)).len() < usize::from(nodes) {
+            return (preset == Preset::Rounds).then_some(Draws { rate: LIGHT_RATE, ..faults });
+        }
+        Some(self.with_load(faults, load, &mut rng))
+    }
+
+    fn with_load(&self, draws: Draws, load: &Load, rng: &mut Rng) -> Draws {
+        let burst_period = if load.burst_periods.is_empty() { 0 } else { *rng.pick(load.burst_periods) };
         let is_light = load.leaders_in_turn.contains(&true);
         // Clients of a Byzantine protocol believe no single node.
         let trusts_single_nodes = !self.scope.tolerates_byzantine();
-        Some(Draws {
-            nodes,
+        Draws {
             clients_per_node: *rng.pick(load.clients_per_node),
             rate: (*rng.pick(load.rates)).into(),
             client_timeout: Duration::from_millis(*rng.pick(load.client_timeouts_ms)),
             keys: Some(*rng.pick(load.keys)),
             writes_per_key: (!load.writes_per_key.is_empty()).then(|| *rng.pick(load.writes_per_key)),
-            // Other faults would disturb the steps of an exact sequence.
-            kinds: if preset == Preset::Rounds { self.added_kinds(&mut rng) } else { BTreeSet::new() },
-            presets: vec![preset],
-            interval_ms: rng.between(1_000, 3_000),
-            at_triggers: independent.at_triggers,
-            environment: fast(independent.environment),
+            burst_period: (burst_period > 0).then_some(burst_period),
             // An extreme value of an option would be too slow for a higher rate.
             has_extremes: is_light && self.plan.rate.is_none(),
             leaders_in_turn: is_light && trusts_single_nodes,
             aimed_reads: load.aimed_reads && trusts_single_nodes,
-        })
+            ..draws
+        }
     }
 
     fn allows_profiles(&self, nodes: u16) -> bool {
         let Self { plan, profile, schedule, .. } = self;
         let has_free_times = plan.fault_interval.is_none() && plan.fault_duration.is_none();
         let has_free_faults = profile.is_none() && schedule.is_none() && has_free_times;
-        let all_elect = || Group::electing(&(self.groups)(nodes, &plan.options)).len() == usize::from(nodes);
         let has_timeout = (self.fault_model)(&plan.options).election_timeout.is_some();
-        has_free_faults
-            && plan.time_limit() >= SHORTEST_LOAD
-            && has_timeout
-            && (3..=9).contains(&nodes)
-            && all_elect()
+        has_free_faults && plan.time_limit() >= SHORTEST_LOAD && has_timeout && (3..=9).contains(&nodes)
     }
 
-    /// The faults beside the rounds. Changes of the members are among them, because the rounds cut the links that they need.
+    /// The faults beside the rounds, such as those of disks and clocks, for which there are no moves.
     fn added_kinds(&self, rng: &mut Rng) -> BTreeSet<FaultKind> {
-        use FaultKind::{Byzantine, Delay, Hold, Kill, Membership, Partition, Pause, Replay};
+        use FaultKind::{Byzantine, Crash, Delay, Hold, Kill, Membership, Partition, Pause, Replay};
         let chance = |kind: FaultKind| match kind {
-            Kill | Pause | Partition | Delay => 0.0,
+            Kill | Crash | Pause | Partition | Delay | Hold | Replay | Membership => 0.0,
             Byzantine if self.scope.tolerates_byzantine() => 0.6,
-            Hold | Replay | Membership => 0.35,
             _ if self.scope.sweeps(kind) => 0.15,
             _ => 0.0,
         };
@@ -101,7 +111,7 @@ fn fast(drawn: Environment) -> Environment {
 
 #[cfg(test)]
 mod tests {
-    use ordalia_nemesis::Profile;
+    use ordalia_nemesis::{Profile, Scope, Support};
     use ordalia_node::{FaultModel, OptionInfo};
     use ordalia_store::plan::{Concurrency, Rate, TestPlan};
 
@@ -131,14 +141,14 @@ mod tests {
         }
         let count = |holds: fn(&SimSettings) -> bool| tests.iter().filter(|test| holds(test)).count();
         assert!(
-            (100..150)
+            (130..170)
                 .contains(&count(|test| test.leaders_in_turn && test.shape.max_writes_per_key.is_some()))
         );
         assert!(
             count(|test| test.shape.keys == Some(1) && test.concurrency >= 30 && test.rate >= Some(200.0))
                 >= 5
         );
-        assert!((130..170).contains(&count(|test| test.aimed_reads)));
+        assert!((145..180).contains(&count(|test| test.aimed_reads)));
         assert!(count(|test| test.nodes == 7) >= 3, "some seeds keep their independent draws");
         let extreme = Vec::from_iter(tests.iter().filter(|test| test.drawn.contains("batch")));
         assert!(
@@ -178,10 +188,11 @@ mod tests {
     fn rounds_remove_no_member_of_three_before_clients_have_had_answers() {
         let plan = TestPlan { nodes: Some(3), ..TestPlan::default() };
         let quarter_ms = plan.time_limit().as_millis() as u64 / 4;
-        let swarm = electing(plan);
+        let mut swarm = electing(plan);
+        swarm.scope = Scope::everything().supporting(Support { is_simulated: true, ..Support::default() });
         let has_rounds = |seed: &u64| {
             let draws = swarm.correlated(*seed, &swarm.independent(*seed));
-            draws.is_some_and(|draws| draws.presets == [Preset::Rounds])
+            draws.is_some_and(|draws| draws.preset == Some(Preset::Rounds))
         };
         let faults = (0..200).filter(has_rounds).flat_map(|seed| swarm.test(seed).schedule.faults);
         let changes = faults.filter(|timed| timed.fault.kind() == FaultKind::Membership);

@@ -3,9 +3,11 @@
 //! Each has its own random numbers. So a new one changes no other.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use ordalia_generator::{Bursts, LoadShape};
 use ordalia_node::{Draw, OptionInfo};
+use ordalia_store::plan::span;
 
 use super::{Draws, Swarm};
 use crate::rng::Rng;
@@ -63,8 +65,13 @@ impl Swarm {
         groups(options).eq(groups(given)) && (!has_given_faults || assumes(options) == assumes(given))
     }
 
-    /// The shape of the load. A given rate, or that of a profile, is kept at all times.
-    pub(super) fn load_shape(&self, seed: u64, draws: &Draws) -> LoadShape {
+    /// The shape of the load. A given rate is kept at all times.
+    pub(super) fn load_shape(
+        &self,
+        seed: u64,
+        draws: &Draws,
+        election_timeout: Option<Duration>,
+    ) -> LoadShape {
         let number = |name, min, max| Some(setting_rng(seed, name)?.log_between(min, max));
         let mut bursts = None;
         if self.plan.rate.is_none()
@@ -73,6 +80,12 @@ impl Swarm {
         {
             let every_ms = rng.log_between(500, 10_000);
             bursts = Some(Bursts { every_ms, for_ms: every_ms * rng.between(5, 50) / 100 });
+        }
+        if self.plan.rate.is_none()
+            && let Some((timeouts, timeout)) = draws.burst_period.zip(election_timeout)
+        {
+            let every_ms = span::in_ms(timeout.saturating_mul(timeouts)).clamp(30, 10_000);
+            bursts = Some(Bursts { every_ms, for_ms: every_ms / 3 });
         }
         LoadShape {
             write_once_percent: self.plan.write_once,

@@ -6,7 +6,7 @@ use std::fmt::Debug;
 use ordalia_nemesis::Link;
 use ordalia_node::byzantine::Filter;
 use ordalia_node::process::{Effect, Input, Payload, Program};
-use ordalia_node::{NodeId, Purpose, Status};
+use ordalia_node::{NodeId, Purpose};
 use ordalia_store::record::Ending;
 
 use super::node::{Arrival, Running, SimNode};

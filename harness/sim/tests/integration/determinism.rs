@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use ordalia_nemesis::{Kill, Profile, Schedule, Targets, TimedFault, generate_for};
+use ordalia_nemesis::{Profile, Schedule, generate_for};
 use ordalia_node::{
     Body, Effects, Env, Input, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError, Status,
 };

@@ -117,6 +117,8 @@ const SIMULATED_LIGHT_LOAD: Load = Load {
     rates: &[20, 40, 80],
     writes_per_key: &[3, 6, 12],
     leaders_in_turn: &[true],
+    // In a lull the logs of all nodes become equal, so a node that was cut off can still be elected.
+    burst_periods: &[0, 0, 0, 0, 2, 3],
     ..DEFAULT_LOAD
 };
 
@@ -179,6 +181,12 @@ pub const PROFILES: &[TestProfile] = &[
     },
     TestProfile { name: "crash-points", needs: &["crash-points"], real: STORAGE_LOAD, ..HOT },
     TestProfile {
+        name: "catch-up",
+        needs: &["catch-up"],
+        real: Load { clients_per_node: &[12], rates: &[500], ..CROWD_LOAD },
+        ..HOT
+    },
+    TestProfile {
         name: "leader-cut",
         needs: &["partition:leader"],
         adds: &["delay"],
@@ -214,7 +222,6 @@ pub const PROFILES: &[TestProfile] = &[
     TestProfile { name: "rounds", needs: &["rounds"], simulated: Some(SIMULATED_HOT_LOAD), ..HOT },
     TestProfile { name: "light-rounds", needs: &["rounds"], simulated: Some(SIMULATED_LIGHT_LOAD), ..HOT },
     TestProfile { name: "figure-8", needs: &["figure-8"], ..SCRIPTED },
-    TestProfile { name: "vote-storm", needs: &["vote-storm"], ..SCRIPTED },
     TestProfile { name: "comeback", needs: &["comeback"], simulated: Some(SIMULATED_PATIENT_LOAD), ..HOT },
     TestProfile { name: "split-change", needs: &["split-change"], ..SCRIPTED },
     TestProfile {
@@ -236,10 +243,12 @@ pub const QUICK_TURNS: &[&str] = &[
     "blackouts",
     "crash-points",
     "succession",
+    "catch-up",
     "restarts",
-    "blackouts",
-    "crash-points",
     "churn",
+    "crash-points",
+    "catch-up",
+    "blackouts",
     "succession",
     "partitions",
     "mixed",
@@ -264,17 +273,14 @@ pub const SLOW_TURNS: &[&str] = &[
     "split-change",
 ];
 
-/// Each simulated seed has one of these shares, and then one of its profiles. The profiles of a share have the same simulated
-/// load. With an empty share, the seed keeps its independent choices.
-pub const SIMULATED_SHARES: [&[&str]; 8] = [
-    &[],
-    &["comeback"],
-    &["light-rounds"],
-    &["light-rounds"],
-    &["light-rounds"],
-    &["light-rounds"],
-    &["rounds"],
-    &["figure-8", "vote-storm", "split-change"],
+/// The profiles of simulated seeds, with their weights. With `mixed`, a seed keeps its independent choices.
+pub const SIMULATED_SHARES: &[(&str, usize)] = &[
+    ("light-rounds", 10),
+    ("mixed", 2),
+    ("rounds", 1),
+    ("figure-8", 1),
+    ("comeback", 1),
+    ("split-change", 1),
 ];
 
 #[cfg(test)]
@@ -292,15 +298,16 @@ mod tests {
 
     #[test]
     fn each_simulated_profile_has_a_load_and_a_sequence_of_faults() {
-        for name in SIMULATED_SHARES.concat() {
+        for (name, _) in SIMULATED_SHARES {
             let profile = TestProfile::find(name).unwrap();
-            assert!(profile.simulated.is_some() && profile.preset().is_some(), "{name}");
+            assert_eq!(profile.simulated.is_some(), profile.preset().is_some(), "{name}");
         }
     }
 
     #[test]
     fn the_profiles_are_exactly_those_that_some_seed_uses() {
-        let used = [QUICK_TURNS, SLOW_TURNS, &SIMULATED_SHARES.concat()].concat();
+        let simulated = Vec::from_iter(SIMULATED_SHARES.iter().map(|(name, _)| *name));
+        let used = [QUICK_TURNS, SLOW_TURNS, &simulated].concat();
         assert_eq!(
             std::collections::BTreeSet::from_iter(used),
             PROFILES.iter().map(|profile| profile.name).collect()

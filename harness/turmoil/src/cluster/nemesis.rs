@@ -71,7 +71,7 @@ impl Cluster<'_> {
             }
             input = match next {
                 Next::Observe => Input::View(self.statuses.view()),
-                Next::CheckRecovery { .. } => Input::Recovered(self.statuses.view().settled()),
+                Next::CheckRecovery { .. } => self.faults.nemesis.prepare_stage(fault, &self.statuses.view()),
                 Next::Begin(number, injection) => Input::Done(self.inject(number, &injection)),
                 Next::End(number, injection) => Input::Done(self.undo(number, &injection)),
                 Next::Wait(until_ns, alarm) => {

@@ -21,7 +21,7 @@ fn run(
     [reads, rules]: [&str; 2],
     bugs: &[&str],
 ) -> (SimRun, SimSettings, Box<dyn Workload>) {
-    let faults = "kill,partition,loss,duplicate,reorder,vote-storm,triggers";
+    let faults = "kill,partition,loss,duplicate,reorder,crash-points,triggers";
     let profile = Profile { interval_ms: 300, ..Profile::parse(faults).unwrap() };
     let options =
         [("election-timeout-ms", "100"), ("snapshot-every", "40"), ("reads", reads), ("rules", rules)];

@@ -77,7 +77,10 @@ impl World<'_> {
             }
             input = match next {
                 Next::Observe => Input::View(self.group_view(self.injectors.nemesis.group(fault))),
-                Next::CheckRecovery { .. } => Input::Recovered(self.cluster_view().settled()),
+                Next::CheckRecovery { .. } => {
+                    let view = self.cluster_view();
+                    self.injectors.nemesis.prepare_stage(fault, &view)
+                }
                 Next::Begin(number, injection) => Input::Done(self.inject(number, &injection)),
                 Next::End(number, injection) => Input::Done(self.undo(number, &injection)),
                 Next::Wait(until_ns, alarm) => {

@@ -1,0 +1,81 @@
+//! A deposed leader leads again, and must not count what it has learned in its earlier term.
+//!
+//! Implementations have kept the match indexes of that term, or accepted its late answers. That does harm only after four steps:
+//! 1. The *leader* is elected.
+//! 2. It replicates entries to a minority, the *holders*. Meanwhile the *rival* is elected by the *voters*, replaces these entries
+//!    in the log of the leader, and is cut off.
+//! 3. The leader is elected again by the voters. The answers of the holders from its earlier term arrive once more. Some voters are
+//!    cut off at once, so it has a majority for its new entries only if it counts the holders.
+//! 4. The nodes without these entries elect another leader, whose clients miss them.
+//!
+//! As in [Figure 8](super::figure_8), only the center of a star can be elected in each step.
+
+use rand::RngExt;
+
+use super::{MoveBuilder, Span};
+use crate::{Replay, TimedFault, Until, both_ways, one_way};
+
+impl MoveBuilder<'_> {
+    pub(super) fn comeback(&mut self, span: Span) {
+        let order = self.voters_from_leader();
+        // In a smaller cluster, a leader and one holder are a majority or leave none.
+        if order.len() < 5 {
+            return self.figure_8(span);
+        }
+        let (minority, majority) = order.split_at(order.len() - (order.len() / 2 + 1));
+        let (leader, holders) = minority.split_at(1);
+        let (rival, voters) = majority.split_at(1);
+        let (loyal, lost) = voters.split_at(voters.len() - holders.len());
+        let deposed_ms = span.start_ms;
+        let back_ms = deposed_ms + 3 * self.cluster.election_ms;
+        let divided_ms = back_ms + 3 * self.cluster.election_ms;
+        let end_ms = span.end_ms();
+
+        // The rival reaches the leader, but does not hear it.
+        let cut = [both_ways(minority, voters), both_ways(holders, rival), one_way(leader, rival)];
+        self.reset(deposed_ms..back_ms, cut.concat());
+        self.star(deposed_ms..divided_ms, voters);
+        let reign_ms = self.rng.random_range(0..=self.cluster.percent(10));
+        self.reset_after_election(
+            deposed_ms..divided_ms,
+            reign_ms,
+            both_ways(rival, &[leader, voters].concat()),
+        );
+        let replay = Replay { links: one_way(holders, leader), probability: 1.0 };
+        let again = Until::at(leader[0], TimedFault::NEW_LEADER);
+        self.add(Span::between(deposed_ms, divided_ms).with(replay).until(again));
+
+        // The holders reach the leader, but do not hear it.
+        self.reset(back_ms..end_ms, one_way(leader, holders));
+        self.reset(back_ms..divided_ms, both_ways(holders, majority));
+        let settled_ms = self.rng.random_range(0..=self.cluster.percent(3));
+        self.reset_after_election(back_ms..end_ms, settled_ms, both_ways(leader, lost));
+
+        self.reset(
+            divided_ms..end_ms,
+            both_ways(&[leader, loyal].concat(), &[holders, rival, lost].concat()),
+        );
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::{FaultKind, Profile, Subject, generate_for};
+
+    #[test]
+    fn from_five_nodes_on_old_answers_wait_for_the_second_election_of_their_receiver() {
+        for nodes in 3..=9 {
+            let schedule =
+                generate_for(1, &Subject::electing(nodes), 30_000, &Profile::parse("comeback").unwrap());
+            assert_eq!(schedule.check(), Ok(()));
+            let replays = Vec::from_iter(
+                schedule.faults.iter().filter(|timed| timed.fault.kind() == FaultKind::Replay),
+            );
+            assert_eq!(replays.len() >= 5, nodes >= 5);
+            for replay in replays {
+                let receiver = replay.until.as_ref().unwrap().node;
+                assert!(replay.fault.links().iter().all(|link| Some(link.to) == receiver), "{replay:?}");
+            }
+        }
+    }
+}

@@ -1,0 +1,166 @@
+//! Reproduces Figure 8 of the Raft paper (§5.4.2).
+//!
+//! An entry of an older term is not committed when a majority has it: a later leader may overwrite it. This takes four
+//! steps:
+//! 1. The *first leader* replicates an entry to a minority, the *holders*, and is cut off.
+//! 2. The *second leader* is elected in the next term by nodes without the entry. It appends an entry of its own, and
+//!    is cut off before it can replicate it.
+//! 3. The first leader is elected again, by the holders and the *adopters*, which now get the entry too. So a majority
+//!    has it. The holders must not get any entry of the new term, or they would not vote for the second leader again.
+//! 4. The second leader is elected by the holders and the *others*, because its last entry is of a later term than
+//!    theirs. It overwrites the entry on all of them.
+//!
+//! In each step only one node can be elected: the center of a star, which is the only one that reaches a majority. Some
+//! links must be cut between an election and the first entry of the new leader. These faults wait for the election, and
+//! delays give them enough time. Each step lasts as long as the slowest election with timeouts of up to twice the minimum.
+//! The constants are in percent of that minimum.
+
+use ordalia_node::NodeId;
+use rand::RngExt;
+
+use super::{MoveBuilder, Span};
+use crate::{both_ways, one_way};
+
+/// How much longer the second leader receives messages of the first leader than its voters. They only vote for a node
+/// whose log is at least as complete as their own.
+const HEAD_START: u64 = 27;
+/// Time until the second leader is elected: its head start, the maximum timeout, and two slow replies.
+const SECOND_ELECTION: u64 = 343;
+/// Time until the first leader is elected again and has the replies of the adopters: as before, with four messages to
+/// the holders.
+const REELECTION: u64 = 483;
+
+/// The roles of the nodes.
+struct NodeRoles {
+    first_leader: NodeId,
+    holders: Vec<NodeId>,
+    adopters: Vec<NodeId>,
+    others: Vec<NodeId>,
+    second_leader: NodeId,
+}
+
+impl NodeRoles {
+    /// Assigns the roles to the nodes in this order. `None` if the cluster has fewer than five nodes, or six: then
+    /// the second leader cannot get a majority again.
+    fn new(order: &[NodeId]) -> Option<Self> {
+        let count = order.len();
+        let quorum = order.len() / 2 + 1;
+        let holders = (count - quorum).checked_sub(1).filter(|holders| *holders > 0)?;
+        let adopters = quorum - 1 - holders;
+        let (&first_leader, rest) = order.split_first()?;
+        let (&second_leader, rest) = rest.split_last()?;
+        let (holders, rest) = rest.split_at(holders);
+        let (adopters, others) = rest.split_at(adopters);
+        let holders = holders.to_vec();
+        let adopters = adopters.to_vec();
+        let others = others.to_vec();
+        let can_win_again = holders.len() + others.len() + 1 >= quorum;
+        can_win_again.then_some(Self { first_leader, holders, adopters, others, second_leader })
+    }
+}
+
+fn join(groups: &[&[NodeId]]) -> Vec<NodeId> {
+    groups.concat()
+}
+
+impl MoveBuilder<'_> {
+    pub(super) fn figure_8(&mut self, span: Span) {
+        match NodeRoles::new(&self.voters_from_leader()) {
+            Some(roles) => self.exact_figure_8(span, &roles),
+            None => {
+                self.latency(span);
+                self.succession(span);
+            }
+        }
+    }
+
+    fn exact_figure_8(&mut self, span: Span, roles: &NodeRoles) {
+        let NodeRoles { first_leader, holders, adopters, others, second_leader } = roles;
+        let first_leader = &[*first_leader];
+        let second_leader = &[*second_leader];
+        let second_ms = span.start_ms;
+        let third_ms = second_ms + self.cluster.percent(SECOND_ELECTION);
+        let overwrite_ms = third_ms + self.cluster.percent(REELECTION);
+        let end_ms = span.end_ms();
+        let delay_ms = self.cluster.percent(self.rng.random_range(33..=40));
+
+        let minority = join(&[first_leader, holders]);
+        let electors = join(&[adopters, others]);
+        self.block(second_ms..third_ms, both_ways(&minority, &electors));
+        self.block(
+            second_ms + self.cluster.percent(HEAD_START)..third_ms,
+            both_ways(&minority, second_leader),
+        );
+        self.star(second_ms..third_ms, &electors);
+        self.delay(second_ms..third_ms, delay_ms, one_way(second_leader, adopters));
+        // The adopters have voted, and the first entry of the second leader is in transit to them.
+        self.block_after_election(second_ms..end_ms, 0, one_way(second_leader, adopters));
+
+        let majority = join(&[&minority, adopters]);
+        self.block(third_ms..overwrite_ms, both_ways(&join(&[others, second_leader]), &majority));
+        self.star(third_ms..overwrite_ms, &join(&[holders, adopters]));
+        self.delay(third_ms..overwrite_ms, delay_ms, both_ways(first_leader, holders));
+        // The first leader needs one delay to find where the logs of the holders match. After three delays they would
+        // have the entries that it sends next.
+        self.block_after_election(third_ms..end_ms, delay_ms * 3 / 2, one_way(first_leader, holders));
+
+        let majority = join(&[holders, others, second_leader]);
+        self.block(overwrite_ms..end_ms, both_ways(&join(&[first_leader, adopters]), &majority));
+        self.star(overwrite_ms..end_ms, &join(&[holders, others]));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Fault, Link, Partition, Profile, Schedule, Subject, TimedFault, generate_for};
+
+    fn figure_8(nodes: u16) -> Schedule {
+        generate_for(5, &Subject::electing(nodes), 30_000, &Profile::parse("figure-8").unwrap())
+    }
+
+    /// The links that are cut at a time. With `elected`, also those that wait for an election.
+    fn cut_at(schedule: &Schedule, at_ms: u64, elected: bool) -> Vec<Link> {
+        let in_force = |timed: &&TimedFault| timed.at_ms <= at_ms && at_ms < timed.end_ms();
+        let faults =
+            schedule.faults.iter().filter(in_force).filter(|timed| elected || timed.trigger.is_none());
+        let cut = faults.filter_map(|timed| match &timed.fault {
+            Fault::Partition(Partition { links, .. }) => Some(links.clone()),
+            _ => None,
+        });
+        cut.flatten().collect()
+    }
+
+    /// The nodes that reach a majority, including themselves.
+    fn electable(schedule: &Schedule, at_ms: u64) -> Vec<NodeId> {
+        let cut = cut_at(schedule, at_ms, false);
+        let nodes = NodeId::all(schedule.nodes);
+        let is_open = |a: NodeId, b: NodeId| {
+            !cut.contains(&Link { from: a, to: b }) && !cut.contains(&Link { from: b, to: a })
+        };
+        let sees = |a: NodeId| nodes.iter().filter(|b| is_open(a, **b)).count();
+        nodes.iter().copied().filter(|node| sees(*node) > nodes.len() / 2).collect()
+    }
+
+    #[test]
+    fn in_each_step_only_the_intended_node_can_be_elected() {
+        for nodes in [5, 7, 8, 9] {
+            let schedule = figure_8(nodes);
+            let at_ms = schedule.faults[0].at_ms;
+            let steps = [0, schedule.faults[0].for_ms, 3 * SECOND_ELECTION, 3 * REELECTION];
+            let mut middle_ms = at_ms + 500;
+            let elected = steps.map(|step_ms| {
+                middle_ms += step_ms;
+                electable(&schedule, middle_ms)
+            });
+            let [first_leader, second_leader, again, last] = elected;
+            assert_eq!(
+                (first_leader.len(), second_leader.len()),
+                (1, 1),
+                "{nodes} nodes: {first_leader:?} {second_leader:?}"
+            );
+            assert_eq!((&again, &last), (&first_leader, &second_leader), "{nodes} nodes");
+            assert_ne!(first_leader, second_leader);
+        }
+    }
+}

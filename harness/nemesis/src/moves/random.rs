@@ -1,0 +1,86 @@
+//! Random combinations of moves.
+//!
+//! As in Twins (Bano et al., *Twins: BFT Systems Made Robust*, 2021), a step lasts about as long as an election, so a leader is
+//! replaced before it has repaired what its predecessor left.
+
+use rand::RngExt;
+use rand::seq::IndexedRandom;
+
+use super::{Move, MoveBuilder, Span};
+
+/// The moves of random steps, with their weights.
+const RANDOM: &[(Move, u32)] = &[
+    (Move::Restart, 4),
+    (Move::Kill, 2),
+    (Move::Crash, 3),
+    (Move::Pause, 2),
+    (Move::Freeze, 3),
+    (Move::Depose, 4),
+    (Move::Remove, 6),
+    (Move::Isolate, 4),
+    (Move::OneWay, 4),
+    (Move::CutLink, 2),
+    (Move::CutNonVoters, 4),
+    (Move::Elect, 6),
+    (Move::Decide, 6),
+    (Move::WithLeader, 4),
+    (Move::Pivot, 2),
+    (Move::Challenge, 5),
+    (Move::Flicker, 2),
+    (Move::ReplayAtStep, 2),
+    (Move::KillAtStep, 3),
+    (Move::Lag, 2),
+    (Move::Slow, 3),
+    (Move::Stale, 3),
+    (Move::Unanswered, 2),
+    (Move::Hold, 2),
+    (Move::Duplicate, 2),
+    (Move::Replay, 3),
+    (Move::Loss, 1),
+    (Move::SplitVote, 2),
+    (Move::Overtake, 2),
+    (Move::Reverse, 2),
+];
+
+/// The moves that may last through all steps.
+const BACKGROUND: &[Move] = &[Move::ReplayAtStep, Move::DuplicateAll, Move::Slow];
+
+impl MoveBuilder<'_> {
+    /// Adds steps until the span is over. The last one may outlast it.
+    pub(super) fn random_steps(&mut self, span: Span) {
+        // Only some of the moves are used, because one can undo what another prepares.
+        let mut table = RANDOM.to_vec();
+        table.retain(|_| self.rng.random());
+
+        let mut start_ms = span.start_ms;
+        while start_ms < span.end_ms() {
+            let step = Span { start_ms, length_ms: self.length_ms() };
+            for _ in 0..self.rng.random_range(1..=3) {
+                if let Ok(&(chosen, _)) = table.choose_weighted(&mut self.rng, |(_, weight)| *weight) {
+                    let varied = self.vary(step);
+                    self.make(chosen, varied);
+                }
+            }
+            self.end_step(step.length_ms);
+            start_ms = step.end_ms();
+        }
+
+        // Some moves do harm only together with a rare event. If they last through all steps, its time need not be guessed.
+        for chosen in BACKGROUND {
+            if self.rng.random_ratio(1, 5) {
+                self.make(*chosen, Span::between(span.start_ms, start_ms));
+            }
+        }
+    }
+
+    /// The time of one move in a step. Some begin late, and some last through the next step.
+    fn vary(&mut self, step: Span) -> Span {
+        let mut start_ms = step.start_ms;
+        if self.rng.random_ratio(1, 4) {
+            start_ms += self.rng.random_range(0..=step.length_ms.min(2 * self.cluster.election_ms));
+        }
+        // Without an overlap, held messages would be delivered between two steps.
+        let overlap_ms = if self.rng.random_ratio(1, 4) { self.length_ms() } else { 1 };
+        Span::between(start_ms, step.end_ms() + overlap_ms)
+    }
+}

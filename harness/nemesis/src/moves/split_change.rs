@@ -1,0 +1,122 @@
+//! Changes of the members in a divided cluster.
+//!
+//! A change is safe only if no two sides can each be a majority, whichever configuration each of them has. Each move
+//! divides the cluster so that both sides are one if a certain rule is broken (Ongaro's dissertation, chapter 4). As in
+//! [Figure 8](super::figure_8), the node that must lead is the center of a star, and each step lasts as long as the slowest
+//! election with timeouts of up to twice the minimum. The constants are in percent of that minimum.
+
+use ordalia_node::NodeId;
+
+use super::{MoveBuilder, Span};
+use crate::{Kill, Membership, Targets, both_ways, one_way};
+
+/// Time for a healthy leader to remove some nodes.
+const REMOVAL: u64 = 100;
+/// How much longer the second leader receives messages of the first leader than its voters, so that its log is complete.
+const HEAD_START: u64 = 27;
+/// How long a leader that is cut off still receives messages, so that any node can forward a change to it.
+const FORWARD: u64 = 40;
+/// The delay of a new leader's first entry, during which its link is cut.
+const TRANSIT: u64 = 37;
+/// Time until the second leader is elected: its head start, the maximum timeout, and two slow replies.
+const SECOND_ELECTION: u64 = 367;
+/// Time for both sides to have a leader, and for clients to use both.
+const SPLIT: u64 = 567;
+
+impl MoveBuilder<'_> {
+    /// The leader is cut off, and is asked to remove all other nodes. If it does not wait for the commit of each removal,
+    /// it ends up as a majority of one.
+    pub(super) fn lone_leader(&mut self, span: Span) {
+        let order = self.voters_from_leader();
+        if order.len() < 3 {
+            return;
+        }
+        let (leader, others) = order.split_at(1);
+        let end_ms = span.start_ms + self.cluster.percent(SPLIT);
+        self.block(span.start_ms..end_ms, one_way(leader, others));
+        self.block(span.start_ms + self.cluster.percent(FORWARD)..end_ms, one_way(others, leader));
+        self.remove_each(Span::between(span.start_ms, end_ms), others);
+    }
+
+    /// Two leaders in a row each remove another one of four members (Ongaro, raft-dev, July 2015).
+    ///
+    /// The first leader removes the follower, but is cut off. The second one is elected by the voter and the follower, and
+    /// removes the first. If it does that before it has committed an entry of its term, it needs only the follower. Then
+    /// the first leader and the voter are a majority of the other three members.
+    pub(super) fn competing_changes(&mut self, span: Span) {
+        let [first, second, voter, follower, ref rest @ ..] = self.voters_from_leader()[..] else {
+            return self.lone_leader(span);
+        };
+        let cut_ms = span.start_ms + self.cluster.percent(REMOVAL);
+        let change_ms = cut_ms + self.cluster.percent(HEAD_START);
+        let forwarded_ms = change_ms + self.cluster.percent(FORWARD);
+        let return_ms = cut_ms + self.cluster.percent(SECOND_ELECTION);
+        let end_ms = span.end_ms();
+        self.remove_each(span, rest);
+
+        self.block(cut_ms..return_ms, one_way(&[first], &[voter]));
+        self.block(cut_ms..end_ms, both_ways(&[first, voter], &[follower]));
+        self.block(change_ms..end_ms, one_way(&[first], &[second]));
+        self.block(forwarded_ms..end_ms, one_way(&[second], &[first]));
+        self.remove_each(Span::between(change_ms, forwarded_ms), &[follower]);
+
+        self.delay(cut_ms..return_ms, self.cluster.percent(TRANSIT), one_way(&[second], &[voter]));
+        self.block_after_election(cut_ms..end_ms, 0, one_way(&[second], &[voter]));
+        self.remove_each(Span::between(forwarded_ms, end_ms), &[first]);
+    }
+
+    /// A member restarts, and then reaches only nodes that were removed. With them it is a majority of the first
+    /// configuration, to which it must not return.
+    pub(super) fn restarted_member(&mut self, span: Span) {
+        let order = self.voters_from_leader();
+        if order.len() < 5 {
+            return self.lone_leader(span);
+        }
+        let (others, side) = order.split_at((order.len() - 1) / 2);
+        let (member, removed) = side.split_at(1);
+        // The time before the cut lets the change reach the member's snapshot.
+        let cut_ms = span.start_ms + self.cluster.percent(REMOVAL + SECOND_ELECTION);
+        self.remove_each(span, removed);
+        self.block(cut_ms..span.end_ms(), both_ways(side, others));
+        let down = Span { start_ms: cut_ms, length_ms: self.cluster.percent(5) };
+        self.add(down.with(Kill { targets: Targets::Nodes(member.to_vec()) }));
+    }
+
+    /// Removes nodes for the whole time. Each has its own fault, because the nodes of one fault join in turn.
+    fn remove_each(&mut self, span: Span, nodes: &[NodeId]) {
+        for node in nodes {
+            self.add(span.with(Membership { targets: Targets::Nodes(vec![*node]), replaces: false }));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use crate::{FaultKind, Profile, Subject, generate_for};
+
+    fn kinds(nodes: u16, faults: &str) -> BTreeSet<FaultKind> {
+        let profile = Profile::parse(faults).unwrap();
+        let schedule = generate_for(5, &Subject::electing(nodes), 120_000, &profile);
+        assert!(schedule.end_ms() <= 120_000);
+        schedule.faults.iter().map(|timed| timed.fault.kind()).collect()
+    }
+
+    #[test]
+    fn larger_clusters_have_more_kinds_of_rounds() {
+        use FaultKind::{Delay, Kill, Membership, Partition};
+        assert_eq!(kinds(3, "split-change"), [Membership, Partition].into());
+        assert_eq!(kinds(4, "split-change"), [Membership, Partition, Delay].into());
+        assert_eq!(kinds(5, "split-change"), [Membership, Partition, Delay, Kill].into());
+    }
+
+    #[test]
+    fn no_node_is_lost_for_good_while_the_members_change() {
+        let has_lasting = |faults| {
+            let schedule = generate_for(5, &Subject::electing(5), 600_000, &Profile::parse(faults).unwrap());
+            schedule.faults.iter().any(|timed| timed.fault.is_lasting())
+        };
+        assert!(has_lasting("disk") && !has_lasting("disk,membership") && !has_lasting("disk,split-change"));
+    }
+}
