@@ -8,6 +8,7 @@ mod calibration;
 mod crash_points;
 mod custom;
 mod disks;
+pub(crate) mod first_start;
 mod host;
 mod membership;
 mod patience;

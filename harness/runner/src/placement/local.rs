@@ -85,7 +85,11 @@ impl Local {
     }
 
     /// The way to the supervisor of a node, which is started with its first process.
-    fn entrance(&self, node: NodeId, spec: &LaunchSpec) -> Result<Option<Entrance>, SupervisorError> {
+    pub(crate) fn entrance(
+        &self,
+        node: NodeId,
+        spec: &LaunchSpec,
+    ) -> Result<Option<Entrance>, SupervisorError> {
         let mut supervisors = lock(&self.supervisors);
         if let Some(watched) = spec.watched
             && !supervisors.contains_key(&node)

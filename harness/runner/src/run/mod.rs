@@ -33,6 +33,7 @@ use tokio::sync::watch;
 use crate::blame::audit::Audit;
 use crate::blame::stalls::StallMeter;
 use crate::blame::timeouts::Timeouts;
+use crate::faults::first_start::{self, Crashed};
 use crate::load::Load;
 use crate::load::clients::Clients;
 use crate::recording::journal::Journal;
@@ -182,6 +183,7 @@ impl Test<'_> {
     ) -> Result<(), RunError> {
         // Start the cluster. If its nodes never answer, that is a result of the test and not an error.
         crate::faults::prepare(world, &self.settings.schedule).await?;
+        Box::pin(self.crash_first_start(world)).await;
         let begun = std::time::Instant::now();
         match world.start().await {
             Err(RunError::Unresponsive(logs)) => return self.end_without_load(logs),
@@ -255,6 +257,26 @@ impl Test<'_> {
         self.info.assertions = assertions;
         self.info.findings.extend(violated);
         outcome
+    }
+
+    /// Records a violation if a node cannot start again after a crash during its first start.
+    async fn crash_first_start(&mut self, world: &World<'_>) {
+        if self.settings.plan.deterministic {
+            return;
+        }
+        match first_start::crash(world, &self.settings.schedule).await {
+            Ok(Crashed { violation: Some(why), .. }) => {
+                self.info.findings.push(Finding::violation(LIVENESS, "first-start", why))
+            }
+            Ok(Crashed { points: 0, .. }) => {}
+            Ok(Crashed { points, .. }) => self.observer.note(&format!(
+                "a node restarted after crashes at {} of its first start",
+                many(points, "point")
+            )),
+            Err(error) => {
+                self.observer.note(&format!("crashes during the first start were not tested: {error}"))
+            }
+        }
     }
 
     /// Starts the client threads, and for each the program with which it will send its first request.

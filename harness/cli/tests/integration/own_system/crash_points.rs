@@ -7,7 +7,7 @@ use ordalia_tiers::needs;
 use crate::support::{expect_in, results};
 
 const FILE: &str = r#"
-options.update = { values = ["in-place", "rename"] }
+options.update = { values = ["in-place", "rename", "registered"] }
 defaults = { rate = 50, workload = "plain-register" }
 node = { count = 1, command = "python3 rewriter.py {listen} {data} {update}" }
 client.protocol = "http"
@@ -55,4 +55,25 @@ fn an_atomic_update_survives_the_same_crash() {
 #[test]
 fn a_point_that_the_program_never_reaches_is_not_tested() {
     run(&AFTER_TRUNCATE.replace("truncate", "unlink"), "--update rename", 2, "had no effect");
+}
+
+/// A crash whose point Ordalia chooses.
+const ANYWHERE: &str = "[[step]]\nafter = '1s'\nfault = 'crash'\nnodes = ['n1']\nfor = '200ms'";
+
+#[needs("python3")]
+#[test]
+fn a_node_must_start_again_after_a_crash_during_its_first_start() {
+    run(ANYWHERE, "--update in-place", 1, "n1 was killed during its first start");
+}
+
+#[needs("python3")]
+#[test]
+fn an_atomic_initialization_survives_those_crashes() {
+    run(ANYWHERE, "--update rename", 0, "of its first start");
+}
+
+#[needs("python3")]
+#[test]
+fn a_node_that_can_be_initialized_only_once_keeps_its_data() {
+    run(ANYWHERE, "--update registered", 0, "first start were not tested");
 }

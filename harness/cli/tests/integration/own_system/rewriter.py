@@ -1,4 +1,4 @@
-"""A store that rewrites its whole file for each write. Usage: LISTEN DATA in-place|rename"""
+"""A store that rewrites its whole file for each write. Usage: LISTEN DATA in-place|rename|registered"""
 
 import http.server
 import json
@@ -9,11 +9,24 @@ listen, data, update = sys.argv[1:]
 os.chdir(data)
 values = json.loads(open("state").read() or "{}") if os.path.exists("state") else {}
 
+# A registered node refuses to start without the data that it had.
+if update == "registered" and not os.path.exists("manifest"):
+    open("../registration", "x").close()
+
+# The first start creates a manifest, which later starts parse.
+if not os.path.exists("manifest"):
+    with open("manifest" if update == "in-place" else "manifest.tmp", "w") as manifest:
+        manifest.write('{"format": ')
+        manifest.flush()
+        manifest.write("1}")
+    os.rename(manifest.name, "manifest")
+json.load(open("manifest"))
+
 
 def save():
     with open("state" if update == "in-place" else "state.tmp", "w") as file:
         file.write(json.dumps(values))
-    if update == "rename":
+    if update != "in-place":
         os.rename("state.tmp", "state")
 
 
