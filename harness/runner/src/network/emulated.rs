@@ -93,10 +93,13 @@ impl Network for EmulatedNetwork {
 
     fn forget_connections<'a>(&'a self, fault: u64, nodes: &'a [NodeId]) -> Async<'a, io::Result<()>> {
         Box::pin(async move {
+            let mut destroyed = Ok(());
             for &node in nodes {
-                lock(&self.control).destroy_orphans(host(End::Node(node)))?;
+                destroyed = destroyed.and(lock(&self.control).destroy_orphans(host(End::Node(node))));
             }
-            self.faults.unmute(self, fault).await
+            // The nodes must not stay muted after an error.
+            self.faults.unmute(self, fault).await?;
+            destroyed
         })
     }
 

@@ -98,10 +98,13 @@ impl Network for NamespaceNetwork {
 
     fn forget_connections<'a>(&'a self, fault: u64, nodes: &'a [NodeId]) -> Async<'a, io::Result<()>> {
         Box::pin(async move {
+            let mut destroyed = Ok(());
             for &node in nodes {
-                self.router.destroy_orphans(node).await?;
+                destroyed = destroyed.and(self.router.destroy_orphans(node).await);
             }
-            self.faults.unmute(self, fault).await
+            // The nodes must not stay muted after an error.
+            self.faults.unmute(self, fault).await?;
+            destroyed
         })
     }
 
