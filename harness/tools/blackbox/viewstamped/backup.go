@@ -48,6 +48,9 @@ func (r *replica) trustedOp() int {
 // requestState starts a state transfer. The log is kept until the answer is
 // there, because another view change may need it.
 func (r *replica) requestState(from int) {
+	if r.flaw == singleGetState && !r.asked.IsZero() {
+		return
+	}
 	if time.Since(r.asked) > transferTimeout {
 		r.asked = time.Now()
 		r.send(from, message{Kind: kindGetState, After: r.trustedOp()})
@@ -70,6 +73,9 @@ func (r *replica) onGetState(m message) {
 
 // onNewState completes a state transfer, after which the replica is normal.
 func (r *replica) onNewState(m message) {
+	if r.flaw == singleGetState {
+		r.asked = time.Time{}
+	}
 	if !r.wantsState(m) {
 		return
 	}

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync/atomic"
 )
 
 const maxBodySize = 64 << 10
@@ -16,6 +17,7 @@ const maxBodySize = 64 << 10
 type server struct {
 	replica *replica
 	idle    chan requestID // the last request of each unused client identity
+	created atomic.Uint64  // the number of client identities, for reusedClients
 }
 
 // status is the answer to GET /status.
@@ -76,6 +78,9 @@ func (s *server) acquireID() (id requestID) {
 	case id = <-s.idle:
 	default:
 		must(binary.Read(rand.Reader, binary.BigEndian, &id.Client))
+		if s.replica.flaw == reusedClients {
+			id.Client = uint64(s.replica.id)<<32 | s.created.Add(1)
+		}
 	}
 	id.Number++
 	return id

@@ -62,7 +62,11 @@ func (j *journal) sync() { must(j.file.Sync()) }
 func (j *journal) replace(rec record) {
 	must(j.file.Close())
 	temporary := j.path + ".new"
-	file, err := os.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_TRUNC|os.O_APPEND, 0o644)
+	flags := os.O_WRONLY | os.O_CREATE | os.O_TRUNC | os.O_APPEND
+	if j.flaw == leftoverFile {
+		flags |= os.O_EXCL
+	}
+	file, err := os.OpenFile(temporary, flags, 0o644)
 	must(err)
 	j.file = file
 	j.append(rec)

@@ -60,6 +60,9 @@ func (r *replica) commitTo(op int) {
 	for r.store.Commit < op && r.store.Commit < r.op() {
 		q := r.entries[r.store.Commit-r.base]
 		res := r.store.execute(q)
+		if r.flaw == reusedClients {
+			res.ID = q.ID
+		}
 		if r.lead != nil {
 			r.reply(q.Origin, res)
 		}

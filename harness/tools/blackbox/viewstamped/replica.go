@@ -34,6 +34,7 @@ type viewState struct {
 	asked      time.Time         // the last unanswered GetState
 	complaints map[int]time.Time // the last StartViewChange of each replica
 	votes      map[int]message   // the DoViewChange of each other replica
+	tally      int               // the number of DoViewChange messages, with repetitions
 	source     int               // the replica whose log the new primary has chosen
 	lead       *leadership       // nil unless this replica has started the view
 }

@@ -64,7 +64,12 @@ func (r *replica) onDoViewChange(m message) {
 		return
 	}
 	r.votes[m.From] = m
-	if len(r.votes)+1 < r.quorum() {
+	r.tally++
+	voters := len(r.votes)
+	if r.flaw == recountedVotes {
+		voters = r.tally
+	}
+	if voters+1 < r.quorum() {
 		return
 	}
 	if r.source == 0 {

@@ -2,7 +2,7 @@ package raft
 
 import "fmt"
 
-// The names of the planted bugs, which README.md describes.
+// The names of the planted bugs, which README.md and HELD-OUT.md describe.
 const (
 	noFlaw              = "none"
 	voteForgotten       = "vote-forgotten"
@@ -15,6 +15,11 @@ const (
 	inflightRetried     = "inflight-retried"
 	unsyncedSnapshot    = "unsynced-snapshot"
 	shortSnapshot       = "short-snapshot"
+
+	VolatileTruncation = "held-out-1"
+	lateVotes          = "held-out-2"
+	FatalTornTail      = "held-out-3"
+	membersForgotten   = "held-out-4"
 )
 
 // flaw is the selected bug.
@@ -24,11 +29,17 @@ var flaw = noFlaw
 func SelectFlaw(name string) error {
 	switch name {
 	case noFlaw, voteForgotten, voteByIndex, voteIgnoresSnapshot, heartbeatCommits,
-		duplicateTruncates, leaseRead, earlyRead, inflightRetried, unsyncedSnapshot, shortSnapshot:
+		duplicateTruncates, leaseRead, earlyRead, inflightRetried, unsyncedSnapshot, shortSnapshot,
+		VolatileTruncation, lateVotes, FatalTornTail, membersForgotten:
 		flaw = name
 		return nil
 	}
 	return fmt.Errorf("unknown flaw %q", name)
+}
+
+// HasFlaw reports whether a bug is selected. It serves the bugs in the server.
+func HasFlaw(name string) bool {
+	return flaw == name
 }
 
 // logIsEmpty reports whether the log store has no entries.
@@ -52,4 +63,15 @@ func (s *FileSnapshotSink) syncState() error {
 		return nil
 	}
 	return s.stateFile.Sync()
+}
+
+// sharedVotes receives the answers of all elections if lateVotes is selected.
+var sharedVotes = make(chan *voteResult, 1024)
+
+// emptySharedVotes drops the answers that have arrived, and returns the channel.
+func emptySharedVotes() chan *voteResult {
+	for len(sharedVotes) > 0 {
+		<-sharedVotes
+	}
+	return sharedVotes
 }

@@ -41,4 +41,14 @@ var flaws = []edit{
 	{"file_snapshot.go", "s.stateFile.Sync()", "s.syncState()"},
 
 	{"raft.go", "if n != req.Size", "@@ && flaw != shortSnapshot"},
+
+	{"raft.go", "respCh := make(chan *voteResult, len(r.configurations.latest.Servers))", `@@
+	if flaw == lateVotes {
+		respCh = emptySharedVotes()
+	}`},
+
+	{"api.go", "r.setCommittedConfiguration(conf, index)", `if flaw == membersForgotten {
+		return nil
+	}
+	@@`},
 }

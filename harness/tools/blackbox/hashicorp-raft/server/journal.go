@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"hash/crc32"
+	"log"
 	"os"
 	"path/filepath"
 
@@ -37,6 +38,9 @@ func (j *journal) read() []record {
 		size, sum := int(binary.BigEndian.Uint32(data)), binary.BigEndian.Uint32(data[4:])
 		data = data[headerSize:]
 		if size <= 0 || size > len(data) || crc32.ChecksumIEEE(data[:size]) != sum {
+			if raft.HasFlaw(raft.FatalTornTail) {
+				log.Fatalf("%s: invalid record", j.path)
+			}
 			break
 		}
 		var r record

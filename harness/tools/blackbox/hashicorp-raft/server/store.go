@@ -108,6 +108,9 @@ func (s *store) DeleteRange(first, last uint64) error {
 		}
 	}
 	s.state.Entries = kept
+	if raft.HasFlaw(raft.VolatileTruncation) && len(kept) > 0 && kept[0].Index < first {
+		return nil
+	}
 	s.journal.replace(s.state)
 	return nil
 }
