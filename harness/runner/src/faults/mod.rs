@@ -504,7 +504,7 @@ impl<'a> Driver<'a> {
         match injection {
             Injection::Links { .. } | Injection::CutClients(_) => self.world.network.end(fault).await,
             Injection::Kill(nodes) | Injection::PowerLoss { nodes, .. } => {
-                self.processes.restart(fault, nodes).await
+                self.processes.restart_in_turn(fault, nodes).await
             }
             Injection::Leave { nodes, .. } => self.patiently(self.membership.end(fault, nodes)).await,
             Injection::Restart { nodes, to } => self.restarts.run(&self.processes, fault, nodes, *to).await,

@@ -8,12 +8,16 @@ use ordalia_history::verdict::text::many;
 use ordalia_node::NodeId;
 use serde::Serialize;
 use serde_json::json;
+use tokio::time::timeout;
 
 use crate::placement::{PlacementError, StopEvidence};
 use crate::target::Async;
 use crate::world::World;
 use crate::world::holds::Hold;
 use ordalia_nemesis::Outcome;
+
+/// The longest wait for a restarted node while the same fault still keeps some of its peers down.
+const WAIT_WITHOUT_PEERS: Duration = Duration::from_secs(5);
 
 /// Injects process faults.
 pub(super) struct Processes<'a> {
@@ -53,18 +57,59 @@ impl<'a> Processes<'a> {
 
     /// Starts the nodes that no other fault keeps down, and waits until they respond.
     pub(super) async fn restart(&self, fault: u64, nodes: &[NodeId]) -> Outcome {
-        let restarts = nodes.iter().map(|node| async move {
-            let mut outcome = self.start(fault, *node).await;
-            if !self.world.holds.is_down(*node) {
-                let error = self.world.wait_ready(*node).await.err().map(|error| error.to_string());
-                // The error of a refuted kill explains why the node did not start.
-                if outcome.effective.is_none() {
-                    outcome.error = error.or(outcome.error);
-                }
+        Outcome::gather(join_all(nodes.iter().map(|node| self.restart_one(fault, *node, false))).await)
+    }
+
+    /// Like [`Self::restart`], for a fault that may restart its nodes one after the other. The last call waits for all of them.
+    pub(super) async fn restart_in_turn(&self, fault: u64, nodes: &[NodeId]) -> Outcome {
+        let is_held = |node: &NodeId| self.hold(*node, |holds| holds.killed_by.contains(&fault));
+        let has_more = self.world.nodes.iter().filter(|node| !nodes.contains(node)).any(is_held);
+        let mut outcomes = join_all(nodes.iter().map(|node| self.restart_one(fault, *node, has_more))).await;
+        if has_more {
+            return Outcome::gather(outcomes);
+        }
+
+        for &node in &self.world.nodes {
+            if self.hold(node, |holds| holds.awaited_by.remove(&fault)) {
+                outcomes.push(self.await_with_peers(fault, node).await);
             }
-            outcome
-        });
-        Outcome::gather(join_all(restarts).await)
+        }
+        Outcome::gather(outcomes)
+    }
+
+    /// Waits for a node that was not ready without its peers. If it has given up on them, it is started once more.
+    async fn await_with_peers(&self, fault: u64, node: NodeId) -> Outcome {
+        let mut ready = self.world.wait_ready(node).await;
+        if self.world.has_died(node) && !self.world.holds.is_down(node) {
+            ready = match self.world.start_node(node).await {
+                Ok(_) => self.world.wait_ready(node).await,
+                Err(error) => Err(error.into()),
+            };
+        }
+        self.world.holds.end_excuse(fault, &[node]);
+        Outcome { error: ready.err().map(|error| error.to_string()), ..Outcome::default() }
+    }
+
+    /// Restarts a node. If the fault `has_more` nodes to restart, this one may become ready only with them, so the wait is short.
+    async fn restart_one(&self, fault: u64, node: NodeId, has_more: bool) -> Outcome {
+        let mut outcome = self.start(fault, node).await;
+        if self.world.holds.is_down(node) {
+            return outcome;
+        }
+        if has_more {
+            self.world.holds.excuse(fault, &[node]);
+            match timeout(WAIT_WITHOUT_PEERS, self.world.wait_ready(node)).await {
+                Ok(Ok(())) => self.world.holds.end_excuse(fault, &[node]),
+                _ => self.hold(node, |holds| _ = holds.awaited_by.insert(fault)),
+            }
+            return outcome;
+        }
+        let error = self.world.wait_ready(node).await.err().map(|error| error.to_string());
+        // The error of a refuted kill explains why the node did not start.
+        if outcome.effective.is_none() {
+            outcome.error = error.or(outcome.error);
+        }
+        outcome
     }
 
     /// Starts a node unless another fault keeps it down.

@@ -20,6 +20,8 @@ pub(crate) struct Hold {
     pub killed_by: BTreeSet<u64>,
     /// Those that keep it paused.
     pub paused_by: BTreeSet<u64>,
+    /// Those that have restarted it without waiting until it is ready, because they still keep peers down.
+    pub awaited_by: BTreeSet<u64>,
     /// Those during which it may rightly end by itself.
     excused_by: BTreeSet<u64>,
 }
