@@ -259,8 +259,10 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
             return Ok(());
         }
         let limit_ns = nanos(self.liveness());
+        let followers_served = self.engine.follower_service().whole_load;
+        self.engine.info().followers_served = followers_served;
         let can_run = |node| self.engine.can_run(node);
-        let groups = self.serving_groups(self.engine.follower_service().whole_load);
+        let groups = self.serving_groups(followers_served);
         let Some(probe) = Probe::new(self.workload, load, &groups, can_run, limit_ns) else {
             return Ok(());
         };

@@ -126,7 +126,7 @@ impl External {
             has_watchdog,
             skips_calibration: file.client.stdio,
             has_client_programs: file.client.command.is_some() || file.workload.is_some(),
-            infers_follower_service: file.client.followers_refuse.is_none(),
+            infers_follower_service: file.client.followers_refuse != Some(true),
             data: DataInfo {
                 damaged_files: file.disk.as_ref().map(|disk| disk.files.clone()).unwrap_or_default(),
                 foreign: vec![system.directory.clone()],

@@ -46,7 +46,7 @@ pub(super) fn judge_liveness(
         judge_convergence(info, &mut judgement);
     }
     if let Some(probed) = &info.probe {
-        judge_probe(probed, history, &mut judgement);
+        judge_probe(probed, info.followers_served, history, &mut judgement);
     }
 
     // If the client may be at fault, missing answers prove nothing. Settling late does not depend on the client.

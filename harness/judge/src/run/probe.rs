@@ -1,7 +1,8 @@
 //! The part of liveness that the probe shows: at the end each kind of operation succeeds, and each node serves clients.
 //!
 //! The verdict is invalid only if something worked earlier in the run, and does not any more. What never worked may be
-//! described wrongly, and a node that refuses may be a follower, so then the verdict is unknown.
+//! described wrongly, and a node that refuses may be a follower, so then the verdict is unknown. The latter is ruled out if
+//! all nodes served before the first fault.
 
 use std::collections::BTreeMap;
 
@@ -30,7 +31,12 @@ pub struct FailingKinds {
 impl Details for FailingKinds {}
 
 /// Adds the findings of the probe, and its [`FailingKinds`].
-pub(super) fn judge_probe(probed: &Probed, history: &dyn OperationSource, judgement: &mut Judgement) {
+pub(super) fn judge_probe(
+    probed: &Probed,
+    followers_served: bool,
+    history: &dyn OperationSource,
+    judgement: &mut Judgement,
+) {
     let failing: Vec<&str> = probed.failing_kinds().collect();
     let (proven, untried): (Vec<&str>, Vec<&str>) =
         failing.iter().partition(|kind| probed.attempts_of(kind).always_failed());
@@ -41,7 +47,9 @@ pub(super) fn judge_probe(probed: &Probed, history: &dyn OperationSource, judgem
     // Group the nodes by their shortfall, and report each group once.
     let mut groups: BTreeMap<Shortfall<'_>, Vec<&ProbedNode>> = BTreeMap::new();
     for node in &probed.nodes {
-        if let Some(shortfall) = Shortfall::new(node, probed, &failing, history) {
+        if let Some(mut shortfall) = Shortfall::new(node, probed, &failing, history) {
+            // Even where followers serve, a node may be limited to some kinds by design, for example when its disk is full.
+            shortfall.may_be_follower &= !followers_served || shortfall.kind.is_some();
             groups.entry(shortfall).or_default().push(node);
         }
     }
@@ -85,8 +93,8 @@ fn judge_kind(kind: &str, probed: &Probed, history: &dyn OperationSource, judgem
 struct Shortfall<'a> {
     /// A kind of operation that it does not serve; `None` if it serves none.
     kind: Option<&'a str>,
-    /// Whether the node has replied to such a request, with a refusal.
-    refuses: bool,
+    /// Whether the node has refused such a request, and its role may explain that.
+    may_be_follower: bool,
     /// Whether the node served such requests earlier in the run, and was now asked often enough to say that it has stopped.
     has_stopped: bool,
 }
@@ -122,7 +130,7 @@ impl<'a> Shortfall<'a> {
         };
         let attempts = attempts(node, kind);
         let has_stopped = attempts.always_failed() && last_success(history, sent_to(node, kind)).is_some();
-        Some(Self { kind, refuses: attempts.refused > 0, has_stopped })
+        Some(Self { kind, may_be_follower: attempts.refused > 0, has_stopped })
     }
 
     fn report(
@@ -143,10 +151,10 @@ impl<'a> Shortfall<'a> {
         if let Some(last) = last_success(history, sent_to(first, self.kind)) {
             text.push(message!(". {}", last));
         }
-        if self.has_stopped && !self.refuses {
+        if self.has_stopped && !self.may_be_follower {
             return judgement.broken("node-not-recovered", text);
         }
-        text.push(match self.refuses {
+        text.push(match self.may_be_follower {
             true => ". If only a leader is meant to serve, the target must declare that: --followers refuse, followers_refuse = true in its file, or Group::followers_refuse in Node::groups",
             false => ". If a node is not meant to serve, the target must declare that it takes no clients",
         });

@@ -15,13 +15,14 @@ use crate::results::named;
 use crate::run::info_of;
 
 /// The settings that differ between any two runs.
-const ALWAYS_DIFFERENT: [&str; 21] = [
+const ALWAYS_DIFFERENT: [&str; 22] = [
     "assertions",
     "invariants",
     "command",
     "started",
     "phases",
     "probe",
+    "followers_served",
     "final_reads",
     "preload_check",
     "heal",

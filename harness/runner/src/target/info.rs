@@ -46,7 +46,7 @@ pub struct TargetInfo {
     pub skips_calibration: bool,
     /// Whether each client is a process, so that a test cannot afford many of them.
     pub has_client_programs: bool,
-    /// Whether the target leaves open if its followers refuse requests, so that each run observes what they serve.
+    /// Whether each run observes what the followers serve. False if the target declares that they may refuse requests.
     pub infers_follower_service: bool,
     /// What the user should know before the run, such as why link faults are not possible.
     pub note: Option<String>,

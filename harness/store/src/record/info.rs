@@ -185,6 +185,9 @@ pub struct RunInfo {
     /// How the final reads at each serving node ended. Absent if the workload has none, or if the run ended before them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub final_reads: Option<ordalia_history::verdict::FinalReadResults>,
+    /// Whether every node served all of its requests before the first fault. A lasting refusal is then not due to a node's role.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub followers_served: bool,
     /// What each node served after the final phase. Absent if the cluster did not recover, or if the load invoked no
     /// operation.
     #[serde(default, skip_serializing_if = "Option::is_none")]

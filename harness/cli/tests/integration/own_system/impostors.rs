@@ -89,9 +89,9 @@ fn a_cluster_that_is_read_only_after_a_restart_has_not_recovered() {
 #[needs("python3")]
 #[test]
 fn nodes_that_never_serve_again_are_named() {
-    for (defect, status) in [("hangs-after-restart", 1), ("refuses-after-restart", 2)] {
+    for defect in ["hangs-after-restart", "refuses-after-restart"] {
         let flags = "-w txn-list-append --schedule kill.json --client-timeout 1s";
-        run(&directory(r#"["n2", "n3"]"#), defect, flags, status, "n2, n3 served no operation");
+        run(&directory(r#"["n2", "n3"]"#), defect, flags, 1, "n2, n3 served no operation");
     }
 }
 
