@@ -170,7 +170,7 @@ const CATCH_UP: Mix = Mix {
         bout(&[Move::InterruptTransfer], 1, (1_400, 1_800)).with_known_leader(),
     ],
     kinds: &[Partition],
-    optional_kinds: &[Kill, Crash, PowerLoss, Delay, Bandwidth],
+    optional_kinds: &[Kill, Pause, Crash, PowerLoss, Delay, Bandwidth],
 };
 
 const ROUNDS: Mix = Mix {

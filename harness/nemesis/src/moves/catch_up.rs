@@ -7,7 +7,7 @@ use super::cluster::without;
 use super::phases::cut;
 use super::{MoveBuilder, Span};
 use crate::{
-    Bandwidth, CrashPoint, CutMode, FaultKind, Kill, Partition, PartitionShape, Targets, TimedFault,
+    Bandwidth, CrashPoint, CutMode, FaultKind, Kill, Partition, PartitionShape, Pause, Targets, TimedFault,
     Unsynced, Until, both_ways, one_way,
 };
 
@@ -48,15 +48,15 @@ impl MoveBuilder<'_> {
             switch_ms.saturating_sub(self.rng.random_range(2 * self.latency_ms()..=8 * self.latency_ms()));
         let relieved_ms = return_ms.saturating_sub(self.latency_ms());
 
-        // The largest minority falls behind, but only the pivot catches up. The latency stretches that over a few round trips.
+        // The largest minority falls behind, but only the pivot catches up. It receives slowly, but acknowledges at once.
         self.fall_behind(Span::between(span.start_ms, return_ms), &rest[..(order.len() - 1) / 2]);
-        self.latency(Span::between(return_ms, switch_ms));
+        self.delay(return_ms..switch_ms, 2 * self.latency_ms(), one_way(first_side, pivot));
         self.reset(relieved_ms..span.end_ms(), both_ways(first_side, second_side));
         self.reset(relieved_ms..switch_ms, both_ways(pivot, second_side));
 
         // From here on, the latest commits depend on what the pivot has stored.
         self.reset(switch_ms..span.end_ms(), both_ways(pivot, first_side));
-        if self.rng.random_ratio(2, 3) {
+        if self.rng.random_ratio(3, 4) {
             self.cut_power(Span { start_ms: switch_ms, length_ms: 1 }, pivot.to_vec(), Unsynced::Everything);
         }
     }
@@ -66,8 +66,10 @@ impl MoveBuilder<'_> {
         let others = without(&self.cluster.voters, &[actor]);
         let elect_ms = span.end_ms().saturating_sub(self.cluster.percent(LAST_ELECTION));
         let return_ms = elect_ms.saturating_sub(2 * self.cluster.election_ms);
-        self.reset(span.start_ms..return_ms, both_ways(&[actor], &others));
-        self.crash_at(Span::between(return_ms, elect_ms), actor, Some(CrashPoint::Send), 0);
+        self.lose_messages(Span::between(span.start_ms, return_ms), &[actor]);
+        let (point, after) =
+            if self.rng.random_ratio(1, 3) { (CrashPoint::Send, 0) } else { (CrashPoint::Fsync, 1) };
+        self.crash_at(Span::between(return_ms, elect_ms), actor, Some(point), after);
         // Clients see the state of a replica only when it leads.
         self.star(elect_ms..span.end_ms(), &others);
     }
@@ -94,10 +96,56 @@ impl MoveBuilder<'_> {
 
     /// Kills nodes or cuts them off. Either way, they miss the messages of this time.
     fn fall_behind(&mut self, span: Span, nodes: &[NodeId]) {
-        if self.cluster.scope.claimed.contains(&FaultKind::Kill) && self.rng.random() {
+        if self.cluster.scope.claimed.contains(&FaultKind::Kill) && self.rng.random_ratio(1, 4) {
             self.add(span.with(Kill { targets: Targets::Nodes(nodes.to_vec()) }));
         } else {
-            self.reset(span.start_ms..span.end_ms(), both_ways(nodes, &without(&self.cluster.voters, nodes)));
+            self.lose_messages(span, nodes);
+            // A paused node starts no elections, so its return does not depose the leader.
+            if self.rng.random() {
+                self.add(span.with(Pause { targets: Targets::Nodes(nodes.to_vec()) }));
+            }
         }
+    }
+
+    /// Holds the messages of these nodes, and discards them at the end. If connections were refused all the time, their peers
+    /// would back off, and the repair would begin at an unknown time.
+    fn lose_messages(&mut self, span: Span, nodes: &[NodeId]) {
+        let links = both_ways(nodes, &without(&self.cluster.voters, nodes));
+        let reset_ms = span.end_ms().saturating_sub(self.cluster.percent(5));
+        self.block(span.start_ms..reset_ms, links.clone());
+        self.reset(reset_ms..span.end_ms(), links);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Link;
+    use crate::moves::{Cluster, Move};
+
+    const LEADER: NodeId = NodeId::new(1);
+
+    #[test]
+    fn the_leader_needs_a_follower_that_it_could_not_reach_before() {
+        let cluster = Cluster::with_voters(3);
+        let mut builder = MoveBuilder::new(1, &cluster, Some(LEADER));
+        builder.make(Move::Relieve, Span::between(0, 4_000));
+        let faults = builder.into_faults();
+        let reached_at = |at_ms: u64| {
+            let mut followers = without(&cluster.voters, &[LEADER]);
+            for timed in faults
+                .iter()
+                .filter(|timed| (timed.at_ms..timed.end_ms()).contains(&at_ms) && timed.outage().is_some())
+            {
+                followers.retain(|&to| {
+                    !timed.fault.links().contains(&Link { from: LEADER, to })
+                        && timed.fault.targets() != Some(&Targets::Nodes(vec![to]))
+                });
+            }
+            followers
+        };
+        let [lagging, relieved, switched] = [1_000, 2_750, 3_500].map(reached_at);
+        assert_eq!([lagging.len(), relieved.len(), switched.len()], [1, 1, 0]);
+        assert_ne!(lagging, relieved);
     }
 }

@@ -183,7 +183,8 @@ pub const PROFILES: &[TestProfile] = &[
     TestProfile {
         name: "catch-up",
         needs: &["catch-up"],
-        real: Load { clients_per_node: &[12], rates: &[500], ..CROWD_LOAD },
+        // On a few hot keys, the pending writes of a returning leader would overwrite the lost ones.
+        real: Load { clients_per_node: &[12], keys: &[16], rates: &[500], ..CROWD_LOAD },
         ..HOT
     },
     TestProfile {
