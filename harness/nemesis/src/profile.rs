@@ -11,9 +11,6 @@ use crate::{Aim, CustomKind, FaultKind, Preset, Scope, Subject, Versions};
 /// Requests faults that begin at triggers of the target.
 const TRIGGERS: &str = "triggers";
 
-/// Requests faults in quick succession, with long calms between them.
-const BURSTS: &str = "bursts";
-
 /// Which faults happen, how often, and how long they last.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Profile {
@@ -26,10 +23,8 @@ pub struct Profile {
     pub custom: Vec<CustomKind>,
     /// Whether some faults wait for a trigger of the target.
     pub at_triggers: bool,
-    /// Whether faults come in bursts, with long calms between them.
-    pub in_bursts: bool,
-    /// Whether it was drawn for a sweep. Then each seed also draws whether faults come in bursts, and there are more
-    /// variants. With faults that are named, a seed keeps its schedule in later versions.
+    /// Whether it was drawn for a sweep. Then there are more variants.
+    /// With kinds that are named, a seed keeps its schedule in later versions.
     pub is_swept: bool,
     /// The presets, which run in addition to the other faults.
     pub presets: BTreeSet<Preset>,
@@ -97,7 +92,7 @@ impl Profile {
     pub const DEFAULT_INTERVAL_MS: u64 = 1500;
 
     /// The names in a list of faults that only say when the others begin.
-    pub const MODES: [&str; 2] = [TRIGGERS, BURSTS];
+    pub const MODES: [&str; 1] = [TRIGGERS];
 
     /// The default faults of a test, in the format of [`Profile::parse`]: those of [`Profile::default`] under which
     /// the guarantees of the target hold. If there are none, pauses and delays. Byzantine faults are added if it tolerates them,
@@ -129,7 +124,6 @@ impl Profile {
             aims: Vec::new(),
             custom: Vec::new(),
             at_triggers: false,
-            in_bursts: false,
             is_swept: true,
             presets: BTreeSet::new(),
             mix_scope: None,
@@ -148,19 +142,15 @@ impl Profile {
 
     /// Whether the profile is empty.
     pub fn is_none(&self) -> bool {
-        self.kinds.is_empty()
-            && self.aims.is_empty()
-            && self.presets.is_empty()
-            && !self.at_triggers
-            && !self.in_bursts
+        self.kinds.is_empty() && self.aims.is_empty() && self.presets.is_empty() && !self.at_triggers
     }
 
     /// Parses a list such as `kill,partition:leader,loss`, or `none`.
     ///
     /// A kind alone means its usual variants: `kill`. A colon selects one variant, and several may be listed:
     /// `partition:halves,partition:one-way`, `kill:leader`, `pause:one`. `all` means all kinds. The list may also
-    /// contain the names of presets, `triggers`: then some of the faults wait for a trigger of the
-    /// target, and `bursts`: then they come in quick succession, with long calms between them. The name of a group
+    /// contain the names of presets, and `triggers`: then some of the faults wait for a trigger of the
+    /// target. The name of a group
     /// aims a kind at its nodes: `kill:cache`, `pause:metadata:leader`.
     ///
     /// # Errors
@@ -256,10 +246,6 @@ impl Profile {
             self.at_triggers = true;
             return true;
         }
-        if name == BURSTS {
-            self.in_bursts = true;
-            return true;
-        }
         if let Some(preset) = Preset::named(name) {
             self.presets.insert(preset);
             self.mix_scope = Some(scope.clone());
@@ -331,9 +317,6 @@ impl fmt::Display for Profile {
         names.extend(self.presets.iter().map(|preset| preset.name().to_owned()));
         if self.at_triggers {
             names.push(TRIGGERS.to_owned());
-        }
-        if self.in_bursts {
-            names.push(BURSTS.to_owned());
         }
         f.write_str(if names.is_empty() { "none".to_owned() } else { names.join(",") }.as_str())
     }

@@ -231,7 +231,6 @@ fn faults() -> Vec<(String, String)> {
             "aims a kind at a group of nodes, such as a role of a target file; :one, :minority, :majority, :all or :leader may follow",
         ),
         ("triggers", TRIGGERS),
-        ("bursts", BURSTS),
     ];
     let sets = sets.into_iter().chain(Preset::ALL.map(|preset| (preset.name(), preset.about())));
     listing
@@ -243,5 +242,3 @@ fn faults() -> Vec<(String, String)> {
 
 const TRIGGERS: &str =
     "makes some of the other faults wait for a trigger, such as an election, an append or a snapshot";
-
-const BURSTS: &str = "makes the other faults come in quick succession, with long calms between them";

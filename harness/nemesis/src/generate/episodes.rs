@@ -17,9 +17,6 @@ use crate::{FaultRequest, Pace, PartitionShape, Schedule, Wait};
 /// writes of the clients.
 const FIRST_MS: (u64, u64) = (500, 1000);
 
-/// The number of faults in a burst. One of them stands for a long calm with a single fault.
-const BURST: [u64; 5] = [1, 1, 3, 4, 5];
-
 /// The stream of random numbers for the agenda.
 const AGENDA_STREAM: u64 = 101;
 /// The length to which a fault of the agenda is shortened at most, in milliseconds.
@@ -32,7 +29,7 @@ const MIN_PACKED_MS: u64 = 100;
 /// The shortest load whose random faults are replaced if they miss a role, in milliseconds.
 const MIN_ROLES_MS: u64 = 8_000;
 
-/// Generates episodes of one or two faults or bursts of several, with quiet periods between them.
+/// Generates episodes of one or two faults, with quiet periods between them.
 pub(super) struct Episodes<'a> {
     draw: Draw,
     subject: &'a Subject,
@@ -58,7 +55,6 @@ pub(super) struct Episodes<'a> {
     scale_percent: u64,
     /// The mean length of a quiet period.
     quiet_ms: u64,
-    in_bursts: bool,
     /// The minimum election timeout of the target.
     election_ms: u64,
     /// How many more nodes may be taken down permanently.
@@ -76,14 +72,9 @@ impl<'a> Episodes<'a> {
         let nodes = u16::try_from(draw.nodes.len()).unwrap_or(u16::MAX);
         let table = FaultTable::new(profile, nodes, draw.has_leader, &subject.groups);
 
-        // In a sweep, half of the seeds use bursts.
-        let in_bursts = profile.in_bursts || (profile.is_swept && Rng::new(seed, 0).one_in(2));
         let interval_ms = profile.interval_ms.max(1);
         let pace = profile.pace.clone().unwrap_or_default();
-        let (scale_percent, quiet_ms) = if in_bursts {
-            // The quiet period lasts one interval for each fault of an average burst.
-            (100, interval_ms.saturating_mul(BURST.iter().sum()) / BURST.len() as u64)
-        } else if profile.pace.is_some() || profile.fixed_ms.is_some() {
+        let (scale_percent, quiet_ms) = if profile.pace.is_some() || profile.fixed_ms.is_some() {
             // These faults have their lengths for a reason, so a short interval does not shorten them.
             let mean_ms = profile.fixed_ms.unwrap_or(pace.stretched_ms(table.mean_ms()));
             (100, interval_ms.saturating_sub(mean_ms).max(pace.calm_ms()))
@@ -113,7 +104,6 @@ impl<'a> Episodes<'a> {
             table,
             scale_percent,
             quiet_ms,
-            in_bursts,
             election_ms,
             lasting_left,
             faults: Vec::new(),
@@ -276,12 +266,11 @@ impl<'a> Episodes<'a> {
         can_wait.then(|| Wait::Recovery { limit_ms: self.pace.wait_limit_ms() })
     }
 
-    /// Adds a fault of the agenda, an episode or a burst. Returns the time at which all of its faults are healed, or `None` if no
+    /// Adds a fault of the agenda or an episode. Returns the time at which all of its faults are healed, or `None` if no
     /// time is left.
     fn next_faults(&mut self, at_ms: u64) -> Option<u64> {
         match self.next_item(at_ms) {
             Some(item) => self.add_item(at_ms, &item),
-            None if self.in_bursts => self.burst(at_ms),
             None => self.episode(at_ms),
         }
     }
@@ -342,29 +331,6 @@ impl<'a> Episodes<'a> {
             }
         }
         Some(at_ms + for_ms)
-    }
-
-    /// Adds one fault, or several that begin within a few hundred milliseconds. They may be of any kinds. Most are
-    /// shorter than usual, so that some end before the next one begins, and others overlap.
-    fn burst(&mut self, at_ms: u64) -> Option<u64> {
-        let count = self.draw.one_of(&BURST);
-        let mut next_ms = at_ms;
-        let mut end_ms = None;
-        for _ in 0..count {
-            self.scale_percent = if count == 1 { 100 } else { self.draw.one_of(&[10, 30, 100]) };
-            let Some((kind, row)) = self.table.sample(&mut self.draw.rng, |_| true) else { break };
-            let Some(for_ms) = self.add(next_ms, kind, row) else { break };
-            end_ms = end_ms.max(Some(next_ms + for_ms));
-            next_ms += self.draw.rng.between(10, 150);
-        }
-        let end_ms = end_ms?;
-
-        // If there are triggers, half of the bursts get a further fault that waits for one.
-        if self.triggers.is_empty() || self.draw.rng.one_in(2) {
-            return Some(end_ms);
-        }
-        let triggered_end_ms = self.add_at_trigger(at_ms, end_ms - at_ms).unwrap_or(0);
-        Some(end_ms.max(triggered_end_ms))
     }
 
     /// Adds one fault, or two that overlap. Returns the time at which both are healed, or `None` if no time is left.

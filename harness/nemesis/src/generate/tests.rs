@@ -211,20 +211,6 @@ fn swept(kinds: &[FaultKind]) -> Vec<Schedule> {
 }
 
 #[test]
-fn in_half_of_a_sweep_faults_come_in_bursts_with_long_calms() {
-    let most_within_300_ms = |schedule: &Schedule| {
-        let times: Vec<u64> = schedule.faults.iter().map(|timed| timed.at_ms).collect();
-        let soon = |at: &u64| times.iter().filter(|other| (*at..at + 300).contains(*other)).count();
-        times.iter().map(soon).max().unwrap_or(0)
-    };
-    let schedules = swept(&[FaultKind::Kill, FaultKind::Partition, FaultKind::Delay]);
-    let bursts = schedules.iter().filter(|schedule| most_within_300_ms(schedule) >= 3).count();
-    assert!((8..=32).contains(&bursts), "{bursts}");
-    let named = Profile::parse("kill,bursts").unwrap();
-    assert!((0..10).all(|seed| most_within_300_ms(&generate(seed, 5, 60_000, &named)) >= 3));
-}
-
-#[test]
 fn only_sweeps_and_names_have_the_variants_that_other_schedules_lack() {
     let count = |schedules: &[Schedule], test: fn(&TimedFault) -> bool| {
         schedules.iter().flat_map(|schedule| &schedule.faults).filter(|timed| test(timed)).count()

@@ -74,7 +74,7 @@ fn the_script_of_a_schedule_has_no_links_for_a_cut_of_the_leader() {
 #[test]
 fn the_script_of_a_schedule_makes_the_same_injections_at_the_same_times() {
     let subject = Subject { triggers: Subject::electing(4).triggers, ..cluster() };
-    let profile = Profile::parse("all,triggers,bursts,membership,upgrade:restart,clock:strobe").unwrap();
+    let profile = Profile::parse("all,triggers,membership,upgrade:restart,clock:strobe").unwrap();
     let nodes = NodeId::all(4);
     let roles = Roles { leader: Some(nodes[1]), trigger: Some(nodes[2]) };
     let effect = |timed: &TimedFault| {

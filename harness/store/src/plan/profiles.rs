@@ -151,7 +151,7 @@ const SIMULATED_PATIENT_LOAD: Load = Load {
 const MIXED: TestProfile = TestProfile {
     name: "mixed",
     needs: &[],
-    adds: &["all", "triggers", "bursts"],
+    adds: &["all", "triggers"],
     fault_intervals_ms: &[700, 1_000, 1_500],
     real: DEFAULT_LOAD,
     simulated: None,
@@ -194,16 +194,11 @@ pub const PROFILES: &[TestProfile] = &[
         fault_intervals_ms: &[3_000],
         ..HOT
     },
-    TestProfile {
-        name: "restarts",
-        needs: &["kill"],
-        adds: &["restart-all", "crash", "triggers", "bursts"],
-        ..MIXED
-    },
+    TestProfile { name: "restarts", needs: &["kill"], adds: &["restart-all", "crash", "triggers"], ..MIXED },
     TestProfile {
         name: "partitions",
         needs: &["partition"],
-        adds: &["kill", "delay", "bursts"],
+        adds: &["kill", "delay"],
         fault_intervals_ms: &[1_500, 3_000],
         ..HOT
     },
