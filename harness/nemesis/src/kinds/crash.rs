@@ -73,6 +73,24 @@ impl ReachedPoint {
         Self::all(evidence).map(|reached| reached.point.is_some()).max() == Some(false)
     }
 
+    /// The `point` and `after` of a crash that aims at this point by its operation. `None` if only frequent operations are next to it.
+    pub fn aim(&self) -> Option<(CrashPoint, u64)> {
+        let text = self.point.as_deref()?;
+        for (name, point) in [
+            ("rename", CrashPoint::Rename),
+            ("unlink", CrashPoint::Unlink),
+            ("truncate", CrashPoint::Truncate),
+        ] {
+            if text.starts_with(&format!("after {name}(")) {
+                return Some((point, 1));
+            }
+            if text.contains(&format!(", before {name}(")) {
+                return Some((point, 0));
+            }
+        }
+        None
+    }
+
     /// Reads the entries of this type from the evidence of a record.
     pub fn all(evidence: &Value) -> impl Iterator<Item = Self> {
         evidence.as_array().into_iter().flatten().filter_map(|entry| Self::deserialize(entry).ok())
@@ -102,14 +120,19 @@ impl Definition for Crash {
 
     fn label(&self, resolved: Option<&Injection>) -> String {
         let next = self.after.saturating_add(1);
+        let near = |operation: &str| match self.after {
+            0 => format!("just before {operation}"),
+            1 => format!("just after {operation}"),
+            steps => format!("{steps} steps from {operation}"),
+        };
         let place = match self.point {
             None => format!("before effect {next}"),
             Some(CrashPoint::Rare) => format!("at rare point {next}"),
             Some(CrashPoint::Send) => "after a write and a send".to_owned(),
-            Some(CrashPoint::Truncate) => format!("at point {next} from a truncate"),
-            Some(CrashPoint::Rename) => format!("at point {next} from a rename"),
-            Some(CrashPoint::Unlink) => format!("at point {next} from an unlink"),
-            Some(CrashPoint::Fsync) => format!("at point {next} from an fsync"),
+            Some(CrashPoint::Truncate) => near("a truncate"),
+            Some(CrashPoint::Rename) => near("a rename"),
+            Some(CrashPoint::Unlink) => near("an unlink"),
+            Some(CrashPoint::Fsync) => near("an fsync"),
         };
         let power = if self.loses.is_some() { " (power loss)" } else { "" };
         format!("crash {} {place}{power}", targets_label(&self.targets, resolved))
@@ -118,5 +141,18 @@ impl Definition for Crash {
     fn simpler(&self) -> Vec<Fault> {
         let earlier = Self { after: self.after / 2, ..self.clone() };
         if self.after > 0 { vec![earlier.into()] } else { Vec::new() }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reached_point_is_named_by_its_rarer_operation() {
+        let aim = |text: &str| ReachedPoint { node: NodeId::new(1), point: Some(text.to_owned()) }.aim();
+        assert_eq!(aim("after truncate(wal), before rename(a, b)"), Some((CrashPoint::Rename, 0)));
+        assert_eq!(aim("after truncate(meta), before write(meta)"), Some((CrashPoint::Truncate, 1)));
+        assert_eq!(aim("after write(wal), before a send"), None);
     }
 }

@@ -1,7 +1,7 @@
 //! Smaller tests that may have the finding of a failing run.
 
 use ordalia_history::verdict::Interval;
-use ordalia_nemesis::{Schedule, TimedFault};
+use ordalia_nemesis::{Fault, ReachedPoint, Schedule, TimedFault};
 use ordalia_node::NodeId;
 use serde::{Deserialize, Serialize};
 
@@ -11,6 +11,10 @@ const LEAD_MS: u64 = 1_500;
 const GAP_MS: u64 = 3_000;
 /// The load after the last fault, in which clients see its damage.
 const TAIL_MS: u64 = 2_000;
+/// How long a crash waits for its operation. A new cluster needs some time until its first compaction.
+const POINT_WAIT_MS: u64 = 6_000;
+/// The number of crashes that are tried alone.
+const AIMED_CRASHES: usize = 3;
 
 /// A fault, with the number that it has in the run that is shrunk.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -42,6 +46,9 @@ pub(super) struct Failing {
     pub test: Candidate,
     /// For each fault that began, its position in the test and the last known leader at that time.
     pub begun: Vec<(usize, Option<NodeId>)>,
+    /// For each crash of an unmodified program, its position in the test and the point that it reached.
+    #[serde(default)]
+    pub points: Vec<(usize, ReachedPoint)>,
     /// When the finding begins and when it is evident, if it has a time.
     pub finding: Option<Interval>,
 }
@@ -206,7 +213,23 @@ impl Failing {
         {
             subsets.insert(0, bout);
         }
-        self.smaller(subsets, Timing::Compact)
+        let aimed = suspects.iter().filter_map(|at| self.aimed_crash(*at)).take(AIMED_CRASHES);
+        aimed.chain(self.smaller(subsets, Timing::Compact)).collect()
+    }
+
+    /// A smaller test with only the crash at this position, aimed at the operation that it has hit. Which points are rare depends on
+    /// the whole run, so the same count would hit another one.
+    fn aimed_crash(&self, position: usize) -> Option<Candidate> {
+        let (_, reached) = self.points.iter().find(|(at, _)| *at == position)?;
+        let (point, after) = reached.aim()?;
+        let mut test = self.only(&[position], Timing::Compact);
+        let timed = &mut test.faults.first_mut()?.timed;
+        let Fault::Crash(crash) = &mut timed.fault else { return None };
+        crash.point = Some(point);
+        crash.after = after;
+        timed.for_ms = timed.for_ms.max(POINT_WAIT_MS);
+        test.time_limit_ms = test.end_ms().saturating_add(TAIL_MS);
+        (self.test.faults.len() > 1).then_some(test)
     }
 
     /// The positions of the faults that form an unbroken series with the fault at this position.

@@ -47,7 +47,7 @@ fn failing(test: Candidate, finding: Option<Interval>) -> Failing {
         .enumerate()
         .map(|(at, fault)| (at, Some(NodeId::new(1 + fault.origin as u16 % 3))))
         .collect();
-    Failing { run: None, test, begun, finding }
+    Failing { run: None, test, begun, points: Vec::new(), finding }
 }
 
 /// Twenty kills, one every two seconds.

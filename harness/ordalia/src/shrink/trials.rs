@@ -354,10 +354,15 @@ pub(super) fn failing(
         starts.filter_map(|record| Some((usize::try_from(record.fault).ok()?, leader_at(record.time)))),
     );
     begun.sort();
+    let mut points = Vec::new();
+    for record in &records {
+        points.extend(ReachedPoint::all(&record.evidence).map(|reached| (record.fault as usize, reached)));
+    }
     Ok(Failing {
         run: None,
         test: Candidate { faults, leader: schedule.leader, ..test.clone() },
         begun,
+        points,
         finding,
     })
 }
