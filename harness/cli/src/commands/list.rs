@@ -235,7 +235,7 @@ fn faults() -> Vec<(String, String)> {
     let sets = sets.into_iter().chain(Preset::ALL.map(|preset| (preset.name(), preset.about())));
     listing
         .into_iter()
-        .chain(head("Sets and patterns"))
+        .chain(head("Sets and mixes"))
         .chain(sets.map(|(name, about)| (format!("  {name}"), about.to_owned())))
         .collect()
 }

@@ -167,6 +167,8 @@ impl<'a> FaultEvidence<'a> {
         };
         let change = if self.run.schedule.seed.is_some() {
             "use a longer --time-limit, or leave it out of --faults"
+        } else if timed.fault.kind() == ordalia_nemesis::FaultKind::Crash {
+            "its nodes did not reach the crash point, so choose another `point` or a longer `for`"
         } else {
             "change its time or its nodes"
         };
