@@ -21,9 +21,9 @@ use crate::placement::{
 };
 use crate::world::{POLL_INTERVAL, World};
 
-/// The number of points that one test tries, among the first [`MAX_STEPS`].
+/// The number of points that one test tries, among the first [`MAX_POINTS`].
 const ATTEMPTS: u64 = 5;
-const MAX_STEPS: u64 = 16;
+const MAX_POINTS: u64 = 16;
 /// The longest wait for a process to open its port.
 const START_LIMIT: Duration = Duration::from_secs(8);
 /// How long a process is watched after it has opened its port. Many servers read their data only then.
@@ -154,7 +154,7 @@ impl FirstStart {
         let mut crashed = Crashed::default();
         let mut grace = LONG_GRACE;
         // The point before the first step is left out, because nothing has been written then.
-        let mut untried = Vec::from_iter(1..=MAX_STEPS);
+        let mut untried = Vec::from_iter(1..=MAX_POINTS);
         while !untried.is_empty() && crashed.points < ATTEMPTS {
             // The first attempt shows whether the node has any point.
             let position = if crashed.points == 0 { 0 } else { self.seed % untried.len() as u64 };
@@ -213,13 +213,14 @@ impl FirstStart {
         Ok(seen)
     }
 
-    /// Starts the node without data. It stops after `skip` steps, and is killed when the placement is dropped.
+    /// Starts the node without data. It stops after `skip` points, and is killed when the placement is dropped.
     async fn start_empty(&self, skip: u64) -> Result<Local, NotTested> {
         remove(&self.launch.data_directory)?;
         fs::create_dir_all(&self.launch.data_directory)?;
         let placement = Local::new()?;
         placement.entrance(self.node, &self.launch).map_err(io::Error::other)?;
-        let stop = Disturbance::Stop(Countdown { points: Points::All, skip });
+        // Every new file operation is rare to a new supervisor. Sends are not, and a launcher may make many of them.
+        let stop = Disturbance::Stop(Countdown { points: Points::Rare, skip });
         placement.order(self.node, Order::Disturb(FAULT, stop)).await?;
         placement.start(self.node, &self.launch).await?;
         Ok(placement)
