@@ -149,13 +149,20 @@ mod tests {
                 >= 5
         );
         assert!((145..180).contains(&count(|test| test.aimed_reads)));
-        assert!(count(|test| test.nodes == 7) >= 3, "some seeds keep their independent draws");
         let extreme = Vec::from_iter(tests.iter().filter(|test| test.drawn.contains("batch")));
         assert!(
             extreme.len() > 20 && extreme.iter().all(|test| test.rate <= Some(80.0)),
             "{}",
             extreme.len()
         );
+    }
+
+    #[test]
+    fn one_seed_in_eight_keeps_its_independent_choices() {
+        let swarm = electing(TestPlan::default());
+        let independent =
+            (0..800).filter(|seed| swarm.correlated(*seed, &swarm.independent(*seed)).is_none()).count();
+        assert!((70..130).contains(&independent), "{independent}");
     }
 
     #[test]
