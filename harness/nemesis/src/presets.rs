@@ -5,8 +5,8 @@ use crate::FaultKind::{
     Replay,
 };
 use crate::Scope;
+use crate::generate::dense::{Bout, Mix, bout};
 use crate::moves::Move;
-use crate::moves::mix::{Bout, Mix, bout};
 
 ordalia_node::named! {
     /// A named mix of moves, which provokes rare interleavings.

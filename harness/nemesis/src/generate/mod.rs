@@ -1,11 +1,12 @@
 //! Generates schedules from a seed.
 
 mod agenda;
-mod episodes;
+pub(crate) mod dense;
+mod sparse;
 #[cfg(test)]
 mod tests;
 
-use episodes::Episodes;
+use sparse::Episodes;
 
 use crate::rng::Rng;
 use crate::{Profile, Schedule, Subject};

@@ -49,7 +49,7 @@ pub struct MoveBuilder<'a> {
     /// A node that is preferred as the actor, so that several moves hit the same one.
     focus: NodeId,
     /// The node that probably leads.
-    pub(super) leader: Option<NodeId>,
+    pub leader: Option<NodeId>,
     /// The node that the moves of this step will elect, if they last long enough.
     pub(super) favourite: Option<NodeId>,
     /// Whether cuts hold their messages or lose them.

@@ -9,7 +9,6 @@ mod comeback;
 mod elections;
 mod figure_8;
 mod messages;
-pub(crate) mod mix;
 mod phases;
 mod processes;
 mod quorums;

@@ -14,7 +14,7 @@ const STAR_ELECTION: u64 = 500;
 
 impl MoveBuilder<'_> {
     /// Makes a random voter the leader, if partitions can do that. Returns the time from which it leads.
-    pub(super) fn install_leader(&mut self, start_ms: u64) -> u64 {
+    pub fn install_leader(&mut self, start_ms: u64) -> u64 {
         let scope = &self.cluster.scope;
         let has_leader = scope.groups.iter().any(|group| group.elects);
         if !has_leader || self.cluster.voters.len() < 3 || !scope.claimed.contains(&FaultKind::Partition) {

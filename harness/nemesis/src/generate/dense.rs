@@ -6,7 +6,7 @@
 
 use ordalia_node::NodeId;
 
-use super::{Cluster, Move, MoveBuilder, Span};
+use crate::moves::{Cluster, Move, MoveBuilder, Span};
 use crate::rng::Rng;
 use crate::{FaultKind, Pace, Scope, Subject, TimedFault, Wait};
 
