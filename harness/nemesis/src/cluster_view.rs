@@ -117,7 +117,7 @@ mod tests {
     #[test]
     fn triggers_are_found_in_the_status() {
         let status = |role: &str| Some(Status { role: role.into(), ..Status::default() });
-        let trigger = |in_status| Trigger { name: "election", events: &[], has_leader: false, in_status };
+        let trigger = |in_status| Trigger { name: "election", events: &[], in_status };
         let election = trigger(Some(|status: &Status| status.role == "candidate"));
         let mut view = ClusterView::default();
         view.update(NodeId::new(1), status("follower"));

@@ -31,8 +31,6 @@ pub(crate) struct KindInfo {
 /// A property that only some kinds have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Trait {
-    /// Faults of this kind are worth starting at a trigger.
-    AtTriggers,
     /// Sweeps use this kind only on request.
     OnRequest,
     /// It is in `all` only for targets that [declare](crate::Support::declared) it.

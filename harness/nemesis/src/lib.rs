@@ -78,7 +78,7 @@ pub use scope::{Scope, ScopeError};
 pub use selection::Selection;
 pub use shaper::{Release, Shapeable, Shaped, Shaper};
 pub use steps::{Begin, ScriptStep, StepError};
-pub use subject::{DrawnTrigger, Subject};
+pub use subject::Subject;
 pub use support::{Support, Versions};
 pub use until::Until;
 pub use variants::Variants;

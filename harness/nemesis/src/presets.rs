@@ -30,6 +30,8 @@ ordalia_node::named! {
         CrashPoints = "crash-points",
         /// A second fault strikes while a node that has fallen behind or diverged is repaired.
         CatchUp = "catch-up",
+        /// Faults hit the node that fires one of the target's triggers.
+        Triggers = "triggers",
     }
 }
 
@@ -64,6 +66,9 @@ impl Preset {
             Preset::CatchUp => {
                 "a second fault strikes while a lagging or diverged node is repaired: finds defects in log repair and snapshot transfer"
             }
+            Preset::Triggers => {
+                "a node is killed or paused when it fires a trigger of the target, such as an election or a snapshot"
+            }
         }
     }
 
@@ -79,6 +84,7 @@ impl Preset {
             Preset::Blackouts => &BLACKOUTS,
             Preset::CrashPoints => &CRASH_POINTS,
             Preset::CatchUp => &CATCH_UP,
+            Preset::Triggers => &TRIGGERS,
         }
     }
 
@@ -172,6 +178,9 @@ const CATCH_UP: Mix = Mix {
     kinds: &[Partition],
     optional_kinds: &[Kill, Pause, Crash, PowerLoss, Delay, Bandwidth],
 };
+
+const TRIGGERS: Mix =
+    Mix { bouts: &[bout(&[Move::AtTrigger], 1, (400, 700))], kinds: &[Kill], optional_kinds: &[Pause] };
 
 const ROUNDS: Mix = Mix {
     bouts: &[

@@ -8,9 +8,6 @@ use thiserror::Error;
 use crate::table::FaultTable;
 use crate::{Aim, CustomKind, FaultKind, Preset, Scope, Subject, Versions};
 
-/// Requests faults that begin at triggers of the target.
-const TRIGGERS: &str = "triggers";
-
 /// Which faults happen, how often, and how long they last.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Profile {
@@ -21,8 +18,6 @@ pub struct Profile {
     pub aims: Vec<Aim>,
     /// The faults that [`FaultKind::Custom`] stands for.
     pub custom: Vec<CustomKind>,
-    /// Whether some faults wait for a trigger of the target.
-    pub at_triggers: bool,
     /// Whether it was drawn for a sweep. Then there are more variants.
     /// With kinds that are named, a seed keeps its schedule in later versions.
     pub is_swept: bool,
@@ -91,9 +86,6 @@ impl Profile {
     /// The default mean time between faults, in milliseconds.
     pub const DEFAULT_INTERVAL_MS: u64 = 1500;
 
-    /// The names in a list of faults that only say when the others begin.
-    pub const MODES: [&str; 1] = [TRIGGERS];
-
     /// The default faults of a test, in the format of [`Profile::parse`]: those of [`Profile::default`] under which
     /// the guarantees of the target hold. If there are none, pauses and delays. Byzantine faults are added if it tolerates them,
     /// and so are the kinds that it [declares](crate::Support::declared).
@@ -123,7 +115,6 @@ impl Profile {
             kinds: kinds.into_iter().map(|kind| (kind, BTreeSet::new())).collect(),
             aims: Vec::new(),
             custom: Vec::new(),
-            at_triggers: false,
             is_swept: true,
             presets: BTreeSet::new(),
             mix_scope: None,
@@ -142,15 +133,14 @@ impl Profile {
 
     /// Whether the profile is empty.
     pub fn is_none(&self) -> bool {
-        self.kinds.is_empty() && self.aims.is_empty() && self.presets.is_empty() && !self.at_triggers
+        self.kinds.is_empty() && self.aims.is_empty() && self.presets.is_empty()
     }
 
     /// Parses a list such as `kill,partition:leader,loss`, or `none`.
     ///
     /// A kind alone means its usual variants: `kill`. A colon selects one variant, and several may be listed:
     /// `partition:halves,partition:one-way`, `kill:leader`, `pause:one`. `all` means all kinds. The list may also
-    /// contain the names of presets, and `triggers`: then some of the faults wait for a trigger of the
-    /// target. The name of a group
+    /// contain the names of presets. The name of a group
     /// aims a kind at its nodes: `kill:cache`, `pause:metadata:leader`.
     ///
     /// # Errors
@@ -229,8 +219,7 @@ impl Profile {
             .iter()
             .flat_map(|kind| kind.variants().map(move |variant| format!("{kind}:{variant}")));
         let presets = Preset::ALL.iter().map(|preset| preset.name().to_owned());
-        let modes = Self::MODES.map(str::to_owned);
-        kinds.chain(["all".to_owned()]).chain(variants).chain(presets).chain(modes).collect()
+        kinds.chain(["all".to_owned()]).chain(variants).chain(presets).collect()
     }
 
     /// Adds one name. False if it is unknown.
@@ -240,10 +229,6 @@ impl Profile {
             for kind in scope.claimed.iter().filter(|kind| scope.is_in_all(**kind)) {
                 self.kinds.entry(*kind).or_default();
             }
-            return true;
-        }
-        if name == TRIGGERS {
-            self.at_triggers = true;
             return true;
         }
         if let Some(preset) = Preset::named(name) {
@@ -315,9 +300,6 @@ impl fmt::Display for Profile {
         }
         names.extend(self.aims.iter().map(Aim::to_string));
         names.extend(self.presets.iter().map(|preset| preset.name().to_owned()));
-        if self.at_triggers {
-            names.push(TRIGGERS.to_owned());
-        }
         f.write_str(if names.is_empty() { "none".to_owned() } else { names.join(",") }.as_str())
     }
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ordalia_node::{Group, NodeId, Trigger};
+use ordalia_node::{Group, NodeId};
 
 /// The cluster for which a schedule is generated.
 #[derive(Clone, Debug)]
@@ -12,27 +12,12 @@ pub struct Subject {
     /// Whether partitions may divide the first of several groups alone. If its members exchange no messages, that
     /// would have no effect.
     pub within_first: bool,
-    /// The triggers at which faults may begin.
-    pub triggers: Vec<DrawnTrigger>,
+    /// The names of the triggers at which faults may begin.
+    pub triggers: Vec<String>,
     /// The minimum election timeout. Moves are scaled to it.
     pub election_timeout: Option<Duration>,
     /// The number of nodes that a Byzantine fault affects.
     pub byzantine_nodes: u16,
-}
-
-/// A trigger for which drawn faults may wait.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct DrawnTrigger {
-    /// The name by which schedules refer to the trigger.
-    pub name: String,
-    /// Whether a fault may target the leader, and not only the node that fired the trigger.
-    pub has_leader: bool,
-}
-
-impl From<&Trigger> for DrawnTrigger {
-    fn from(trigger: &Trigger) -> Self {
-        Self { name: trigger.name.to_owned(), has_leader: trigger.has_leader }
-    }
 }
 
 impl Subject {
@@ -45,8 +30,7 @@ impl Subject {
     /// A cluster like [`Subject::new`], with three triggers and the election timeout for which the tables are written.
     #[cfg(test)]
     pub(crate) fn electing(nodes: u16) -> Self {
-        let trigger = |name: &str, has_leader| DrawnTrigger { name: name.to_owned(), has_leader };
-        let triggers = vec![trigger("election", false), trigger("append", true), trigger("snapshot", true)];
+        let triggers = ["election", "append", "snapshot"].map(str::to_owned).into();
         Self { triggers, election_timeout: Some(Duration::from_millis(300)), ..Self::new(nodes) }
     }
 

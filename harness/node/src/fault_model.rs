@@ -48,9 +48,6 @@ pub struct Trigger {
     pub name: &'static str,
     /// The names of the trace events that fire the trigger.
     pub events: &'static [&'static str],
-    /// Whether the cluster usually has a leader at this point. If so, a fault may target the leader instead of the node
-    /// that fired the trigger.
-    pub has_leader: bool,
     /// Whether a node with this status is at this point. Real processes are observed like this. `None` if the status
     /// does not show it; then only the simulator has this trigger.
     pub in_status: Option<fn(&Status) -> bool>,
@@ -61,7 +58,6 @@ impl Trigger {
     pub const ELECTION: Self = Self {
         name: "election",
         events: &["become-candidate"],
-        has_leader: false,
         in_status: Some(|status| status.role == "candidate"),
     };
 }

@@ -8,16 +8,10 @@ use ordalia_node::{Assumptions, FaultModel, OptionInfo, Status, Timing, Trigger,
 /// The triggers: protocol steps at which a fault can be injected.
 pub const TRIGGERS: &[Trigger] = &[
     Trigger::ELECTION,
-    Trigger {
-        name: "append",
-        events: &["append"],
-        has_leader: true,
-        in_status: Some(leads_with_uncommitted),
-    },
+    Trigger { name: "append", events: &["append"], in_status: Some(leads_with_uncommitted) },
     Trigger {
         name: "snapshot",
         events: &["snapshot", "install-snapshot"],
-        has_leader: true,
         // A snapshot is finished before a status request can see it.
         in_status: None,
     },

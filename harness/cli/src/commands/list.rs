@@ -230,7 +230,6 @@ fn faults() -> Vec<(String, String)> {
             "KIND:GROUP",
             "aims a kind at a group of nodes, such as a role of a target file; :one, :minority, :majority, :all or :leader may follow",
         ),
-        ("triggers", TRIGGERS),
     ];
     let sets = sets.into_iter().chain(Preset::ALL.map(|preset| (preset.name(), preset.about())));
     listing
@@ -239,6 +238,3 @@ fn faults() -> Vec<(String, String)> {
         .chain(sets.map(|(name, about)| (format!("  {name}"), about.to_owned())))
         .collect()
 }
-
-const TRIGGERS: &str =
-    "makes some of the other faults wait for a trigger, such as an election, an append or a snapshot";

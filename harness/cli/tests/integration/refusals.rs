@@ -54,7 +54,6 @@ fn errors_for_unknown_names_list_the_known_ones() {
         254,
         &["the disks of the simulator", "ordalia run"],
     );
-    refused(&["run", "--faults", "triggers"], 254, &["only says when faults begin"]);
     refused(&["run", "--bug", "typo"], 254, &["unknown bug of raft-kv \"typo\"", "ack-before-commit"]);
     refused(&["run", "--executable", "/no/such/ordalia"], 254, &["/no/such/ordalia: no such file"]);
     refused(&["run", "--reads", "dirty"], 254, &["dirty", "read-index, lease, local"]);

@@ -5,12 +5,12 @@ use std::collections::VecDeque;
 use super::NeededTime;
 use super::agenda::{self, Item, Purpose};
 use crate::aim::{hit, retarget};
-use crate::definition::{Trait, Weighted};
+use crate::definition::Weighted;
 use crate::draw::Draw;
 use crate::pace::ELECTION_MS;
 use crate::rng::Rng;
 use crate::table::FaultTable;
-use crate::{DrawnTrigger, Fault, FaultKind, Profile, Role, Subject, Targets, TimedFault};
+use crate::{Fault, FaultKind, Profile, Subject, Targets, TimedFault};
 use crate::{FaultRequest, Pace, PartitionShape, Schedule, Wait};
 
 /// The range for the first fault. It begins early, so that short tests have faults too, but not before the first
@@ -34,7 +34,6 @@ pub(super) struct Episodes<'a> {
     draw: Draw,
     subject: &'a Subject,
     seed: u64,
-    triggers: &'a [DrawnTrigger],
     /// The time by which all faults must be over. The planned times leave out waits, so each wait lowers it.
     duration_ms: u64,
     /// The pace of the profile, or else that of the tables.
@@ -87,7 +86,6 @@ impl<'a> Episodes<'a> {
         let agenda_pace = profile.pace.clone().unwrap_or(by_elections);
         // Only a minority of the first group may be taken down permanently.
         let lasting_left = draw.groups.first().map_or(0, |first| first.len().saturating_sub(1) / 2);
-        let triggers = if profile.at_triggers { &subject.triggers[..] } else { &[] };
         Self {
             draw,
             subject,
@@ -98,7 +96,6 @@ impl<'a> Episodes<'a> {
             min_item_ms: MIN_ITEM_MS,
             packed_gap_ms: None,
             agenda_pace,
-            triggers,
             duration_ms,
             profile,
             table,
@@ -339,13 +336,7 @@ impl<'a> Episodes<'a> {
         let for_ms = self.add(at_ms, first_kind, first_row)?;
         let end_ms = at_ms + for_ms;
 
-        // If there are triggers, half of the episodes get a second fault that waits for one.
-        if !self.triggers.is_empty() && self.draw.rng.one_in(2) {
-            let triggered_end_ms = self.add_at_trigger(at_ms, for_ms).unwrap_or(0);
-            return Some(end_ms.max(triggered_end_ms));
-        }
-
-        // A quarter of the other episodes get a second fault that begins in the middle half of the first.
+        // A quarter of the episodes get a second fault that begins in the middle half of the first.
         if !self.draw.rng.one_in(4) {
             return Some(end_ms);
         }
@@ -356,36 +347,6 @@ impl<'a> Episodes<'a> {
         let offset_ms = self.draw.rng.between(for_ms / 4, for_ms * 3 / 4);
         let second_ms = self.add(at_ms + offset_ms, second_kind, second_row).unwrap_or(0);
         Some(end_ms.max(at_ms + offset_ms + second_ms))
-    }
-
-    /// Adds a second fault that waits for a trigger, which the first one may cause. It targets the node that fires
-    /// the trigger, or the leader if there is one at that time. Returns its end.
-    fn add_at_trigger(&mut self, at_ms: u64, first_ms: u64) -> Option<u64> {
-        let (kind, row) = self.table.sample(&mut self.draw.rng, |kind| kind.has(Trait::AtTriggers))?;
-        let triggers = self.triggers;
-        let trigger = &triggers[self.draw.rng.index(triggers.len())];
-
-        // The fault may wait for as long as the first one lasts, so its own duration is added to that time.
-        let drawn_ms = self.sample_duration_ms(row);
-        let lasts_ms = self.profile.fixed_ms.unwrap_or(drawn_ms);
-        let for_ms = first_ms.saturating_add(lasts_ms).min(self.duration_ms.saturating_sub(at_ms));
-        // A write or a message takes at most about 1 ms, an election tens of ms.
-        let delay_ms = self.draw.one_of(&[0, 0, 0, 1, 2, 5, 20]);
-        let mut fault = self.sample_fault(kind, row);
-
-        let at_leader = trigger.has_leader && self.draw.rng.one_in(3);
-        let role = if at_leader && self.draw.has_leader { Role::Leader } else { Role::Trigger };
-        // A fault that is aimed at a group keeps its nodes, whoever fires the trigger.
-        if let (Some(targets), None) = (fault.targets_mut(), row.aim) {
-            *targets = Targets::Role(role);
-        }
-
-        // A fault whose delay uses up all of its time could never begin.
-        if delay_ms < for_ms {
-            let timed = TimedFault { group: self.group_of(row), ..TimedFault::new(at_ms, for_ms, fault) };
-            self.faults.push(timed.on(&trigger.name, delay_ms));
-        }
-        Some(at_ms + for_ms)
     }
 
     /// Adds a fault and returns its duration. `None` if it does not fit into the remaining time.

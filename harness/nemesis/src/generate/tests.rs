@@ -121,28 +121,16 @@ fn flips_leave_a_majority_and_disks_fail_in_every_way() {
 }
 
 #[test]
-fn some_faults_begin_at_triggers() {
-    let mut seen = std::collections::BTreeMap::new();
-    let profile = Profile::parse("kill,partition,disk,triggers").unwrap();
-    for seed in 0..20 {
-        let schedule = generate_for(seed, &Subject::electing(5), 60_000, &profile);
-        assert_eq!(schedule.check(), Ok(()));
-        for timed in schedule.faults.iter().filter(|timed| timed.trigger.is_some()) {
-            let trigger = timed.trigger.clone().unwrap();
-            *seen.entry((trigger, timed.fault.role())).or_insert(0) += 1;
-        }
-    }
-    for (trigger, role) in [
-        ("election", Role::Trigger),
-        ("append", Role::Trigger),
-        ("append", Role::Leader),
-        ("snapshot", Role::Trigger),
-        ("snapshot", Role::Leader),
-    ] {
-        assert!(seen.get(&(trigger.to_owned(), Some(role))) > Some(&10), "{seen:?}");
-    }
-    let without = generate(1, 5, 60_000, &profile);
-    assert!(without.faults.iter().all(|timed| timed.trigger.is_none()), "the target has no triggers");
+fn the_triggers_mix_waits_for_each_trigger_of_the_target() {
+    let subject = Subject::electing(5);
+    let schedule = generate_for(1, &subject, 60_000, &Profile::parse("triggers").unwrap());
+    let awaited = BTreeSet::from_iter(schedule.faults.into_iter().filter_map(|timed| timed.trigger));
+    assert_eq!(awaited, BTreeSet::from_iter(subject.triggers));
+}
+
+#[test]
+fn the_triggers_mix_is_empty_for_a_target_without_triggers() {
+    assert_eq!(generate(1, 5, 60_000, &Profile::parse("triggers").unwrap()).faults, []);
 }
 
 #[test]

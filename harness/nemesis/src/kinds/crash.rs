@@ -10,7 +10,7 @@ use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::definition::{Definition, KindInfo, Trait, weighted};
+use crate::definition::{Definition, KindInfo, weighted};
 use crate::label::targets_label;
 use crate::{Fault, Injection, Roles, Targets, Unsynced};
 
@@ -103,7 +103,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
     evidence: "a process that was killed",
     effects: &[FaultEffect::EndsProcess, FaultEffect::InterruptsStep],
     hazards: &[Hazard::Restart],
-    traits: &[Trait::AtTriggers],
+    traits: &[],
     variants: &[],
     table: &[weighted("", 1, 100, 300), weighted("", 1, 600, 1500)],
     draw: |_, draw| {

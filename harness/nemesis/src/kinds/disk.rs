@@ -8,7 +8,7 @@ use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::check::MAX_DELAY_MS;
-use crate::definition::{Definition, KindInfo, Trait, Variant, weighted};
+use crate::definition::{Definition, KindInfo, Variant, weighted};
 use crate::label::targets_label;
 use crate::{Injection, Roles, Targets};
 
@@ -71,7 +71,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
     evidence: "a slow or failed write or sync in the data directory, or damaged data",
     effects: &[FaultEffect::EndsProcess, FaultEffect::DisturbsDisk, FaultEffect::Lingers],
     hazards: &[Hazard::Restart, Hazard::Delay],
-    traits: &[Trait::AtTriggers],
+    traits: &[],
     variants: &[
         Variant::new("slow", 1, "writes take longer to become durable"),
         Variant::new("restart", 1, "the process is killed and restarted at once, and its writes are slow"),

@@ -8,7 +8,7 @@ use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::definition::{Definition, KindInfo, Trait, weighted};
+use crate::definition::{Definition, KindInfo, weighted};
 use crate::label::links_label;
 use crate::links::halves;
 use crate::{Fault, Injection, Link, LinkChange, Roles};
@@ -32,7 +32,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
     evidence: "messages that were held",
     effects: &[FaultEffect::DelaysMessages, FaultEffect::ReordersMessages],
     hazards: &[Hazard::Delay, Hazard::Reorder],
-    traits: &[Trait::AtTriggers],
+    traits: &[],
     variants: &[],
     table: &[weighted("", 1, 200, 1000), weighted("", 1, 1000, 3000)],
     draw: |_, draw| {

@@ -7,7 +7,7 @@ use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::definition::{Definition, KindInfo, Trait, weighted};
+use crate::definition::{Definition, KindInfo, weighted};
 use crate::label::targets_label;
 use crate::selection::{self, Selection};
 use crate::{Fault, Injection, Roles, Targets};
@@ -26,7 +26,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
     evidence: "the signal that ended a process",
     effects: &[FaultEffect::EndsProcess, FaultEffect::KeepsDown],
     hazards: &[Hazard::Restart],
-    traits: &[Trait::AtTriggers],
+    traits: &[],
     variants: selection::VARIANTS,
     table: &[
         weighted("all", 2, 100, 300),

@@ -31,7 +31,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
     evidence: "the cluster's confirmation that a node has left it",
     effects: &[FaultEffect::ChangesMembers, FaultEffect::EndsProcess],
     hazards: &[Hazard::Restart],
-    traits: &[Trait::AtTriggers, Trait::OnRequest, Trait::Declared],
+    traits: &[Trait::OnRequest, Trait::Declared],
     variants: &[
         Variant::new("one", 2, "one random node"),
         Variant { leader: true, ..Variant::new("leader", 2, "the current leader") },

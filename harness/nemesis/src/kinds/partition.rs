@@ -8,7 +8,7 @@ use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::definition::{Definition, KindInfo, Trait, Variant, swept, weighted};
+use crate::definition::{Definition, KindInfo, Variant, swept, weighted};
 use crate::label::{center, isolated, sides_label};
 use crate::links::{all_links, both_ways, one_way};
 use crate::parts::union;
@@ -78,7 +78,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
     evidence: "a link that carried nothing",
     effects: &[FaultEffect::CutsLinks],
     hazards: &[Hazard::Cut],
-    traits: &[Trait::AtTriggers],
+    traits: &[],
     variants: VARIANTS,
     table: &[
         weighted("leader", 3, 1500, 3000),

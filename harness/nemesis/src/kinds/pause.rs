@@ -7,7 +7,7 @@ use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::definition::{Definition, KindInfo, Trait, swept, weighted};
+use crate::definition::{Definition, KindInfo, swept, weighted};
 use crate::label::targets_label;
 use crate::selection::{self, Selection};
 use crate::{Fault, Injection, Roles, Targets};
@@ -26,7 +26,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
     evidence: "a process in the state \"stopped\"",
     effects: &[FaultEffect::Pauses],
     hazards: &[Hazard::Delay],
-    traits: &[Trait::AtTriggers],
+    traits: &[],
     variants: selection::VARIANTS,
     table: &[
         weighted("leader", 4, 800, 2500),

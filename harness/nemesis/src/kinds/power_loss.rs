@@ -48,7 +48,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
     evidence: "a killed process that has written to its data directory",
     effects: &[FaultEffect::EndsProcess, FaultEffect::KeepsDown, FaultEffect::LosesUnsyncedData],
     hazards: &[Hazard::Restart],
-    traits: &[Trait::AtTriggers, Trait::OnRequest],
+    traits: &[Trait::OnRequest],
     variants: &[
         Variant::new("one", 1, "one random node"),
         Variant::new("majority", 3, "a bare majority of the nodes"),

@@ -39,7 +39,7 @@ impl Cluster {
         if voters.is_empty() {
             voters = Group::for_clients(&subject.groups);
         }
-        let mut triggers = Vec::from_iter(subject.triggers.iter().map(|trigger| trigger.name.clone()));
+        let mut triggers = subject.triggers.clone();
         if scope.support.is_simulated {
             triggers.extend(TimedFault::SIMULATED_TRIGGERS.map(str::to_owned));
         }

@@ -32,6 +32,8 @@ pub enum Move {
     Flicker,
     /// At a step of the protocol, the node that takes it is killed, or the leader.
     KillAtStep,
+    /// The actor restarts. A node that fires one of the target's own triggers in the meantime is killed or paused.
+    AtTrigger,
     /// The actor is paused.
     Pause,
     /// The leader is paused. When it resumes, it finds the requests of clients before the messages of its peers.
@@ -159,6 +161,7 @@ impl MoveBuilder<'_> {
             Move::ReplayAtStep => self.replay_at_step(span),
             Move::DuplicateAll => self.duplicate_all(span),
             Move::KillAtStep => self.kill_at_step(span),
+            Move::AtTrigger => self.at_trigger(span),
             Move::Lag => self.lag(span),
             Move::Slow => self.slow(span),
             Move::Stale => self.stale(span),

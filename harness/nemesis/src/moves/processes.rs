@@ -1,12 +1,13 @@
 //! Moves that end, stop or remove processes.
 
 use rand::RngExt;
-use rand::seq::SliceRandom;
+use rand::seq::{IndexedRandom, SliceRandom};
 
 use super::cluster::without;
 use super::{MoveBuilder, Span};
 use crate::{
-    Crash, CutMode, Fault, Kill, Membership, Partition, PartitionShape, Pause, Role, Targets, TimedFault,
+    Crash, CutMode, Fault, FaultKind, Kill, Membership, Partition, PartitionShape, Pause, Role, Targets,
+    TimedFault,
 };
 
 /// The numbers of members that are removed together. A number that is listed twice is chosen twice as often.
@@ -45,6 +46,24 @@ impl MoveBuilder<'_> {
         // The step may come late.
         let span = Span { length_ms: span.length_ms + self.cluster.election_ms, ..span };
         self.add(span.with(Kill { targets: Targets::Role(role) }).on(trigger, delay_ms));
+    }
+
+    pub(super) fn at_trigger(&mut self, span: Span) {
+        let mut declared = self.cluster.triggers.clone();
+        declared.retain(|name| {
+            !(self.cluster.scope.support.is_simulated
+                && TimedFault::SIMULATED_TRIGGERS.contains(&name.as_str()))
+        });
+        let Some(trigger) = declared.choose(&mut self.rng) else { return };
+
+        // Most triggers mark an election or a recovery, which a healthy cluster does not have.
+        self.kill(Span { length_ms: span.length_ms / 2, ..span });
+
+        let targets = Targets::Role(Role::Trigger);
+        let pauses = self.cluster.scope.claimed.contains(&FaultKind::Pause) && self.rng.random_ratio(1, 3);
+        let fault: Fault = if pauses { Pause { targets }.into() } else { Kill { targets }.into() };
+        let delay_ms = self.log_between(1, 20) - 1;
+        self.add(span.with(fault).on(trigger, delay_ms));
     }
 
     pub(super) fn kill(&mut self, span: Span) {

@@ -73,7 +73,7 @@ impl Side {
         };
         let triggers = match &self.real {
             Some(real) if mode == Mode::Real => real.info().triggers(),
-            _ => model.triggers.iter().map(Into::into).collect(),
+            _ => model.triggers.iter().map(|trigger| trigger.name.to_owned()).collect(),
         };
         Subject {
             groups,

@@ -279,14 +279,11 @@ impl<'a> Allowed<'a> {
 
     /// The list of faults of a test, as for `--faults`.
     fn faults(&self, profile: &TestProfile, draws: Draws) -> String {
-        // Split the optional names of the profile into modes and kinds of faults, and keep only the possible kinds.
-        let is_mode = |name: &&str| Profile::MODES.contains(name);
         let expanded = profile
             .adds
             .iter()
             .flat_map(|name| if *name == "all" { &self.kinds[..] } else { std::slice::from_ref(name) });
-        let (modes, kinds): (Vec<&str>, Vec<&str>) = expanded.copied().partition(is_mode);
-        let kinds = Vec::from_iter(kinds.into_iter().filter(|name| self.has(name)));
+        let kinds = Vec::from_iter(expanded.copied().filter(|name| self.has(name)));
 
         // Take all required faults, and each optional kind with a chance of one half. If that gives none, pick a single
         // kind.
@@ -299,9 +296,6 @@ impl<'a> Allowed<'a> {
         if names.is_empty() {
             return "none".to_owned();
         }
-
-        // Modes only modify other faults, so they are added last, once the list is known not to be empty.
-        names.extend(modes.into_iter().filter(is_drawn));
         names.join(",")
     }
 }

@@ -116,12 +116,6 @@ pub(crate) fn random_schedule(
 /// Returns the error for a test in which none of the requested faults is possible.
 fn impossible_faults(plan: &TestPlan, nodes: u16, profile: &Profile) -> Failure {
     let faults = plan.faults.clone().unwrap_or_else(|| profile.to_string());
-    if profile.all_kinds().is_empty() {
-        return Failure::wrong(
-            "faults",
-            format!("{faults:?} only says when faults begin; add a kind, as in kill,{faults}"),
-        );
-    }
     let nodes = many(nodes, "node");
     let limit = span::text(plan.time_limit());
     let hint = if profile.fixed_ms.is_some_and(|fixed_ms| fixed_ms + 1_000 > span::in_ms(plan.time_limit())) {
@@ -130,6 +124,8 @@ fn impossible_faults(plan: &TestPlan, nodes: u16, profile: &Profile) -> Failure 
         "; data is damaged only on a minority, unless `damaged_nodes` in [disk] of a target file says otherwise"
     } else if profile.kinds.values().any(|variants| variants.contains("leader")) {
         "; the variant leader needs nodes that elect one, or [leader] in a target file"
+    } else if profile.presets.contains(&ordalia_nemesis::Preset::Triggers) {
+        "; the triggers mix needs a target with triggers, such as [triggers] in a target file"
     } else if !profile.presets.is_empty() {
         "; most mixes need nodes that elect a leader, and about ten failover times"
     } else {

@@ -76,7 +76,7 @@ fn check_fault(target: &TargetInfo, fault: &TimedFault, is_direct: bool) -> Resu
     }
 
     let triggers = target.triggers();
-    let mut observable: Vec<&str> = triggers.iter().map(|trigger| trigger.name.as_str()).collect();
+    let mut observable: Vec<&str> = triggers.iter().map(String::as_str).collect();
     observable.extend([TimedFault::NEW_LEADER, TimedFault::SERVED]);
     if let Some(trigger) = fault.triggers().find(|name| !observable.contains(name)) {
         let is_declared = target.fault_model.triggers.iter().any(|declared| declared.name == trigger);

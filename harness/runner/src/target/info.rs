@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use ordalia_nemesis::{DrawnTrigger, FaultKind, Support};
+use ordalia_nemesis::{FaultKind, Support};
 use ordalia_node::FaultModel;
 use ordalia_store::record::{Reported, TargetSettings};
 
@@ -55,11 +55,10 @@ pub struct TargetInfo {
 }
 
 impl TargetInfo {
-    /// The triggers that can be observed in real processes.
-    pub fn triggers(&self) -> Vec<DrawnTrigger> {
+    /// The names of the triggers that can be observed in real processes.
+    pub fn triggers(&self) -> Vec<String> {
         let polled = self.fault_model.triggers.iter().filter(|trigger| trigger.in_status.is_some());
-        let own = self.own_triggers.iter().map(|name| DrawnTrigger { name: name.clone(), has_leader: false });
-        polled.map(Into::into).chain(own).collect()
+        polled.map(|trigger| trigger.name.to_owned()).chain(self.own_triggers.clone()).collect()
     }
 }
 

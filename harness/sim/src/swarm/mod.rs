@@ -65,7 +65,6 @@ struct Draws {
     /// The time from one burst of operations to the next, in election timeouts, if the profile has bursts.
     burst_period: Option<u32>,
     interval_ms: u64,
-    at_triggers: bool,
     environment: Environment,
     /// Whether options may have their extremes.
     has_extremes: bool,
@@ -132,7 +131,6 @@ impl Swarm {
             preset: None,
             burst_period: None,
             interval_ms,
-            at_triggers: rng.chance(0.3),
             environment,
             has_extremes: false,
             leaders_in_turn: false,
@@ -150,19 +148,14 @@ impl Swarm {
         scope.claimed.retain(|kind| !(nodes > TestPlan::MAX_PROCESSES && kind.is_of_links()));
         let kinds = draws.kinds.iter().copied().filter(|kind| scope.claimed.contains(kind));
         let presets = draws.preset.into_iter().filter(|preset| scope.claims(*preset)).collect();
-        let swept = Profile {
-            presets,
-            mix_scope: Some(scope.clone()),
-            at_triggers: draws.at_triggers,
-            ..Profile::new(kinds)
-        };
+        let swept = Profile { presets, mix_scope: Some(scope.clone()), ..Profile::new(kinds) };
         let interval_ms = plan.fault_interval.map_or(draws.interval_ms, span::in_ms);
         let fixed_ms = plan.fault_duration.map(span::in_ms);
         let mut profile = Profile { interval_ms, fixed_ms, ..self.profile.clone().unwrap_or(swept) };
         let subject = Subject {
             groups: (self.groups)(nodes, options),
             within_first: true,
-            triggers: triggers.iter().map(Into::into).collect(),
+            triggers: triggers.iter().map(|trigger| trigger.name.to_owned()).collect(),
             election_timeout,
             byzantine_nodes: plan.byzantine_nodes.unwrap_or(scope.byzantine_nodes(nodes)),
         };

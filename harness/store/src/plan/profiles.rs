@@ -151,7 +151,7 @@ const SIMULATED_PATIENT_LOAD: Load = Load {
 const MIXED: TestProfile = TestProfile {
     name: "mixed",
     needs: &[],
-    adds: &["all", "triggers"],
+    adds: &["all"],
     fault_intervals_ms: &[700, 1_000, 1_500],
     real: DEFAULT_LOAD,
     simulated: None,
@@ -194,7 +194,7 @@ pub const PROFILES: &[TestProfile] = &[
         fault_intervals_ms: &[3_000],
         ..HOT
     },
-    TestProfile { name: "restarts", needs: &["kill"], adds: &["restart-all", "crash", "triggers"], ..MIXED },
+    TestProfile { name: "restarts", needs: &["kill"], adds: &["restart-all", "crash"], ..MIXED },
     TestProfile {
         name: "partitions",
         needs: &["partition"],
@@ -202,12 +202,7 @@ pub const PROFILES: &[TestProfile] = &[
         fault_intervals_ms: &[1_500, 3_000],
         ..HOT
     },
-    TestProfile {
-        name: "power-loss",
-        needs: &["power-loss"],
-        adds: &["disk", "partition", "triggers"],
-        ..MIXED
-    },
+    TestProfile { name: "power-loss", needs: &["power-loss"], adds: &["disk", "partition"], ..MIXED },
     TestProfile {
         name: "leader-pause",
         needs: &["pause:leader"],
@@ -227,6 +222,7 @@ pub const PROFILES: &[TestProfile] = &[
         fault_intervals_ms: &[1_500, 3_000],
         ..MIXED
     },
+    TestProfile { name: "triggers", needs: &["triggers"], real: STORAGE_LOAD, ..HOT },
     // Anomalies of transactions need no fault, but operations that overlap.
     TestProfile { name: "contention", real: Load { name: "contention", rates: &[1_000], ..HOT_LOAD }, ..HOT },
     MIXED,
@@ -252,6 +248,7 @@ pub const QUICK_TURNS: &[&str] = &[
     "contention",
     "membership",
     "split-change",
+    "triggers",
 ];
 
 /// The order for a slow system. A dense mix takes minutes there, so single long faults come first.
@@ -267,6 +264,7 @@ pub const SLOW_TURNS: &[&str] = &[
     "churn",
     "crash-points",
     "split-change",
+    "triggers",
 ];
 
 /// The profiles of simulated seeds, with their weights. With `mixed`, a seed keeps its independent choices.

@@ -27,8 +27,11 @@ fn run(seed: u64, faults: &str, bugs: &[&str], checked: Checked) -> (SimRun, Tes
         [("election-timeout-ms", "100"), ("snapshot-every", "40"), ("reads", reads), ("rules", rules)];
     let options = options.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
     let FaultModel { triggers, election_timeout, .. } = RaftKv::fault_model(&options);
-    let subject =
-        Subject { triggers: triggers.iter().map(Into::into).collect(), election_timeout, ..Subject::new(5) };
+    let subject = Subject {
+        triggers: triggers.iter().map(|trigger| trigger.name.to_owned()).collect(),
+        election_timeout,
+        ..Subject::new(5)
+    };
     let schedule = generate_for(seed, &subject, 3_000, &profile);
     let invariants = checked != Checked::HistoryOnly;
     let mut settings = SimSettings { seed, invariants, ..SimSettings::under(schedule) };

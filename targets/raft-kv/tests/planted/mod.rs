@@ -27,8 +27,11 @@ fn run(
         [("election-timeout-ms", "100"), ("snapshot-every", "40"), ("reads", reads), ("rules", rules)];
     let options = options.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
     let FaultModel { triggers, election_timeout, .. } = RaftKv::fault_model(&options);
-    let subject =
-        Subject { triggers: triggers.iter().map(Into::into).collect(), election_timeout, ..Subject::new(5) };
+    let subject = Subject {
+        triggers: triggers.iter().map(|trigger| trigger.name.to_owned()).collect(),
+        election_timeout,
+        ..Subject::new(5)
+    };
     let mut settings =
         SimSettings { seed, ..SimSettings::under(generate_for(seed, &subject, 3_000, &profile)) };
     settings.target.options = options;

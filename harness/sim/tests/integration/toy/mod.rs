@@ -20,7 +20,7 @@ const PINGS: u64 = 50;
 const RECORDS: usize = 40;
 
 const fn trigger(name: &'static str, events: &'static [&'static str]) -> Trigger {
-    Trigger { name, events, has_leader: true, in_status: None }
+    Trigger { name, events, in_status: None }
 }
 
 /// The triggers for faults.
@@ -32,7 +32,7 @@ pub const TRIGGERS: &[Trigger] = &[
 
 /// A cluster of three test nodes, for a schedule.
 pub fn subject() -> Subject {
-    Subject { triggers: TRIGGERS.iter().map(Into::into).collect(), ..Subject::new(3) }
+    Subject { triggers: TRIGGERS.iter().map(|trigger| trigger.name.to_owned()).collect(), ..Subject::new(3) }
 }
 
 #[derive(Debug)]
