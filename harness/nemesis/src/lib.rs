@@ -17,6 +17,7 @@ mod aim;
 mod check;
 mod clause;
 mod cluster_view;
+mod deck;
 mod definition;
 mod draw;
 mod fault;

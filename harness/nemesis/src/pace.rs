@@ -104,6 +104,11 @@ impl Pace {
         self.recovery_ms.saturating_add((self.recovery_ms / 2).min(2_000))
     }
 
+    /// The wait of a fault for the recovery from the previous one.
+    pub(crate) fn recovery_wait(&self) -> crate::Wait {
+        crate::Wait::Recovery { limit_ms: self.wait_limit_ms() }
+    }
+
     /// The longest wait for a recovery, or for the first write.
     pub fn wait_limit_ms(&self) -> u64 {
         let slowest_ms =

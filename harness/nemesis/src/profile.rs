@@ -27,10 +27,6 @@ pub struct Profile {
     pub mix_scope: Option<Scope>,
     /// The mean time between the starts of two faults, in milliseconds.
     pub interval_ms: u64,
-    /// The minimum duration of a fault, in milliseconds.
-    pub shortest_ms: u64,
-    /// The maximum duration of a fault, in milliseconds.
-    pub longest_ms: u64,
     /// The duration of every fault that is not part of a preset, in milliseconds. With `None`, each has its own.
     pub fixed_ms: Option<u64>,
     /// The times of the system. With them, durations follow its failover time, and most faults wait for its recovery.
@@ -119,8 +115,6 @@ impl Profile {
             presets: BTreeSet::new(),
             mix_scope: None,
             interval_ms: Self::DEFAULT_INTERVAL_MS,
-            shortest_ms: 100,
-            longest_ms: crate::pace::TABLE_LONGEST_MS,
             fixed_ms: None,
             pace: None,
             agenda: crate::Agenda::Empty,

@@ -5,46 +5,16 @@
 
 use ordalia_node::Group;
 
+use crate::deck::Deck;
 use crate::definition::{Variant, Weighted};
 use crate::rng::Rng;
 use crate::{Aim, FaultKind, Profile};
 
-/// Items that are drawn in random order, without replacement until all were drawn.
-#[derive(Clone, Debug)]
-struct Shuffled<T> {
-    items: Vec<T>,
-    /// The items that were not drawn yet. They are taken from the end.
-    left: Vec<T>,
-}
-
-impl<T: Copy> Shuffled<T> {
-    fn new(items: Vec<T>) -> Self {
-        Self { items, left: Vec::new() }
-    }
-
-    fn retain(&mut self, keep: impl Fn(&T) -> bool) {
-        self.items.retain(&keep);
-        self.left.retain(&keep);
-    }
-
-    /// Draws the next acceptable item. The others stay in the list.
-    fn sample(&mut self, rng: &mut Rng, accept: impl Fn(&T) -> bool) -> Option<T> {
-        if !self.left.iter().any(&accept) {
-            // Begin a new round. The items that are left of the old round stay at the end, so they are drawn first.
-            let mut fresh = rng.shuffled(&self.items);
-            fresh.append(&mut self.left);
-            self.left = fresh;
-        }
-        let at = self.left.iter().rposition(accept)?;
-        Some(self.left.remove(at))
-    }
-}
-
 /// The faults of a profile. First the kind is drawn, then the fault.
 #[derive(Clone, Debug)]
 pub(crate) struct FaultTable {
-    kinds: Shuffled<FaultKind>,
-    rows: Vec<(FaultKind, Shuffled<Weighted>)>,
+    kinds: Deck<FaultKind>,
+    rows: Vec<(FaultKind, Deck<Weighted>)>,
 }
 
 impl FaultTable {
@@ -87,10 +57,10 @@ impl FaultTable {
                 kind_rows.extend(aimed_rows(aim, groups, nodes));
             }
             if !kind_rows.is_empty() {
-                rows.push((kind, Shuffled::new(kind_rows)));
+                rows.push((kind, Deck::new(kind_rows)));
             }
         }
-        Self { kinds: Shuffled::new(rows.iter().map(|(kind, _)| *kind).collect()), rows }
+        Self { kinds: Deck::new(rows.iter().map(|(kind, _)| *kind).collect()), rows }
     }
 
     /// Removes a variant from the table.
@@ -98,7 +68,7 @@ impl FaultTable {
         for (_, rows) in self.rows.iter_mut().filter(|(row_kind, _)| *row_kind == kind) {
             rows.retain(|row| row.variant != variant);
         }
-        self.rows.retain(|(_, rows)| !rows.items.is_empty());
+        self.rows.retain(|(_, rows)| !rows.items().is_empty());
         let left: Vec<FaultKind> = self.rows.iter().map(|(kind, _)| *kind).collect();
         self.kinds.retain(|kind| left.contains(kind));
     }
@@ -110,7 +80,7 @@ impl FaultTable {
 
     /// The rows of a kind, each as often as its weight says.
     pub(crate) fn rows_of(&self, kind: FaultKind) -> &[Weighted] {
-        self.rows.iter().find(|(row_kind, _)| *row_kind == kind).map_or(&[], |(_, rows)| &rows.items)
+        self.rows.iter().find(|(row_kind, _)| *row_kind == kind).map_or(&[], |(_, rows)| rows.items())
     }
 
     /// The number of kinds.
@@ -124,7 +94,7 @@ impl FaultTable {
             let sum: u64 = rows.iter().map(|row| (row.min_ms + row.max_ms) / 2).sum();
             sum / (rows.len() as u64).max(1)
         };
-        let sum: u64 = self.rows.iter().map(|(_, rows)| mean(&rows.items)).sum();
+        let sum: u64 = self.rows.iter().map(|(_, rows)| mean(rows.items())).sum();
         sum / (self.rows.len() as u64).max(1)
     }
 

@@ -1,14 +1,18 @@
-//! Mixes: dense schedules that consist of moves.
+//! Dense mixes: the bouts of a preset.
 //!
 //! Deep bugs need a second fault while the system still reacts to the first, so a mix injects its moves back to back, in short
 //! *bouts*. Each bout waits until the cluster has recovered from the previous one and has acknowledged a write. A system that
 //! cannot keep up thus gets fewer faults per minute, and is never starved.
 
+use std::ops::Range;
+
 use ordalia_node::NodeId;
 
+use super::timeline::{Bouts, Gap};
+use crate::deck::Deck;
 use crate::moves::{Cluster, Move, MoveBuilder, Span};
 use crate::rng::Rng;
-use crate::{FaultKind, Pace, Scope, Subject, TimedFault, Wait};
+use crate::{FaultKind, Pace, Scope, Subject, TimedFault};
 
 /// The load before the first bout, in milliseconds.
 const LEAD_MS: u64 = 300;
@@ -68,60 +72,73 @@ impl Bout {
     }
 }
 
-impl Mix {
-    /// The faults for a load of `duration_ms`. They are only of the kinds that `scope` claims. Without a `pace`, no bout waits.
-    pub(crate) fn faults(
-        &self,
+/// The bouts of a dense mix.
+pub(super) struct DenseBouts<'a> {
+    deck: Deck<Bout>,
+    cluster: Cluster,
+    /// The actual leader takes the place of this one when a bout has waited for the recovery.
+    leader: Option<NodeId>,
+    pace: Option<&'a Pace>,
+    duration_ms: u64,
+    rng: Rng,
+}
+
+impl<'a> DenseBouts<'a> {
+    /// The bouts have only the kinds of fault that `scope` claims. Without a `pace`, none of them waits.
+    pub fn new(
+        mix: &Mix,
         subject: &Subject,
         scope: Scope,
-        pace: Option<&Pace>,
+        pace: Option<&'a Pace>,
         duration_ms: u64,
-        rng: &mut Rng,
-    ) -> Vec<TimedFault> {
+        mut rng: Rng,
+    ) -> Self {
         let cluster = Cluster::new(subject, scope);
-        // The planned times leave out the waits, so each wait takes its share of the load.
-        let mut end_ms = duration_ms.saturating_sub(pace.map_or(0, |pace| pace.first_write_ms));
-
-        // The actual leader takes the place of this one when a bout has waited for the recovery.
         let leader = if pace.is_some() && subject.has_leader() { cluster.assumed_leader() } else { None };
-
-        let mut faults = Vec::new();
-        let mut start_ms = LEAD_MS;
-        let mut deck = rng.shuffled(&self.bouts[1..]);
-        deck.push(self.bouts[0]);
-        // A bout may be impossible in this cluster, or too long for the rest of the load.
-        let mut misses = 0;
-        while misses < 2 * self.bouts.len() {
-            let Some(bout) = deck.pop() else {
-                deck = rng.shuffled(self.bouts);
-                continue;
-            };
-            let mut added = bout.faults(&cluster, leader, Span::between(start_ms, end_ms), rng);
-            let Some(last_ms) = added.iter().map(TimedFault::end_ms).max() else {
-                misses += 1;
-                continue;
-            };
-            if let Some(pace) = pace {
-                added[0].wait = Some(Wait::Recovery { limit_ms: pace.wait_limit_ms() });
-                added[0].leader = leader;
-                end_ms = end_ms.saturating_sub(pace.recovery_ms / 2);
-            }
-            faults.append(&mut added);
-            start_ms = last_ms + calm_ms(&cluster, pace.is_some(), last_ms.saturating_sub(start_ms));
-            misses = 0;
+        Self {
+            deck: Deck::led_by_first(mix.bouts.to_vec(), &mut rng),
+            cluster,
+            leader,
+            pace,
+            duration_ms,
+            rng,
         }
-        faults
     }
 }
 
-/// The time without faults after a bout, in which clients see the result.
-fn calm_ms(cluster: &Cluster, has_waited: bool, bout_ms: u64) -> u64 {
-    if has_waited {
-        return cluster.election_ms;
+impl Bouts for DenseBouts<'_> {
+    fn room(&mut self) -> Range<u64> {
+        LEAD_MS..self.duration_ms.saturating_sub(self.pace.map_or(0, |pace| pace.first_write_ms))
     }
-    // Nodes that do not vote usually hold sessions. A long bout has ended those, which has slow consequences.
-    let sessions_ms = if cluster.non_voters().is_empty() { 0 } else { MAX_SESSION_CALM_MS.min(bout_ms / 2) };
-    sessions_ms.max(3 * cluster.election_ms)
+
+    fn next_bout(&mut self, room: Range<u64>) -> Vec<TimedFault> {
+        // A bout may be impossible in this cluster, or too long for the rest of the load.
+        for _ in 0..2 * self.deck.items().len() {
+            let Some(bout) = self.deck.sample(&mut self.rng, |_| true) else { break };
+            let mut faults =
+                bout.faults(&self.cluster, self.leader, Span::between(room.start, room.end), &mut self.rng);
+            if let Some(first) = faults.first_mut() {
+                first.leader = self.leader.or(first.leader);
+                return faults;
+            }
+        }
+        Vec::new()
+    }
+
+    fn gap_after(&mut self, bout_ms: u64) -> Gap {
+        let election_ms = self.cluster.election_ms;
+        if let Some(pace) = self.pace {
+            return Gap {
+                calm_ms: election_ms,
+                wait: Some(pace.recovery_wait()),
+                waiting_ms: pace.recovery_ms / 2,
+            };
+        }
+        // Nodes that do not vote usually hold sessions. A long bout has ended those, which has slow consequences.
+        let sessions_ms =
+            if self.cluster.non_voters().is_empty() { 0 } else { MAX_SESSION_CALM_MS.min(bout_ms / 2) };
+        Gap { calm_ms: sessions_ms.max(3 * election_ms), wait: None, waiting_ms: 0 }
+    }
 }
 
 impl Bout {

@@ -1,12 +1,18 @@
 //! Generates schedules from a seed.
+//!
+//! A schedule overlays one or more *mixes* of [moves](crate::moves). Each preset is a [`dense`] mix, and the listed fault kinds
+//! together are a [`sparse`] one. A mix yields *bouts*, which the [`timeline`] separates by gaps and waits.
 
 mod agenda;
 pub(crate) mod dense;
 mod sparse;
 #[cfg(test)]
 mod tests;
+mod timeline;
 
-use sparse::Episodes;
+use dense::DenseBouts;
+use sparse::SparseBouts;
+use timeline::lay_out;
 
 use crate::rng::Rng;
 use crate::{Profile, Schedule, Subject};
@@ -34,22 +40,21 @@ pub fn generate(seed: u64, nodes: u16, duration_ms: u64, profile: &Profile) -> S
 /// usually cover the agenda, and they are replaced only if they do not. If the load is too short for the agenda, its required
 /// faults are packed closely together. The schedule then [lacks a fault](Schedule::missing_faults) only if even that does not fit.
 pub fn generate_for(seed: u64, subject: &Subject, duration_ms: u64, profile: &Profile) -> Schedule {
-    let episodes = || Episodes::new(seed, subject, duration_ms, profile);
-    let generate =
-        |episodes: Episodes<'_>| complete(episodes.generate(), seed, subject, duration_ms, profile);
+    let sparse = || SparseBouts::new(seed, subject, duration_ms, profile);
+    let generate = |sparse: SparseBouts<'_>| complete(lay_out(sparse), seed, subject, duration_ms, profile);
     if profile.agenda == Agenda::Empty {
-        return generate(episodes());
+        return generate(sparse());
     }
 
-    let planned = episodes().with_agenda();
+    let planned = sparse().with_agenda();
     let request = Some(planned.request());
     if profile.pace.is_none() {
-        let random = Schedule { request: request.clone(), ..generate(episodes()) };
+        let random = Schedule { request: request.clone(), ..generate(sparse()) };
         if planned.is_met_by(&random) && planned.has_roles_in(&random) {
             return random;
         }
     }
-    let spacious = Schedule { request: request.clone(), ..generate(episodes().with_agenda()) };
+    let spacious = Schedule { request: request.clone(), ..generate(sparse().with_agenda()) };
     if planned.is_met_by(&spacious) {
         return spacious;
     }
@@ -69,10 +74,10 @@ pub struct NeededTime {
 
 /// The time that a load needs for the agenda of a profile.
 pub fn needed_ms(subject: &Subject, profile: &Profile) -> NeededTime {
-    Episodes::new(0, subject, 0, profile).with_agenda().needed()
+    SparseBouts::new(0, subject, 0, profile).with_agenda().needed()
 }
 
-/// Makes a schedule of episodes, with the presets of the profile.
+/// Overlays the faults of the sparse mix with the presets of the profile.
 fn complete(
     mut faults: Vec<crate::TimedFault>,
     seed: u64,
@@ -80,30 +85,25 @@ fn complete(
     duration_ms: u64,
     profile: &Profile,
 ) -> Schedule {
-    // Each preset has its own stream of random numbers, which the episodes do not use.
+    // Each preset has its own stream of random numbers.
     for (stream, preset) in (2..).zip(&profile.presets) {
         if let Some(mut scope) = profile.mix_scope.clone() {
             scope.claimed = preset.kinds_within(Some(&scope));
             // A wait would separate the faults of the mix from those that are meant to overlap with them.
             let is_alone = faults.is_empty() && profile.presets.len() == 1;
             let pace = if is_alone { profile.pace.as_ref() } else { None };
-            faults.extend(preset.mix().faults(
-                subject,
-                scope,
-                pace,
-                duration_ms,
-                &mut Rng::new(seed, stream),
-            ));
+            let rng = Rng::new(seed, stream);
+            faults.extend(lay_out(DenseBouts::new(preset.mix(), subject, scope, pace, duration_ms, rng)));
         }
     }
 
     let mut schedule = Schedule::new(subject.size(), Some(seed), faults);
 
-    // The first fault waits for data, whether it is that of an episode or of a preset.
+    // The first fault waits for data, whichever mix it belongs to.
     if let Some(pace) = &profile.pace
         && let Some(first) = schedule.faults.first_mut()
     {
-        first.wait = Some(crate::Wait::Recovery { limit_ms: pace.wait_limit_ms() });
+        first.wait = Some(pace.recovery_wait());
     }
     schedule
 }

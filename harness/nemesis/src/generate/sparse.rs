@@ -1,17 +1,21 @@
-//! Decides when faults begin, how long they last, and which of them overlap.
+//! The sparse mix: the bouts for a list of fault kinds.
+//!
+//! Each bout is one fault, or two that overlap. The first bouts are those that the verdict [requires](super::agenda).
 
 use std::collections::VecDeque;
+use std::ops::Range;
 
 use super::NeededTime;
 use super::agenda::{self, Item, Purpose};
-use crate::aim::{hit, retarget};
+use super::timeline::{Bouts, Gap};
 use crate::definition::Weighted;
-use crate::draw::Draw;
-use crate::pace::ELECTION_MS;
+use crate::moves::{SingleFaults, Span};
+use crate::pace::{ELECTION_MS, TABLE_LONGEST_MS};
 use crate::rng::Rng;
-use crate::table::FaultTable;
-use crate::{Fault, FaultKind, Profile, Subject, Targets, TimedFault};
-use crate::{FaultRequest, Pace, PartitionShape, Schedule, Wait};
+use crate::{FaultKind, FaultRequest, Pace, PartitionShape, Profile, Schedule, Subject, TimedFault};
+
+/// The shortest random fault, in milliseconds.
+const SHORTEST_MS: u64 = 100;
 
 /// The range for the first fault. It begins early, so that short tests have faults too, but not before the first
 /// writes of the clients.
@@ -29,12 +33,12 @@ const MIN_PACKED_MS: u64 = 100;
 /// The shortest load whose random faults are replaced if they miss a role, in milliseconds.
 const MIN_ROLES_MS: u64 = 8_000;
 
-/// Generates episodes of one or two faults, with quiet periods between them.
-pub(super) struct Episodes<'a> {
-    draw: Draw,
+/// The bouts of the sparse mix.
+pub(super) struct SparseBouts<'a> {
+    singles: SingleFaults<'a>,
     subject: &'a Subject,
     seed: u64,
-    /// The time by which all faults must be over. The planned times leave out waits, so each wait lowers it.
+    /// The length of the load.
     duration_ms: u64,
     /// The pace of the profile, or else that of the tables.
     pace: Pace,
@@ -49,27 +53,18 @@ pub(super) struct Episodes<'a> {
     /// The gap between the items of a packed agenda, in milliseconds. `None` unless the agenda is packed.
     packed_gap_ms: Option<u64>,
     profile: &'a Profile,
-    table: FaultTable,
     /// The scale of the durations in per cent. They are shortened if the interval is too short for them.
     scale_percent: u64,
     /// The mean length of a quiet period.
     quiet_ms: u64,
     /// The minimum election timeout of the target.
     election_ms: u64,
-    /// How many more nodes may be taken down permanently.
-    lasting_left: usize,
-    faults: Vec<TimedFault>,
 }
 
-impl<'a> Episodes<'a> {
+impl<'a> SparseBouts<'a> {
     pub(super) fn new(seed: u64, subject: &'a Subject, duration_ms: u64, profile: &'a Profile) -> Self {
-        let mut draw = Draw::new(subject, Rng::new(seed, 1));
-        if let Some(nodes) = profile.damaged_nodes {
-            draw.limit_damage(nodes);
-        }
-        draw.custom.extend(profile.custom.iter().cloned());
-        let nodes = u16::try_from(draw.nodes.len()).unwrap_or(u16::MAX);
-        let table = FaultTable::new(profile, nodes, draw.has_leader, &subject.groups);
+        let singles = SingleFaults::new(subject, profile, Rng::new(seed, 1));
+        let table = singles.table();
 
         let interval_ms = profile.interval_ms.max(1);
         let pace = profile.pace.clone().unwrap_or_default();
@@ -84,10 +79,8 @@ impl<'a> Episodes<'a> {
         let election_ms = subject.election_timeout.map_or(ELECTION_MS, |timeout| timeout.as_millis() as u64);
         let by_elections = Pace { failover_ms: Some(election_ms.saturating_mul(2)), ..Pace::default() };
         let agenda_pace = profile.pace.clone().unwrap_or(by_elections);
-        // Only a minority of the first group may be taken down permanently.
-        let lasting_left = draw.groups.first().map_or(0, |first| first.len().saturating_sub(1) / 2);
         Self {
-            draw,
+            singles,
             subject,
             seed,
             pace,
@@ -98,12 +91,9 @@ impl<'a> Episodes<'a> {
             agenda_pace,
             duration_ms,
             profile,
-            table,
             scale_percent,
             quiet_ms,
             election_ms,
-            lasting_left,
-            faults: Vec::new(),
         }
     }
 
@@ -111,7 +101,8 @@ impl<'a> Episodes<'a> {
     pub(super) fn with_agenda(mut self) -> Self {
         let mut rng = Rng::new(self.seed, AGENDA_STREAM);
         self.agenda =
-            agenda::items(self.subject, self.profile, &self.table, &self.agenda_pace, &mut rng).into();
+            agenda::items(self.subject, self.profile, self.singles.table(), &self.agenda_pace, &mut rng)
+                .into();
         self
     }
 
@@ -139,12 +130,12 @@ impl<'a> Episodes<'a> {
 
     /// What the verdict requires of the schedule.
     pub(super) fn request(&self) -> FaultRequest {
-        agenda::request(&Vec::from(self.agenda.clone()), self.subject, self.profile, &self.table)
+        agenda::request(&Vec::from(self.agenda.clone()), self.subject, self.profile, self.singles.table())
     }
 
     /// Whether a schedule can meet its request.
     pub(super) fn is_met_by(&self, schedule: &Schedule) -> bool {
-        agenda::is_met(schedule, self.subject, &self.agenda_pace, &self.table)
+        agenda::is_met(schedule, self.subject, &self.agenda_pace, self.singles.table())
     }
 
     /// Whether a schedule hits the roles of the agenda, or is too short to be expected to.
@@ -162,7 +153,7 @@ impl<'a> Episodes<'a> {
         for item in &self.agenda {
             let longest_ms = match item.form {
                 Some((_, length)) => length.range_ms().1,
-                None => self.pace.stretched_ms(self.profile.longest_ms),
+                None => self.pace.stretched_ms(TABLE_LONGEST_MS),
             };
             let fault_ms = self.profile.fixed_ms.unwrap_or(longest_ms);
             agenda_ms = agenda_ms.saturating_add(fault_ms).saturating_add(self.longest_gap_ms());
@@ -179,7 +170,7 @@ impl<'a> Episodes<'a> {
         NeededTime { failover_ms, required_ms, agenda_ms: agenda_ms.max(failover_ms.unwrap_or(0)) }
     }
 
-    /// The longest planned time between the end of one episode and the next one.
+    /// The longest planned time between the end of one bout and the next one.
     fn longest_gap_ms(&self) -> u64 {
         self.pace.planned_recovery_ms().saturating_add(self.quiet_ms.saturating_mul(3) / 2)
     }
@@ -212,100 +203,40 @@ impl<'a> Episodes<'a> {
         if self.profile.pace.is_some() { self.pace.unit_ms() / 10 } else { 0 }
     }
 
-    pub(super) fn generate(mut self) -> Vec<TimedFault> {
-        let (earliest_ms, latest_ms) = self.first_range_ms();
-        let mut at_ms = self.draw.rng.between(earliest_ms, latest_ms);
-        if self.packed_gap_ms.is_some() {
-            // Whether the agenda fits must not depend on the seed.
-            at_ms = latest_ms;
-        }
-        self.duration_ms = self.usable_ms();
-
-        let mut wait = None;
-        loop {
-            let first = self.faults.len();
-            let Some(end_ms) = self.next_faults(at_ms) else { break };
-            if let Some(timed) = self.faults.get_mut(first) {
-                timed.wait = wait;
-            }
-            let quiet_ms = self.draw.rng.between(self.quiet_ms / 2, self.quiet_ms * 3 / 2);
-            match self.packed_gap_ms.filter(|_gap_ms| !self.agenda.is_empty()) {
-                Some(gap_ms) => {
-                    // The wait for the recovery takes up to half of the gap. No further time is reserved for it.
-                    let waiting_ms = self.pace.planned_recovery_ms().min(gap_ms / 2);
-                    self.duration_ms = self.duration_ms.saturating_sub(waiting_ms);
-                    at_ms = end_ms + gap_ms - waiting_ms;
-                    wait = self.recovery_wait();
-                }
-                None => {
-                    at_ms = end_ms + quiet_ms.max(1);
-                    wait = self.next_wait();
-                }
-            }
-        }
-        self.faults
-    }
-
-    /// Decides whether the next episode waits for the recovery, and reserves time for that.
-    fn next_wait(&mut self) -> Option<Wait> {
-        let wait = self.recovery_wait()?;
-        // A quarter of the random episodes hit a cluster that is still recovering, because many defects are in that code.
-        if self.agenda.is_empty() && self.draw.rng.one_in(4) {
-            return None;
-        }
-        self.duration_ms = self.duration_ms.saturating_sub(self.pace.planned_recovery_ms());
-        Some(wait)
-    }
-
-    /// The wait for a recovery. `None` without a pace, and with presets, whose sequences a wait would tear apart.
-    fn recovery_wait(&self) -> Option<Wait> {
-        let can_wait = self.profile.pace.is_some() && self.profile.presets.is_empty();
-        can_wait.then(|| Wait::Recovery { limit_ms: self.pace.wait_limit_ms() })
-    }
-
-    /// Adds a fault of the agenda or an episode. Returns the time at which all of its faults are healed, or `None` if no
-    /// time is left.
-    fn next_faults(&mut self, at_ms: u64) -> Option<u64> {
-        match self.next_item(at_ms) {
-            Some(item) => self.add_item(at_ms, &item),
-            None => self.episode(at_ms),
-        }
-    }
-
     /// Takes the next item of the agenda that is needed, or for which there is time.
-    fn next_item(&mut self, at_ms: u64) -> Option<Item> {
+    fn next_item(&mut self, room: &Range<u64>) -> Option<Item> {
         loop {
             let item = self.agenda.pop_front()?;
             let shortest_ms = item.form.map_or(0, |(_, length)| length.range_ms().0);
             if item.purpose != Purpose::Depth
-                || self.profile.fixed_ms.unwrap_or(shortest_ms) <= self.room_ms(at_ms)
+                || self.profile.fixed_ms.unwrap_or(shortest_ms) <= self.room_ms(room)
             {
                 return Some(item);
             }
         }
     }
 
-    /// The longest fault from this time on that leaves time for the kinds and the roles that are still to come.
-    fn room_ms(&self, at_ms: u64) -> u64 {
+    /// The longest fault in `room` that leaves time for the kinds and the roles that are still to come.
+    fn room_ms(&self, room: &Range<u64>) -> u64 {
         let gap_ms = self.packed_gap_ms.unwrap_or(self.longest_gap_ms());
-        let mut room_ms = self.duration_ms.saturating_sub(at_ms);
+        let mut room_ms = room.end.saturating_sub(room.start);
         for later in self.agenda.iter().filter(|later| later.purpose != Purpose::Depth) {
             room_ms = room_ms.saturating_sub(gap_ms).saturating_sub(self.min_ms(later));
         }
         room_ms
     }
 
-    /// Adds a fault of the agenda, and returns its end.
-    fn add_item(&mut self, at_ms: u64, item: &Item) -> Option<u64> {
+    /// The fault for an item of the agenda.
+    fn item_fault(&mut self, room: &Range<u64>, item: &Item) -> Option<TimedFault> {
         let (row, drawn_ms) = match item.form {
             Some((row, length)) => {
                 let (shortest_ms, longest_ms) = length.range_ms();
-                (row, self.draw.rng.between(shortest_ms, longest_ms))
+                (row, self.singles.rng().between(shortest_ms, longest_ms))
             }
             None => {
-                let (_, mut row) = self.table.sample(&mut self.draw.rng, |kind| kind == item.kind)?;
+                let (_, mut row) = self.singles.sample(|kind| kind == item.kind)?;
                 if item.kind == FaultKind::Partition && row.variant == PartitionShape::OneWay.name() {
-                    row = agenda::two_way_partition(&self.table).unwrap_or(row);
+                    row = agenda::two_way_partition(self.singles.table()).unwrap_or(row);
                 }
                 (row, self.sample_duration_ms(row).max(MIN_KIND_MS))
             }
@@ -315,113 +246,105 @@ impl<'a> Episodes<'a> {
         let is_sharing = |later: &&Item| later.purpose == Purpose::Failover || self.packed_gap_ms.is_some();
         let shares = 1 + self.agenda.iter().filter(is_sharing).count() as u64;
         let min_ms = self.min_ms(item);
-        let longest_ms = min_ms + self.room_ms(at_ms).saturating_sub(min_ms) / shares;
-        let for_ms = self.place(at_ms, drawn_ms.min(longest_ms), item.kind, row)?;
-
-        if let (Some(targets), Some(timed)) = (&item.targets, self.faults.last_mut()) {
-            hit(&mut timed.fault, targets.clone(), &self.draw.nodes);
-            if let Targets::Nodes(nodes) = targets
-                && timed.group.is_some()
-            {
-                let group = self.subject.groups.iter().find(|group| group.nodes.contains(&nodes[0]));
-                timed.group = group.map(|group| group.name.clone());
-            }
+        let longest_ms = min_ms + self.room_ms(room).saturating_sub(min_ms) / shares;
+        let mut timed = self.place(room, drawn_ms.min(longest_ms), item.kind, row)?;
+        if let Some(targets) = &item.targets {
+            self.singles.aim(&mut timed, targets);
         }
-        Some(at_ms + for_ms)
+        Some(timed)
     }
 
-    /// Adds one fault, or two that overlap. Returns the time at which both are healed, or `None` if no time is left.
-    fn episode(&mut self, at_ms: u64) -> Option<u64> {
-        let (first_kind, first_row) = self.table.sample(&mut self.draw.rng, |_| true)?;
-        let for_ms = self.add(at_ms, first_kind, first_row)?;
-        let end_ms = at_ms + for_ms;
-
-        // A quarter of the episodes get a second fault that begins in the middle half of the first.
-        if !self.draw.rng.one_in(4) {
-            return Some(end_ms);
+    /// One random fault. A quarter of them get a second one, which begins in the middle half of the first.
+    fn random_bout(&mut self, room: &Range<u64>) -> Option<Vec<TimedFault>> {
+        let (first_kind, first_row) = self.singles.sample(|_| true)?;
+        let first = self.random_fault(room, first_kind, first_row)?;
+        let for_ms = first.for_ms;
+        let mut faults = vec![first];
+        if self.singles.rng().one_in(4)
+            && let Some((kind, row)) = self.singles.sample(|other| may_overlap(first_kind, other))
+        {
+            let offset_ms = self.singles.rng().between(for_ms / 4, for_ms * 3 / 4);
+            faults.extend(self.random_fault(&(room.start + offset_ms..room.end), kind, row));
         }
-        let second = self.table.sample(&mut self.draw.rng, |other| may_overlap(first_kind, other));
-        let Some((second_kind, second_row)) = second else {
-            return Some(end_ms);
-        };
-        let offset_ms = self.draw.rng.between(for_ms / 4, for_ms * 3 / 4);
-        let second_ms = self.add(at_ms + offset_ms, second_kind, second_row).unwrap_or(0);
-        Some(end_ms.max(at_ms + offset_ms + second_ms))
+        Some(faults)
     }
 
-    /// Adds a fault and returns its duration. `None` if it does not fit into the remaining time.
-    fn add(&mut self, at_ms: u64, kind: FaultKind, row: Weighted) -> Option<u64> {
-        let shortest = self.scaled(self.profile.shortest_ms).max(1);
-        let longest = self.scaled(self.pace.stretched_ms(self.profile.longest_ms)).max(shortest);
+    /// A fault with a random duration. `None` if it does not fit.
+    fn random_fault(&mut self, room: &Range<u64>, kind: FaultKind, row: Weighted) -> Option<TimedFault> {
+        let shortest = self.scaled(SHORTEST_MS).max(1);
+        let longest = self.scaled(self.pace.stretched_ms(TABLE_LONGEST_MS)).max(shortest);
         let drawn_ms = self.sample_duration_ms(row);
-        // The limits of the profile do not apply to a duration that is measured in election timeouts.
+        // These limits do not apply to a duration that is measured in election timeouts.
         let for_ms = if row.by_election { drawn_ms } else { drawn_ms.clamp(shortest, longest) };
-
-        self.place(at_ms, for_ms, kind, row)
+        self.place(room, for_ms, kind, row)
     }
 
-    /// Adds a fault with this duration, unless the profile fixes another one. Returns like [`Episodes::add`].
-    fn place(&mut self, at_ms: u64, for_ms: u64, kind: FaultKind, row: Weighted) -> Option<u64> {
-        let for_ms = self.profile.fixed_ms.unwrap_or(for_ms);
+    /// A fault at the start of `room` with this duration, unless the profile fixes another one. `None` if it does not fit.
+    fn place(
+        &mut self,
+        room: &Range<u64>,
+        for_ms: u64,
+        kind: FaultKind,
+        row: Weighted,
+    ) -> Option<TimedFault> {
         // A fault of a fixed duration is not shortened.
-        let shortest = self.profile.fixed_ms.unwrap_or(self.scaled(self.profile.shortest_ms)).max(1);
-
-        // The fault must be healed by the end of the load.
-        let left_ms = self.duration_ms.saturating_sub(at_ms);
-        if left_ms < shortest {
+        let shortest_ms = self.profile.fixed_ms.unwrap_or(self.scaled(SHORTEST_MS)).max(1);
+        let left_ms = room.end.saturating_sub(room.start);
+        if left_ms < shortest_ms {
             return None;
         }
-        let for_ms = for_ms.min(left_ms);
-
-        let fault = self.sample_fault(kind, row);
-        let mut timed = TimedFault { group: self.group_of(row), ..TimedFault::new(at_ms, for_ms, fault) };
-        if self.profile.names_variants_of(kind) {
-            timed.variant = Some(row.variant.to_owned());
-        }
-        if let Some(trigger) = row.trigger {
-            timed = timed.on(trigger, 0);
-        }
-        self.faults.push(timed);
-        Some(for_ms)
+        let length_ms = self.profile.fixed_ms.unwrap_or(for_ms).min(left_ms);
+        Some(self.singles.make(kind, row, Span { start_ms: room.start, length_ms }))
     }
 
     /// Draws the duration of a fault.
     fn sample_duration_ms(&mut self, row: Weighted) -> u64 {
-        let drawn_ms = self.draw.rng.between(row.min_ms, row.max_ms);
+        let drawn_ms = self.singles.rng().between(row.min_ms, row.max_ms);
         match row.by_election {
             true => (drawn_ms.saturating_mul(self.election_ms) / ELECTION_MS).max(1),
             false => self.scaled(self.pace.stretched_ms(drawn_ms)),
         }
     }
 
-    /// Draws a fault of this row. Faults that take nodes down permanently are drawn only while a majority remains.
-    fn sample_fault(&mut self, kind: FaultKind, row: Weighted) -> Fault {
-        let info = kind.info();
-        let is_lasting = info.variants.iter().any(|variant| variant.name == row.variant && variant.lasting);
-        if is_lasting && self.profile.damaged_nodes.is_none() {
-            self.lasting_left = self.lasting_left.saturating_sub(1);
-            if self.lasting_left == 0 {
-                let lasting = info.variants.iter().filter(|variant| variant.lasting);
-                for variant in lasting {
-                    self.table.exhaust(kind, variant.name);
-                }
-            }
-        }
-
-        let mut fault = (info.draw)(row.variant, &mut self.draw);
-        if let Some((group, selection)) = row.aim {
-            retarget(&mut fault, &self.subject.groups[group], selection, &mut self.draw);
-        }
-        fault
-    }
-
-    /// The name of the group at which the faults of a row are aimed.
-    fn group_of(&self, row: Weighted) -> Option<String> {
-        row.aim.map(|(group, _)| self.subject.groups[group].name.clone())
-    }
-
     fn scaled(&self, time_ms: u64) -> u64 {
         time_ms.saturating_mul(self.scale_percent) / 100
+    }
+}
+
+impl Bouts for SparseBouts<'_> {
+    fn room(&mut self) -> Range<u64> {
+        let (earliest_ms, latest_ms) = self.first_range_ms();
+        let sampled_ms = self.singles.rng().between(earliest_ms, latest_ms);
+        // Whether a packed agenda fits must not depend on the seed.
+        let start_ms = if self.packed_gap_ms.is_some() { latest_ms } else { sampled_ms };
+        start_ms..self.usable_ms()
+    }
+
+    fn next_bout(&mut self, room: Range<u64>) -> Vec<TimedFault> {
+        match self.next_item(&room) {
+            Some(item) => Vec::from_iter(self.item_fault(&room, &item)),
+            None => self.random_bout(&room).unwrap_or_default(),
+        }
+    }
+
+    fn gap_after(&mut self, _bout_ms: u64) -> Gap {
+        let calm_ms = self.singles.rng().between(self.quiet_ms / 2, self.quiet_ms * 3 / 2).max(1);
+        // A wait would tear apart the bouts of a preset that runs at the same time.
+        let can_wait = self.profile.pace.is_some() && self.profile.presets.is_empty();
+        let wait = can_wait.then(|| self.pace.recovery_wait());
+
+        if let Some(gap_ms) = self.packed_gap_ms
+            && !self.agenda.is_empty()
+        {
+            // The wait for the recovery takes up to half of a packed gap.
+            let waiting_ms = self.pace.planned_recovery_ms().min(gap_ms / 2);
+            return Gap { calm_ms: gap_ms - waiting_ms, wait, waiting_ms };
+        }
+        // A quarter of the random bouts hit a cluster that is still recovering, because many defects are in that code.
+        if !can_wait || (self.agenda.is_empty() && self.singles.rng().one_in(4)) {
+            return Gap { calm_ms, wait: None, waiting_ms: 0 };
+        }
+        Gap { calm_ms, wait, waiting_ms: self.pace.planned_recovery_ms() }
     }
 }
 
@@ -434,7 +357,7 @@ fn may_overlap(a: FaultKind, b: FaultKind) -> bool {
 /// The scale of the durations in per cent, and the mean quiet period in milliseconds, so that faults begin every
 /// `interval_ms` on average.
 ///
-/// With pairs, an episode has 5/4 faults on average and lasts 9/8 of one fault, because the second fault of a pair
+/// With pairs, a bout has 5/4 faults on average and lasts 9/8 of one fault, because the second fault of a pair
 /// begins half-way through the first on average.
 fn fit_interval(interval_ms: u64, mean_ms: u64, pairs: bool) -> (u64, u64) {
     let (period, length) = match pairs {
@@ -443,7 +366,7 @@ fn fit_interval(interval_ms: u64, mean_ms: u64, pairs: bool) -> (u64, u64) {
     };
     let min_quiet = (period / 5).min(300);
     let room = period - min_quiet;
-    // If an episode fits into the period, the rest is quiet. Otherwise the faults are shortened until it fits.
+    // If a bout fits into the period, the rest is quiet. Otherwise the faults are shortened until it fits.
     if length <= room {
         return (100, period - length);
     }

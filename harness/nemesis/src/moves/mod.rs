@@ -13,11 +13,13 @@ mod phases;
 mod processes;
 mod quorums;
 mod random;
+mod single;
 mod split_change;
 mod storage;
 
 pub use builder::{MIN_LONGEST_MS, MoveBuilder, Span};
 pub use cluster::Cluster;
+pub(crate) use single::SingleFaults;
 
 /// One move. The *actor* is the node that the builder chooses for it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,0 +1,93 @@
+//! The simplest moves: one fault of a kind that the profile lists.
+
+use super::Span;
+use crate::aim::{hit, retarget};
+use crate::definition::Weighted;
+use crate::draw::Draw;
+use crate::rng::Rng;
+use crate::table::FaultTable;
+use crate::{Fault, FaultKind, Profile, Subject, Targets, TimedFault};
+
+/// Makes the single faults of one schedule. Permanent damage and Byzantine nodes are limited across all of them.
+pub(crate) struct SingleFaults<'a> {
+    subject: &'a Subject,
+    profile: &'a Profile,
+    table: FaultTable,
+    draw: Draw,
+    /// How many more nodes may be taken down permanently.
+    lasting_left: usize,
+}
+
+impl<'a> SingleFaults<'a> {
+    pub fn new(subject: &'a Subject, profile: &'a Profile, rng: Rng) -> Self {
+        let mut draw = Draw::new(subject, rng);
+        if let Some(nodes) = profile.damaged_nodes {
+            draw.limit_damage(nodes);
+        }
+        draw.custom.extend(profile.custom.iter().cloned());
+        let nodes = u16::try_from(draw.nodes.len()).unwrap_or(u16::MAX);
+        let table = FaultTable::new(profile, nodes, draw.has_leader, &subject.groups);
+        // Only a minority of the first group may be taken down permanently.
+        let lasting_left = draw.groups.first().map_or(0, |first| first.len().saturating_sub(1) / 2);
+        Self { subject, profile, table, draw, lasting_left }
+    }
+
+    /// The variants that are possible in the cluster.
+    pub fn table(&self) -> &FaultTable {
+        &self.table
+    }
+
+    pub fn rng(&mut self) -> &mut Rng {
+        &mut self.draw.rng
+    }
+
+    /// Samples the next variant of an acceptable kind.
+    pub fn sample(&mut self, accept: impl Fn(FaultKind) -> bool) -> Option<(FaultKind, Weighted)> {
+        self.table.sample(&mut self.draw.rng, accept)
+    }
+
+    /// Makes a fault of this variant.
+    pub fn make(&mut self, kind: FaultKind, row: Weighted, span: Span) -> TimedFault {
+        let mut timed = span.with(self.sample_fault(kind, row));
+        timed.group = row.aim.map(|(group, _)| self.subject.groups[group].name.clone());
+        if self.profile.names_variants_of(kind) {
+            timed.variant = Some(row.variant.to_owned());
+        }
+        match row.trigger {
+            Some(trigger) => timed.on(trigger, 0),
+            None => timed,
+        }
+    }
+
+    /// Lets a fault hit these nodes instead of its sampled ones.
+    pub fn aim(&self, timed: &mut TimedFault, targets: &Targets) {
+        hit(&mut timed.fault, targets.clone(), &self.draw.nodes);
+        if let Targets::Nodes(nodes) = targets
+            && timed.group.is_some()
+        {
+            let group = self.subject.groups.iter().find(|group| group.nodes.contains(&nodes[0]));
+            timed.group = group.map(|group| group.name.clone());
+        }
+    }
+
+    /// Draws a fault of this row. Faults that take nodes down permanently are drawn only while a majority remains.
+    fn sample_fault(&mut self, kind: FaultKind, row: Weighted) -> Fault {
+        let info = kind.info();
+        let is_lasting = info.variants.iter().any(|variant| variant.name == row.variant && variant.lasting);
+        if is_lasting && self.profile.damaged_nodes.is_none() {
+            self.lasting_left = self.lasting_left.saturating_sub(1);
+            if self.lasting_left == 0 {
+                let lasting = info.variants.iter().filter(|variant| variant.lasting);
+                for variant in lasting {
+                    self.table.exhaust(kind, variant.name);
+                }
+            }
+        }
+
+        let mut fault = (info.draw)(row.variant, &mut self.draw);
+        if let Some((group, selection)) = row.aim {
+            retarget(&mut fault, &self.subject.groups[group], selection, &mut self.draw);
+        }
+        fault
+    }
+}
