@@ -30,8 +30,7 @@ def put(key, value, **options):
     answer = send(node, "POST", f"/v1/kv/data/{key}", body, FORWARDED)
     if "check-and-set parameter did not match" in answer.body:
         raise Error(CONFLICT, "another version")
-    if answer.status == 307 or "active cluster node not found" in answer.body:
-        raise Error(UNAVAILABLE, "a standby node that could not forward the request")
+    # A redirect is no definite failure: a standby also sends one if the active node dies after receiving the forwarded write.
     answer.expect(200)
 
 
