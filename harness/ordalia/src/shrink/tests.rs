@@ -1,7 +1,7 @@
 //! The strategy, on systems whose findings follow from a rule.
 
 use ordalia_history::verdict::Interval;
-use ordalia_nemesis::{Kill, Targets, TimedFault};
+use ordalia_nemesis::{Crash, CrashPoint, Kill, ReachedPoint, Targets, TimedFault};
 use ordalia_node::NodeId;
 use ordalia_store::record::Repeats;
 
@@ -181,4 +181,26 @@ fn a_test_stays_long_enough_to_pass_without_its_fault() {
     strategy.minimize(&mut trials).unwrap();
     strategy.blame(&mut trials).unwrap();
     assert_eq!(strategy.controls, [rate(0, 10)]);
+}
+
+#[test]
+fn the_whole_bout_around_the_finding_is_tried_first() {
+    let mut run = original(Some(17_500));
+    for fault in &mut run.test.faults[5..8] {
+        fault.timed.for_ms = 2_003;
+    }
+    assert_eq!(origins(&run.guesses()[0]), [5, 6, 7, 8]);
+}
+
+#[test]
+fn a_crash_is_tried_alone_at_the_operation_that_it_has_hit() {
+    let node = NodeId::new(1);
+    let crash = |point, after| Crash { point: Some(point), ..Crash::new(Targets::Nodes(vec![node]), after) };
+    let mut run = original(Some(15_500));
+    run.test.faults[3].timed.fault = crash(CrashPoint::Rare, 5).into();
+    run.points
+        .push((3, ReachedPoint { node, point: Some("after truncate(meta), before write(meta)".to_owned()) }));
+
+    let faults = Vec::from_iter(run.guesses().remove(0).faults.into_iter().map(|fault| fault.timed.fault));
+    assert_eq!(faults, [crash(CrashPoint::Truncate, 1).into()]);
 }

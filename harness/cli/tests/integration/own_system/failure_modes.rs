@@ -1,4 +1,4 @@
-//! Half-open connections, split messages and restart loops, between network namespaces.
+//! Half-open connections, split messages and restarts that go wrong.
 
 use std::fs;
 
@@ -36,4 +36,21 @@ fn a_slow_link_splits_messages() {
 #[test]
 fn a_node_that_keeps_restarting_is_reported() {
     expect_finding("restarts", "none", "n2 keeps restarting");
+}
+
+#[needs("python3")]
+#[nightly]
+#[test]
+fn a_restart_in_turn_does_not_time_out_on_a_node_that_needs_its_peer() {
+    let directory = results();
+    fs::write(directory.path().join("rewriter.py"), include_str!("rewriter.py")).unwrap();
+    fs::write(directory.path().join("pair.toml"), include_str!("codependent.toml")).unwrap();
+    expect_in(
+        directory.path(),
+        "run pair.toml --faults restart-all --fault-interval 20s -t 12s --seed 1",
+        0,
+        "VALID",
+    );
+    let records = fs::read_to_string(directory.path().join("results/latest/faults.jsonl")).unwrap();
+    assert!(!records.contains(r#""error""#), "{records}");
 }
