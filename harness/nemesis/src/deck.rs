@@ -2,11 +2,11 @@
 
 use crate::rng::Rng;
 
-/// Items that are drawn in random order, without replacement until all were drawn.
+/// Items that are sampled in random order, without replacement until none is left.
 #[derive(Clone, Debug)]
 pub(crate) struct Deck<T> {
     items: Vec<T>,
-    /// The items that were not drawn yet. They are taken from the end.
+    /// The items that remain in this round. They are taken from the end.
     left: Vec<T>,
 }
 
@@ -31,10 +31,10 @@ impl<T: Copy> Deck<T> {
         self.left.retain(&keep);
     }
 
-    /// Draws the next acceptable item. The others stay in the list.
+    /// Samples the next acceptable item. The others stay in the list.
     pub fn sample(&mut self, rng: &mut Rng, accept: impl Fn(&T) -> bool) -> Option<T> {
         if !self.left.iter().any(&accept) {
-            // Begin a new round. The items that are left of the old round stay at the end, so they are drawn first.
+            // Begin a new round. The items that are left of the old round stay at the end, so they are sampled first.
             let mut fresh = rng.shuffled(&self.items);
             fresh.append(&mut self.left);
             self.left = fresh;

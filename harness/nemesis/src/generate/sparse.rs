@@ -25,7 +25,7 @@ const FIRST_MS: (u64, u64) = (500, 1000);
 const AGENDA_STREAM: u64 = 101;
 /// The length to which a fault of the agenda is shortened at most, in milliseconds.
 const MIN_ITEM_MS: u64 = 300;
-/// The shortest drawn length of a fault that stands for its kind. A blink may be over before it has had an effect.
+/// The shortest sampled length of a fault that stands for its kind. A blink may be over before it has had an effect.
 const MIN_KIND_MS: u64 = 1_500;
 
 /// The shortest fault and the shortest gap of a packed agenda, in milliseconds.
@@ -40,7 +40,7 @@ pub(super) struct SparseBouts<'a> {
     seed: u64,
     /// The length of the load.
     duration_ms: u64,
-    /// The pace of the profile, or else that of the tables.
+    /// The pace of the profile, or the default pace.
     pace: Pace,
     /// The faults that come before the random ones.
     agenda: VecDeque<Item>,
@@ -198,7 +198,7 @@ impl<'a> SparseBouts<'a> {
         (self.duration_ms - tail_ms).saturating_sub(self.pace.first_write_ms)
     }
 
-    /// The load that a slow system gets before its first fault, in addition to that of a quick one.
+    /// The extra time under load that a slow system gets before its first fault.
     fn extra_lead_ms(&self) -> u64 {
         if self.profile.pace.is_some() { self.pace.unit_ms() / 10 } else { 0 }
     }
@@ -297,7 +297,7 @@ impl<'a> SparseBouts<'a> {
         Some(self.singles.make(kind, row, Span { start_ms: room.start, length_ms }))
     }
 
-    /// Draws the duration of a fault.
+    /// Samples the duration of a fault.
     fn sample_duration_ms(&mut self, row: Weighted) -> u64 {
         let drawn_ms = self.singles.rng().between(row.min_ms, row.max_ms);
         match row.by_election {

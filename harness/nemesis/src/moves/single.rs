@@ -70,7 +70,7 @@ impl<'a> SingleFaults<'a> {
         }
     }
 
-    /// Draws a fault of this row. Faults that take nodes down permanently are drawn only while a majority remains.
+    /// Samples a fault of this row. Faults that take nodes down permanently are sampled only while a majority remains.
     fn sample_fault(&mut self, kind: FaultKind, row: Weighted) -> Fault {
         let info = kind.info();
         let is_lasting = info.variants.iter().any(|variant| variant.name == row.variant && variant.lasting);
