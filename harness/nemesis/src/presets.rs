@@ -67,7 +67,7 @@ impl Preset {
                 "a second fault strikes while a lagging or diverged node is repaired: finds defects in log repair and snapshot transfer"
             }
             Preset::Triggers => {
-                "a node is killed or paused when it fires a trigger of the target, such as an election or a snapshot"
+                "a node restarts, and the next node to fire one of the target's triggers ([triggers] in a target file) is killed"
             }
         }
     }
@@ -192,6 +192,7 @@ const ROUNDS: Mix = Mix {
         bout(&[Move::Random], 1, (100, 700)).with_known_leader(),
         bout(&[Move::Random], 1, (100, 700)).with_known_leader(),
         bout(&[Move::Random], 1, (500, 1_500)).with_known_leader(),
+        bout(&[Move::Strand], 1, (700, 900)).with_known_leader(),
     ],
     kinds: &[Partition],
     optional_kinds: &[Kill, Crash, Pause, Delay, Loss, Duplicate, Hold, Replay, Membership],

@@ -84,25 +84,23 @@ pub(super) struct DenseBouts<'a> {
 }
 
 impl<'a> DenseBouts<'a> {
-    /// The bouts have only the kinds of fault that `scope` claims. Without a `pace`, none of them waits.
+    /// The bouts have only the kinds of fault that `scope` claims. They wait for the recovery only with a `pace` and `may_wait`.
     pub fn new(
         mix: &Mix,
         subject: &Subject,
         scope: Scope,
         pace: Option<&'a Pace>,
+        may_wait: bool,
         duration_ms: u64,
         mut rng: Rng,
     ) -> Self {
-        let cluster = Cluster::new(subject, scope);
+        let recovery_ms = pace.map_or(0, |pace| pace.recovery_ms);
+        let cluster = Cluster { recovery_ms, ..Cluster::new(subject, scope) };
+        let pace = pace.filter(|_| may_wait);
+        let mut bouts = mix.bouts.to_vec();
+        bouts.retain(|bout| bout.moves.iter().all(|chosen| chosen.suits(&cluster)));
         let leader = if pace.is_some() && subject.has_leader() { cluster.assumed_leader() } else { None };
-        Self {
-            deck: Deck::led_by_first(mix.bouts.to_vec(), &mut rng),
-            cluster,
-            leader,
-            pace,
-            duration_ms,
-            rng,
-        }
+        Self { deck: Deck::led_by_first(bouts, &mut rng), cluster, leader, pace, duration_ms, rng }
     }
 }
 
@@ -268,5 +266,16 @@ mod tests {
         let faults = minute("rounds", 5, Preset::Rounds.mix().optional_kinds);
         assert!(faults.len() > 10);
         assert!(faults.iter().all(|timed| timed.fault.kind() == FaultKind::Partition));
+    }
+
+    #[test]
+    fn a_fault_waits_for_its_trigger_until_a_restarted_node_has_recovered() {
+        let pace = Some(Pace { recovery_ms: 10_000, ..Pace::default() });
+        let profile = Profile { pace, ..Profile::parse("triggers").unwrap() };
+        let faults = generate_for(1, &Subject::electing(3), 60_000, &profile).faults;
+        assert!(
+            faults[1].trigger.is_some() && faults[1].end_ms() > faults[0].end_ms() + 10_000,
+            "{faults:?}"
+        );
     }
 }

@@ -91,9 +91,17 @@ fn complete(
             scope.claimed = preset.kinds_within(Some(&scope));
             // A wait would separate the faults of the mix from those that are meant to overlap with them.
             let is_alone = faults.is_empty() && profile.presets.len() == 1;
-            let pace = if is_alone { profile.pace.as_ref() } else { None };
+            let pace = profile.pace.as_ref();
             let rng = Rng::new(seed, stream);
-            faults.extend(lay_out(DenseBouts::new(preset.mix(), subject, scope, pace, duration_ms, rng)));
+            faults.extend(lay_out(DenseBouts::new(
+                preset.mix(),
+                subject,
+                scope,
+                pace,
+                is_alone,
+                duration_ms,
+                rng,
+            )));
         }
     }
 

@@ -20,6 +20,8 @@ pub struct Cluster {
     pub voters: Vec<NodeId>,
     /// The unit of most lengths of faults.
     pub election_ms: u64,
+    /// The time that a restarted node needs to recover. 0 if it is not known.
+    pub recovery_ms: u64,
     /// The faults that moves may use.
     pub scope: Scope,
     /// The triggers for which moves may wait, besides a new leader.
@@ -44,7 +46,14 @@ impl Cluster {
             triggers.extend(TimedFault::SIMULATED_TRIGGERS.map(str::to_owned));
         }
         let scope = scope.with_groups(subject.groups.clone());
-        Self { nodes: NodeId::all(subject.size().max(1)), voters, election_ms, scope, triggers }
+        Self {
+            nodes: NodeId::all(subject.size().max(1)),
+            voters,
+            election_ms,
+            recovery_ms: 0,
+            scope,
+            triggers,
+        }
     }
 
     /// This percentage of the election timeout, in milliseconds.

@@ -34,7 +34,7 @@ pub enum Move {
     Flicker,
     /// At a step of the protocol, the node that takes it is killed, or the leader.
     KillAtStep,
-    /// The actor restarts. A node that fires one of the target's own triggers in the meantime is killed or paused.
+    /// The actor restarts. A node that fires one of the target's own triggers in the meantime is killed, or paused in the simulator.
     AtTrigger,
     /// The actor is paused.
     Pause,
@@ -73,6 +73,8 @@ pub enum Move {
     CutLink,
     /// Nodes that do not vote are cut off from those that do.
     CutNonVoters,
+    /// Nodes that do not vote reach only a leader that is being replaced, and that notices this late.
+    Strand,
     /// Only the actor reaches a majority.
     Elect,
     /// A bare majority without the leader is left, so it needs the vote of the actor.
@@ -129,6 +131,13 @@ pub enum Move {
     InterruptTransfer,
 }
 
+impl Move {
+    /// Whether the move has a purpose in this cluster.
+    pub(crate) fn suits(self, cluster: &Cluster) -> bool {
+        self != Self::Strand || !cluster.non_voters().is_empty()
+    }
+}
+
 impl MoveBuilder<'_> {
     /// Adds the faults of a move. It has none if the cluster is too small for it.
     pub fn make(&mut self, chosen: Move, span: Span) {
@@ -154,6 +163,7 @@ impl MoveBuilder<'_> {
             Move::OneWay => self.cut_one_way(span),
             Move::CutLink => self.cut_link(span),
             Move::CutNonVoters => self.cut_non_voters(span),
+            Move::Strand => self.strand(span),
             Move::Elect => self.elect(span),
             Move::Decide => self.decide(span),
             Move::WithLeader => self.cut_with_leader(span),

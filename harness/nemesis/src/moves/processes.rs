@@ -16,6 +16,10 @@ const REMOVED_COUNTS: [usize; 6] = [1, 1, 1, 2, 2, 3];
 /// The most restarts in a row.
 const MAX_FLICKERS: u32 = 4;
 
+/// How long a fault still waits for a trigger of an external system after the recovery, in milliseconds. Periodic work, such as a
+/// compaction, does not scale with the election timeout.
+const TRIGGER_WAIT_MS: u64 = 1_500;
+
 impl MoveBuilder<'_> {
     fn targets(&mut self) -> Targets {
         if self.hits_role() { Targets::Role(Role::Leader) } else { Targets::Nodes(vec![self.actor()]) }
@@ -60,7 +64,13 @@ impl MoveBuilder<'_> {
         self.kill(Span { length_ms: span.length_ms / 2, ..span });
 
         let targets = Targets::Role(Role::Trigger);
-        let pauses = self.cluster.scope.claimed.contains(&FaultKind::Pause) && self.rng.random_ratio(1, 3);
+        // A test of an external system has only a few such faults, and a pause would not test its recovery.
+        let scope = &self.cluster.scope;
+        let pauses = !scope.support.is_external
+            && scope.claimed.contains(&FaultKind::Pause)
+            && self.rng.random_ratio(1, 3);
+        let extra_ms = self.cluster.recovery_ms + if scope.support.is_external { TRIGGER_WAIT_MS } else { 0 };
+        let span = Span { length_ms: span.length_ms + extra_ms, ..span };
         let fault: Fault = if pauses { Pause { targets }.into() } else { Kill { targets }.into() };
         let delay_ms = self.log_between(1, 20) - 1;
         self.add(span.with(fault).on(trigger, delay_ms));

@@ -6,7 +6,7 @@ use rand::seq::SliceRandom;
 
 use super::cluster::without;
 use super::{MIN_LONGEST_MS, MoveBuilder, Span};
-use crate::{CutMode, Partition, PartitionShape, TimedFault, all_links, both_ways, one_way};
+use crate::{CutMode, Delay, Partition, PartitionShape, TimedFault, all_links, both_ways, one_way};
 
 /// The shortest time for which the nodes that do not vote are cut off, in milliseconds.
 const MIN_NON_VOTER_CUT_MS: u64 = 500;
@@ -95,6 +95,26 @@ impl MoveBuilder<'_> {
             _ => (PartitionShape::Minority, both_ways(&side, voters)),
         };
         self.cut(Span { length_ms, ..span }, shape, links);
+    }
+
+    pub(super) fn strand(&mut self, span: Span) {
+        let Some(leader) = self.leader.or_else(|| self.voter()) else { return };
+        let followers = without(&self.cluster.voters, &[leader]);
+
+        // The responses of its followers fall behind gradually, because a sudden silence would make the leader step down.
+        let mut start_ms = span.start_ms;
+        for step in 1..=3 {
+            let delay_ms = self.cluster.percent(65 * step);
+            let span = Span { start_ms, ..span };
+            self.add(span.with(Delay { links: one_way(&followers, &[leader]), delay_ms, jitter_ms: 0 }));
+            start_ms += self.cluster.election_ms;
+        }
+
+        // The cut must outlast their sessions.
+        let mut stranded = self.cluster.non_voters();
+        stranded.push(leader);
+        let length_ms = self.log_between(MIN_LONGEST_MS / 3, MIN_LONGEST_MS);
+        self.cut(Span { start_ms, length_ms }, PartitionShape::OneWay, one_way(&stranded, &followers));
     }
 
     pub(super) fn elect(&mut self, span: Span) {
@@ -257,6 +277,18 @@ mod tests {
             let second = reached(&faults, ACTOR, SPAN.end_ms() - 1);
             assert_eq!([first.len(), second.len()], [3, 3]);
             assert_eq!(Vec::from_iter(first.into_iter().filter(|node| second.contains(node))), [ACTOR]);
+        }
+    }
+
+    #[test]
+    fn a_stranded_node_reaches_only_the_old_leader() {
+        let stranded = NodeId::new(5);
+        let cluster = Cluster { voters: NodeId::all(4), ..Cluster::with_voters(5) };
+        let mut builder = MoveBuilder::new(1, &cluster, Some(LEADER));
+        builder.make(Move::Strand, SPAN);
+        let faults = builder.into_faults();
+        for node in [LEADER, stranded] {
+            assert_eq!(reached(&faults, node, SPAN.end_ms()), [LEADER, stranded]);
         }
     }
 }
