@@ -73,6 +73,11 @@ impl Default for Profile {
 }
 
 impl Profile {
+    /// A profile with nothing but one preset, for the same target. It shows whether that preset is possible.
+    pub fn only(&self, preset: Preset) -> Self {
+        Self { presets: [preset].into(), mix_scope: self.mix_scope.clone(), ..Self::new([]) }
+    }
+
     /// Whether the user has named several variants of a kind, so that one of them is no evidence for the others.
     pub(crate) fn names_variants_of(&self, kind: FaultKind) -> bool {
         let is_required = !self.is_sampled && self.agenda != crate::Agenda::Empty;

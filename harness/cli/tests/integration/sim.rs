@@ -5,7 +5,9 @@ use std::path::{Path, PathBuf};
 
 use ordalia_tiers::second_tier;
 
-use crate::support::{assert_same_verdict_again, json, latest, ordalia_with, results, status, stderr_of};
+use crate::support::{
+    assert_same_verdict_again, expect_in, json, latest, ordalia_with, results, status, stderr_of,
+};
 
 /// Runs `ordalia sim` with these arguments and a directory for results.
 fn sim(results: &Path, args: &[&str]) -> std::process::Output {
@@ -249,4 +251,10 @@ fn impossible_values_are_wrong_usage_and_no_finding() {
         let text = String::from_utf8_lossy(&output.stderr);
         assert!(output.status.code() == Some(254) && text.contains(expected), "{words}: {text}");
     }
+}
+
+#[test]
+fn an_impossible_mix_is_rejected_beside_possible_faults() {
+    let command = "sim gossip --faults kill,triggers --seed 1";
+    expect_in(results().path(), command, 254, r#"no fault of "triggers" is possible"#);
 }

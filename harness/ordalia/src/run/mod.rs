@@ -109,8 +109,23 @@ pub(crate) fn random_schedule(
     if schedule.faults.is_empty() && !profile.is_none() {
         return Err(impossible_faults(plan, schedule.nodes, profile));
     }
+    // The other faults of a list would hide a mix that has none.
+    let is_combined = profile.presets.len() + profile.kinds.len() + profile.aims.len() > 1;
+    for &preset in profile.presets.iter().filter(|_| is_combined) {
+        if generate_for(seed, subject, span::in_ms(plan.time_limit()), &profile.only(preset))
+            .faults
+            .is_empty()
+        {
+            return Err(impossible_mix(plan, schedule.nodes, &profile.only(preset)));
+        }
+    }
     fitting::check_complete(plan, subject, profile, &schedule)?;
     Ok(schedule)
+}
+
+/// Returns the error for a requested mix that is not possible. The profile contains only that mix.
+fn impossible_mix(plan: &TestPlan, nodes: u16, mix: &Profile) -> Failure {
+    impossible_faults(&TestPlan { faults: None, ..plan.clone() }, nodes, mix)
 }
 
 /// Returns the error for a test in which none of the requested faults is possible.
@@ -132,6 +147,6 @@ fn impossible_faults(plan: &TestPlan, nodes: u16, profile: &Profile) -> Failure 
         ""
     };
     Failure::usage(format!(
-        "no fault of {faults:?} is possible with {nodes} in {limit}; use more nodes or time, or --faults none{hint}"
+        "no fault of {faults:?} is possible with {nodes} in {limit}{hint}; use more nodes or time, or --faults none"
     ))
 }

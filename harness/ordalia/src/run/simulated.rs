@@ -17,8 +17,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::{
-    Resolved, check_length, check_schedule, impossible_faults, resolve_simulated, simulated_scope, target_of,
-    wrong_faults,
+    Resolved, check_length, check_schedule, impossible_faults, impossible_mix, resolve_simulated,
+    simulated_scope, target_of, wrong_faults,
 };
 use crate::Catalog;
 use crate::Failure;
@@ -418,13 +418,24 @@ fn check_faults(swarm: &Swarm) -> Result<(), Failure> {
         check_length(&swarm.plan, nodes.into(), &swarm.profile.clone().unwrap_or(default_profile))?;
     }
 
-    // A single seed may draw no fault by chance, so the faults count as impossible only if several seeds draw none.
     let Some(profile) = swarm.profile.as_ref().filter(|profile| !profile.is_none()) else { return Ok(()) };
-    let has_faults = |seed| !swarm.test(seed).schedule.faults.is_empty();
-    if swarm.schedule.is_some() || (0..8).any(has_faults) || swarm.plan.seeds.iter().take(8).any(has_faults) {
-        return Ok(());
+    if !has_faults(swarm) {
+        return Err(impossible_faults(&swarm.plan, swarm.test(0).nodes, profile));
     }
-    Err(impossible_faults(&swarm.plan, swarm.test(0).nodes, profile))
+    // The other faults of a list would hide a mix that has none.
+    for &preset in &profile.presets {
+        let mix = profile.only(preset);
+        if !has_faults(&Swarm { profile: Some(mix.clone()), ..swarm.clone() }) {
+            return Err(impossible_mix(&swarm.plan, swarm.test(0).nodes, &mix));
+        }
+    }
+    Ok(())
+}
+
+/// Whether one of several seeds has a fault. A single seed may have none by chance.
+fn has_faults(swarm: &Swarm) -> bool {
+    let mut seeds = (0..8).chain(swarm.plan.seeds.iter().take(8));
+    swarm.schedule.is_some() || seeds.any(|seed| !swarm.test(seed).schedule.faults.is_empty())
 }
 
 /// Checks that the target has all triggers of a schedule.
