@@ -28,6 +28,9 @@ pub struct FaultRequest {
     /// the target does not identify a leader.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub failovers: Vec<Option<String>>,
+    /// The triggers of which at least one must start a fault. Empty unless the selection names the `triggers` mix.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub triggers: Vec<String>,
 }
 
 /// One entry of a fault selection, such as `kill` or `pause:cache`.
@@ -146,6 +149,14 @@ impl TimedFault {
 }
 
 impl Schedule {
+    /// The faults that wait for one of the [requested triggers](FaultRequest::triggers), or `only` for this one.
+    pub fn triggered_faults(&self, only: Option<&str>) -> Vec<&TimedFault> {
+        let Some(request) = &self.request else { return Vec::new() };
+        let is_requested =
+            |name: &String| request.triggers.contains(name) && only.is_none_or(|only| only == name);
+        self.faults.iter().filter(|timed| timed.trigger.as_ref().is_some_and(is_requested)).collect()
+    }
+
     /// The requested faults that this schedule does not contain.
     pub fn missing_faults(&self) -> Vec<&RequestedFault> {
         let requested = self.request.iter().flat_map(|request| &request.faults);

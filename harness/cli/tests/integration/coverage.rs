@@ -69,6 +69,7 @@ fn remove_evidence(requirement: &Requirement, run: &mut SimRun, budget: &mut Bud
             reads.unread = std::mem::take(&mut reads.served);
         }
         Requirement::AnyFault
+        | Requirement::TriggeredFault(_)
         | Requirement::Step { .. }
         | Requirement::SomeStates
         | Requirement::AllStates

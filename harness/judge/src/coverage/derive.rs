@@ -96,6 +96,12 @@ fn add_faults(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<Entry>) {
     for fault in &requested {
         entries.push(Entry::new(Requirement::Fault(fault.clone()), Need::Run));
     }
+    if let Some(request) = schedule.request.as_ref().filter(|request| !request.triggers.is_empty()) {
+        entries.push(Entry::new(Requirement::TriggeredFault(None), Need::Run));
+        for name in &request.triggers {
+            entries.push(Entry::new(Requirement::TriggeredFault(Some(name.clone())), Need::Optional));
+        }
+    }
     for fault in scheduled {
         if !requested.iter().any(|other| other.kind == fault.kind && other.custom == fault.custom) {
             entries.push(Entry::new(Requirement::Fault(fault), Need::Optional));

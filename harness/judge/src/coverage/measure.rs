@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use ordalia_history::FaultEffect;
 use ordalia_history::verdict::{Criteria, Judgement, Verdict};
-use ordalia_nemesis::Suspect;
+use ordalia_nemesis::{ReachedPoint, Suspect};
 use ordalia_store::record::{RunInfo, StateHash};
 
 use super::derive::{COMMON_EFFECTS, derive, may_name_leader};
@@ -52,6 +52,8 @@ pub(crate) fn measure(
         let losses = faults.effective.iter().filter(|fault| fault.window.has(FaultEffect::LosesUnsyncedData));
         coverage.writes_at_risk =
             losses.take(MAX_LISTED).map(|fault| writes.at_risk(&fault.window).len() as u64).collect();
+        let reached = run.faults.iter().flat_map(|record| ReachedPoint::all(&record.evidence));
+        coverage.crash_points = reached.filter_map(|reached| reached.point).collect();
     }
 
     let failovers = FailoverEvidence::new(run.info, leadership, &faults, &writes);
@@ -75,6 +77,10 @@ impl Evidence<'_> {
             }
             Requirement::AnyFault => {
                 let candidates = Vec::from_iter(&self.run.schedule.faults);
+                entry.record(self.faults.count(&candidates), || self.faults.advise(&candidates));
+            }
+            Requirement::TriggeredFault(name) => {
+                let candidates = self.run.schedule.triggered_faults(name.as_deref());
                 entry.record(self.faults.count(&candidates), || self.faults.advise(&candidates));
             }
             Requirement::Step { id, .. } => {

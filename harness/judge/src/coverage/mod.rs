@@ -20,6 +20,7 @@ mod tests;
 mod wording;
 mod writes;
 
+use std::collections::BTreeSet;
 use std::ops::Deref;
 
 pub use derive::requirements;
@@ -77,6 +78,9 @@ pub struct Coverage {
     /// For each of the first power losses, the number of writes that were acknowledged in the 30 s before it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub writes_at_risk: Vec<u64>,
+    /// The points at which unmodified programs crashed, such as `after rename(log.tmp, log), before fsync(.)`.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub crash_points: BTreeSet<String>,
 }
 
 impl Details for Coverage {}

@@ -14,6 +14,9 @@ pub enum Requirement {
     Fault(RequestedFault),
     /// Any fault did. This replaces the individual kinds if the seed has sampled them.
     AnyFault,
+    /// The trigger of this name started a fault, which took effect while acknowledged data was at risk. `None` if any of the
+    /// target's triggers will do.
+    TriggeredFault(Option<String>),
     /// A fault of a handwritten schedule took effect, and everything that it waited for happened.
     Step {
         /// The fault's number in the schedule.
@@ -69,6 +72,7 @@ impl Requirement {
         match self {
             Self::Fault(_)
             | Self::AnyFault
+            | Self::TriggeredFault(_)
             | Self::Step { .. }
             | Self::Failover { .. }
             | Self::AnyOperation
@@ -107,6 +111,8 @@ impl fmt::Display for Requirement {
         match self {
             Self::Fault(fault) => write!(f, "{fault} with acknowledged data at risk"),
             Self::AnyFault => f.write_str("any fault with acknowledged data at risk"),
+            Self::TriggeredFault(Some(name)) => write!(f, "a fault at the trigger {name}"),
+            Self::TriggeredFault(None) => f.write_str("a fault at one of the target's triggers"),
             Self::Step { name, .. } => f.write_str(name),
             Self::Failover { group, cause } => {
                 f.write_str("a failover")?;

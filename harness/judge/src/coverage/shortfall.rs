@@ -56,6 +56,9 @@ pub(crate) fn shortfall(run: &Replayed<'_>, leadership: &Leadership, coverage: &
             _ if run.schedule.request.is_none() => {}
             Requirement::Fault(requested) => shortfall.add_longest(faults.candidates(requested)),
             Requirement::AnyFault => shortfall.add_longest(&run.schedule.faults),
+            Requirement::TriggeredFault(name) => {
+                shortfall.add_longest(run.schedule.triggered_faults(name.as_deref()))
+            }
             Requirement::Failover { group, cause } => {
                 for suspect in Suspect::all(&groups, group.as_deref()) {
                     if failovers.count(&suspect, *cause) == 0 {

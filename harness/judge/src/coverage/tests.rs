@@ -253,6 +253,23 @@ fn a_sampled_kind_may_miss_if_another_takes_effect() {
 }
 
 #[test]
+fn the_triggers_mix_needs_a_fault_that_a_trigger_started() {
+    let mut run = Run::new(vec![kill(10, 1, node(1)), kill(20, 1, node(2)).on("snapshot", 0)], &[(1, 1)]);
+    run.request().triggers.push("snapshot".to_owned());
+    assert_eq!(run.unmet(), NONE);
+    run.missed = vec![1];
+    assert_eq!(run.unmet(), ["a fault at one of the target's triggers"]);
+}
+
+#[test]
+fn the_summary_names_a_crash_point_that_was_reached() {
+    let mut run = Run::new(vec![kill(10, 1, node(1))], &[(1, 1)]);
+    run.heal_evidence =
+        serde_json::json!([{"node": "n1", "point": "after unlink(log)"}, {"node": "n2", "point": null}]);
+    assert!(run.coverage().tested().contains(&"a crash after unlink(log)".to_owned()));
+}
+
+#[test]
 fn a_rolling_restart_is_no_evidence_for_an_upgrade() {
     let upgrade = |at_ms, to| TimedFault::new(at_ms, 1, Upgrade { targets: node(1), to });
     let mut run = Run::new(vec![upgrade(10_000, Some(Version::New)), upgrade(20_000, None)], &[(1, 1)]);

@@ -4,6 +4,9 @@ use ordalia_history::verdict::text::{count, duration, many};
 
 use super::{Coverage, Entry, Need, Requirement};
 
+/// The maximum number of crash points that are named.
+const MAX_CRASH_POINTS: usize = 3;
+
 impl Coverage {
     /// What the run has tested, as phrases for a list.
     pub fn tested(&self) -> Vec<String> {
@@ -11,6 +14,15 @@ impl Coverage {
         if !self.writes_at_risk.is_empty() {
             let counts = Vec::from_iter(self.writes_at_risk.iter().map(|writes| count(*writes)));
             phrases.push(format!("acknowledged writes at risk at each power loss: {}", counts.join("; ")));
+        }
+        // The rare points are the interesting ones, so those next to sends and appends come last.
+        let mut points = Vec::from_iter(&self.crash_points);
+        points.sort_by_key(|point| point.matches("a send").count() + point.matches("write(").count());
+        for point in points.iter().take(MAX_CRASH_POINTS) {
+            phrases.push(format!("a crash {}", point.escape_debug()));
+        }
+        if let Some(others @ 1..) = points.len().checked_sub(MAX_CRASH_POINTS) {
+            phrases.push(format!("{} (see verdict.json)", many(others, "other crash point")));
         }
         let preload = self.requirements.iter().find(|entry| entry.requirement == Requirement::LargeValues);
         if let Some(Entry { observed: bytes @ 1.., .. }) = preload
@@ -44,6 +56,7 @@ pub(super) fn tested(entries: &[Entry], totals: Option<(u64, u64)>) -> Vec<Strin
             }
             Requirement::Fault(fault) if totals.is_some() => faults.push(format!("{fault} {observed}")),
             Requirement::Fault(fault) => faults.push(fault.to_string()),
+            Requirement::TriggeredFault(Some(_)) => phrases.push(requirement.to_string()),
             Requirement::Role(name) => roles.push(name.as_str()),
             Requirement::Responses(name) if !operations.contains(&name.as_str()) => operations.push(name),
             _ => {}
@@ -78,6 +91,7 @@ pub(super) fn not_tested(entries: &[Entry]) -> Vec<String> {
         let phrase = match &entry.requirement {
             // The verdict names these, and they are not about the system.
             Requirement::Step { .. }
+            | Requirement::TriggeredFault(None)
             | Requirement::Profile(_)
             | Requirement::Seeds
             | Requirement::Completion => continue,

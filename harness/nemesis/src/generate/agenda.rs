@@ -11,8 +11,8 @@ use crate::pace::{Length, Pace, TABLE_FAILOVER_MS};
 use crate::rng::Rng;
 use crate::table::{FaultTable, aimed_rows};
 use crate::{
-    Aim, Fault, FaultKind, FaultRequest, PartitionShape, Profile, RequestedFault, Role, Schedule, Selection,
-    Subject, Suspect, Targets, TimedFault,
+    Aim, Fault, FaultKind, FaultRequest, PartitionShape, Preset, Profile, RequestedFault, Role, Schedule,
+    Selection, Subject, Suspect, Targets, TimedFault,
 };
 
 /// The kinds that take a node away from its peers, so that another one must take over. A cut comes first, because only there the
@@ -160,6 +160,9 @@ pub(super) fn request(
     for preset in &profile.presets {
         let unlisted = preset.kinds().iter().filter(|kind| !profile.kinds.contains_key(kind));
         request.faults.extend(unlisted.map(|kind| RequestedFault::new(*kind)));
+    }
+    if profile.presets.contains(&Preset::Triggers) {
+        request.triggers.clone_from(&subject.triggers);
     }
     for aim in &profile.aims {
         request

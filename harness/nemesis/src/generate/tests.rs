@@ -6,7 +6,7 @@ use ordalia_node::{Group, NodeId};
 
 use super::*;
 use crate::{
-    Bandwidth, Disk, DiskFault, Fault, FaultKind, Partition, PartitionShape, Role, Targets, TimedFault,
+    Bandwidth, Disk, DiskFault, Fault, FaultKind, Pace, Partition, PartitionShape, Role, Targets, TimedFault,
 };
 
 #[test]
@@ -126,6 +126,36 @@ fn the_triggers_mix_waits_for_each_trigger_of_the_target() {
     let schedule = generate_for(1, &subject, 60_000, &Profile::parse("triggers").unwrap());
     let awaited = BTreeSet::from_iter(schedule.faults.into_iter().filter_map(|timed| timed.trigger));
     assert_eq!(awaited, BTreeSet::from_iter(subject.triggers));
+}
+
+#[test]
+fn the_triggers_mix_requests_the_triggers_of_the_target() {
+    let subject = Subject::electing(5);
+    let profile = Profile { agenda: Agenda::Required, ..Profile::parse("kill,triggers").unwrap() };
+    assert_eq!(generate_for(1, &subject, 60_000, &profile).request.unwrap().triggers, subject.triggers);
+}
+
+/// The book's appendix on detection quotes these numbers.
+#[test]
+fn only_the_agenda_guarantees_a_failover_of_a_slow_system() {
+    let pace = Pace {
+        first_write_ms: 4_000,
+        failover_ms: Some(20_000),
+        recovery_ms: 10_000,
+        timeouts_ms: Vec::new(),
+    };
+    let causes_failover = |timed: &TimedFault| {
+        timed.fault.role() == Some(Role::Leader) && timed.for_ms >= pace.shortest_failover_ms()
+    };
+    for (agenda, expected) in [(Agenda::Empty, 516), (Agenda::Full, 1_000)] {
+        let profile =
+            Profile { agenda, pace: Some(pace.clone()), needs_failover: true, ..Profile::default() };
+        let schedules = (0..1_000).map(|seed| generate(seed, 3, 120_000, &profile));
+        assert_eq!(
+            schedules.filter(|schedule| schedule.faults.iter().any(causes_failover)).count(),
+            expected
+        );
+    }
 }
 
 #[test]
