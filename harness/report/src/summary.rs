@@ -251,7 +251,10 @@ fn commits(verdict: &TestVerdict) -> Option<String> {
 /// After how many faults the system recovered, and the slowest recovery. A fault that had no effect is not counted.
 fn recovery(loaded: &Loaded) -> Option<String> {
     let without_effect = loaded.faults.iter().filter(|record| record.effective == Some(false));
-    let without_effect = BTreeSet::from_iter(without_effect.map(|record| record.fault));
+    let mut without_effect = BTreeSet::from_iter(without_effect.map(|record| record.fault));
+    // A skipped fault has no duration.
+    let skipped = loaded.windows.iter().filter(|window| window.end_ns == Some(window.start_ns));
+    without_effect.extend(skipped.map(|window| window.fault));
     let mut recoveries = recoveries(loaded.verdict.as_ref()?);
     recoveries.retain(|recovery| !without_effect.contains(&recovery.fault));
     if recoveries.is_empty() {
