@@ -132,7 +132,11 @@ impl Names {
     }
 
     fn list_again(&mut self, directory: &Path, inode: Inode) -> io::Result<()> {
-        let listing = Listing::new(directory, self.listings.get(&inode))?;
+        // A node's descriptor belongs to its mount namespace, and nothing could be renamed from ours into that directory.
+        let own =
+            fs::read_link(directory).and_then(|path| Held::new(&path)).ok().filter(|own| own.inode == inode);
+        let directory = own.as_ref().map_or(directory.to_owned(), |own| path_of(&own.handle));
+        let listing = Listing::new(&directory, self.listings.get(&inode))?;
         let staying: HashSet<Inode> = listing.entries.values().map(|held| held.inode).collect();
         let Some(former) = self.listings.insert(inode, listing) else { return Ok(()) };
         self.moved.extend(former.entries.into_values().filter(|held| !staying.contains(&held.inode)));

@@ -111,3 +111,13 @@ fn a_power_loss_names_the_changes_that_it_cannot_undo() {
         assert_eq!(lost.kept, expected, "{script}");
     }
 }
+
+#[needs("python3 namespaces")]
+#[test]
+fn a_rename_is_undone_for_a_node_in_another_mount_namespace() {
+    let machine = Machine::new();
+    let script = format!("from os import *\n{PRELUDE}put('old', 'x'); flush('.'); rename('old', 'new')");
+    machine.run(&["unshare", "--map-root-user", "--mount", "python3", "-c", &script]);
+    machine.supervisor.lose_power(Loss::Everything, true, 0).unwrap();
+    assert_eq!([machine.read("old"), machine.read("new")], ["x", "absent"]);
+}
