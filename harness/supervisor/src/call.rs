@@ -45,9 +45,9 @@ pub(crate) fn rules(watched: Watched) -> Vec<Rule> {
         rules.push(Rule::always(libc::SYS_msync).only_if(Condition::has_flag(2, libc::MS_SYNC)));
         rules.push(Rule::always(libc::SYS_mmap).only_if(Condition::has_flag(3, libc::MAP_SHARED)));
         rules.push(Rule::always(libc::SYS_mprotect).only_if(Condition::has_flag(2, libc::PROT_WRITE)));
-        // These could sync a file without a system call. Programs that use them can do without on older kernels.
-        let unseen = [libc::SYS_io_uring_setup, libc::SYS_io_setup];
-        rules.extend(unseen.map(|number| Rule { is_refused: true, ..Rule::always(number) }));
+        rules.push(Rule::always(libc::SYS_io_submit));
+        // A ring could sync a file without a system call. Programs that use one can do without on older kernels.
+        rules.push(Rule { is_refused: true, ..Rule::always(libc::SYS_io_uring_setup) });
     }
     rules
 }
@@ -56,6 +56,11 @@ pub(crate) fn rules(watched: Watched) -> Vec<Rule> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Call {
     Write(Write),
+    /// Requests of asynchronous I/O: the address of an array of pointers to them, and their number.
+    Submit {
+        list: u64,
+        count: u64,
+    },
     /// Space for a file. The call may also change its contents.
     Allocate {
         descriptor: i32,
@@ -178,6 +183,7 @@ impl Call {
             libc::SYS_splice | libc::SYS_copy_file_range => {
                 write(c, if d == 0 { Offset::Current } else { Offset::StoredAt(d) }, Length::Bytes(e), 0)
             }
+            libc::SYS_io_submit => Self::Submit { list: c, count: b },
             libc::SYS_fallocate => {
                 Self::Allocate { descriptor: a as i32, change: ContentChange::new(b as i32, c, d) }
             }

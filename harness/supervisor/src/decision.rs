@@ -17,7 +17,7 @@ use crate::interruptions::Interruptions;
 use crate::seccomp::{Answer, Notification};
 use crate::unsynced::Unsynced;
 use crate::write::Write;
-use crate::{DataDirectory, SupervisorError, Watched};
+use crate::{AioOperation, AioRequest, DataDirectory, SupervisorError, Watched};
 
 /// A fault that changes the system calls of a running node. Those of the disk concern only its data directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -188,6 +188,9 @@ impl State {
                 Ok(CONTINUE)
             }
             Call::Write(write) => self.write(caller, write, since),
+            Call::Submit { list, count } => {
+                self.submit(caller, &AioRequest::read_all(caller.memory(), list, count), since)
+            }
             Call::Allocate { descriptor, change } => self.allocate(caller, descriptor, change),
             Call::Resize { file, length } => self.resize(caller, file, length),
             Call::Map { descriptor, is_writable } => self.map(caller, descriptor, is_writable),
@@ -263,6 +266,36 @@ impl State {
             return Ok(decision);
         }
         self.unsynced.write(caller, &file, extent);
+        Ok(CONTINUE)
+    }
+
+    /// The completion of an asynchronous request cannot be seen. So one that syncs makes its whole file durable when it is
+    /// submitted, which errs on the side of keeping data.
+    fn submit(
+        &mut self,
+        caller: Caller,
+        requests: &[AioRequest],
+        since: Option<Instant>,
+    ) -> io::Result<Decision> {
+        let mut synced = Vec::new();
+        for request in requests {
+            let (decision, syncs) = match request.operation {
+                AioOperation::Write => {
+                    (self.write(caller, request.write, since)?, caller.extent(request.write)?.is_durable)
+                }
+                AioOperation::Sync => (self.sync(caller, request.descriptor, since)?, true),
+                AioOperation::Other => continue,
+            };
+            if !matches!(decision, Decision::Answer(Answer::Continue)) {
+                return Ok(decision);
+            }
+            if syncs {
+                synced.extend(self.unsynced.look_up(caller.link(request.descriptor))?);
+            }
+        }
+        for file in &synced {
+            self.unsynced.sync(file);
+        }
         Ok(CONTINUE)
     }
 

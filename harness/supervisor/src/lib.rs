@@ -21,6 +21,7 @@
 //! As a wrapper it would be killed with its node in the middle of an update, and would stand between the node and its
 //! signals. As a thread it also remembers unsynced data over a kill, as the kernel does.
 
+mod aio;
 mod call;
 mod caller;
 mod clock;
@@ -44,6 +45,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
 
+pub use aio::{AioOperation, AioRequest};
 pub use clock::{Skew, auxiliary_value, vdso_function};
 pub use crash_points::{Countdown, Operation, Points};
 pub use damage::{Damage, Damaged, FilePatterns};

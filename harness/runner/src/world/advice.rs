@@ -7,9 +7,9 @@ use crate::{NotReady, RunError};
 /// A proxy has another address than its node. Nodes that know each other by address then take a peer for a stranger.
 const PROXIES: &str = "the nodes reach each other through proxies; if they identify each other by their addresses, they need \
                        `network = \"userns\"` at the top of the target file, or --network userns";
-/// The supervisor could not see the syncs of these interfaces.
-const SUPERVISOR: &str = "the node ran under the supervisor for faults of disks and clocks, which refuses io_setup and io_uring_setup; \
-                          if it starts with --faults kill,partition, see whether the system can do without asynchronous I/O";
+/// The supervisor could not see the syncs of this interface.
+const SUPERVISOR: &str = "the node ran under the supervisor for faults of disks and clocks, which refuses io_uring_setup; \
+                          if it starts with --faults kill,partition, see whether the system can do without io_uring";
 
 impl World<'_> {
     /// Adds the hint at the supervisor to the error of a foreign program that has ended under it at its first start.

@@ -183,6 +183,28 @@ put('twice'); link('twice', '../twice')",
 
 #[needs("python3")]
 #[test]
+fn asynchronous_writes_stay_only_if_they_are_synced() {
+    use nix::libc::{SYS_io_getevents, SYS_io_setup, SYS_io_submit};
+    // `aio` submits one request, and waits for it. The opcodes 1 and 2 are a write and a sync.
+    let setup = format!(
+        "L = ctypes.c_long; call = ctypes.CDLL(None).syscall; context = L(0); call({SYS_io_setup}, 1, ctypes.byref(context)); \
+         data = ctypes.create_string_buffer(b'new'); new = (ctypes.addressof(data), 3); \
+         aio = lambda opcode, flags, *buffer: (call({SYS_io_submit}, context, L(1), ctypes.pointer(ctypes.pointer( \
+         (L * 8)(0, flags << 32, f << 32 | opcode, *buffer)))), call({SYS_io_getevents}, context, L(1), L(1), (L * 4)(), None))"
+    );
+    for way in [
+        "aio(1, FLAG(RWF_DSYNC), *new)",
+        "aio(1, 0, *new); SYNC(aio(2, 0))",
+        "aio(1, 0, *new); SYNC(fsync(f))",
+    ] {
+        for (is_synced, expected) in [(true, "new"), (false, "old")] {
+            assert_eq!(after_power_loss(&[&format!("{setup}; {way}")], is_synced), [expected], "{way}");
+        }
+    }
+}
+
+#[needs("python3")]
+#[test]
 fn ways_to_sync_that_cannot_be_seen_do_not_exist() {
     let io_uring_setup = 425;
     let script = format!(
