@@ -1,5 +1,6 @@
 //! Why the engine could not finish a run. None of this says anything about the guests' correctness.
 
+use std::path::PathBuf;
 use std::{fmt, io};
 
 use serde::{Deserialize, Serialize};
@@ -17,6 +18,15 @@ pub struct Guest {
     pub thread: i32,
 }
 
+/// An instruction in a program or a shared library.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CodeLocation {
+    /// The absolute path of the file.
+    pub file: PathBuf,
+    /// The offset in that file, in bytes.
+    pub offset: u64,
+}
+
 /// Why the engine could not finish a run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum Failure {
@@ -31,17 +41,17 @@ pub enum Failure {
         /// The system call, or the feature of a call.
         call: String,
     },
-    /// A thread has computed for long without a system call. It may wait for another thread, which cannot run meanwhile.
-    #[error(
-        "{guest} has computed for {seconds} s without a system call after {call}, so no other thread could run"
-    )]
+    /// A thread stays in a loop that makes no system call.
+    #[error("{guest} keeps looping in {symbol} without a system call; its last call was {call}")]
     Spins {
         /// The thread.
         guest: Guest,
         /// Its last system call.
         call: String,
-        /// The CPU time that it was given.
-        seconds: u64,
+        /// The function and the file of the loop, as far as they are known.
+        symbol: String,
+        /// Where a restarted run can let other threads run. `None` if that would not help.
+        breakpoint: Option<Box<CodeLocation>>,
     },
     /// A thread sleeps in the kernel, where no other thread can wake it.
     #[error("{guest} waits in {call} in a way that the deterministic engine does not support")]
@@ -69,6 +79,9 @@ pub enum Failure {
         /// Its system call.
         call: String,
     },
+    /// The controller has [aborted](crate::Engine::abort) the run.
+    #[error("the test was interrupted, and was aborted because it did not stop in time")]
+    Aborted,
     /// The engine itself has failed. The text says how.
     #[error("the deterministic engine has failed: {0}")]
     Internal(String),

@@ -40,10 +40,11 @@ use std::io;
 
 pub use control::{Control, LinkCounts};
 pub use engine::{Engine, Event, copy_directory, copy_new_lines};
-pub use failure::{Failure, Guest};
+pub use failure::{CodeLocation, Failure, Guest};
 pub use inputs::Inputs;
 pub use protocol::{Ending, GUEST_DIRECTORY, GUEST_OUTPUT, Host, Settings, Summary};
 pub use records::{FileWrite, Output, Records, Transmission};
+pub use time::next_start_date_s;
 
 /// The whole work of the process that [`Engine::start`] starts. The process must not have a second thread.
 ///

@@ -22,8 +22,9 @@ fn main() -> Result<ExitCode, Box<dyn Error>> {
 
     let records = env::temp_dir().join(format!("ordalia-deterministic-{}", process::id()));
     fs::create_dir(&records)?;
-    let settings = Settings {
+    let mut settings = Settings {
         seed,
+        start_date_s: ordalia_deterministic::next_start_date_s(),
         visible: command.iter().map(PathBuf::from).collect(),
         command,
         environment: env::vars().filter(|(name, _)| name.ends_with("PATH") || name == "HOME").collect(),
@@ -31,12 +32,12 @@ fn main() -> Result<ExitCode, Box<dyn Error>> {
         records: records.clone(),
         ..Settings::default()
     };
-    let outcome = run(&settings);
+    let outcome = run(&mut settings);
     fs::remove_dir_all(&records)?;
     outcome
 }
 
-fn run(settings: &Settings) -> Result<ExitCode, Box<dyn Error>> {
+fn run(settings: &mut Settings) -> Result<ExitCode, Box<dyn Error>> {
     let mut command = Command::new(env::current_exe()?);
     command.arg("--serve");
     let mut engine = Engine::start(command, settings)?;
@@ -45,6 +46,10 @@ fn run(settings: &Settings) -> Result<ExitCode, Box<dyn Error>> {
             break summary;
         }
     };
+    if settings.learn(&summary.ending) {
+        drop(engine);
+        return run(settings);
+    }
 
     io::copy(&mut File::open(engine.directory().join(GUEST_OUTPUT))?, &mut io::stdout())?;
     let seconds = summary.elapsed_ns as f64 / 1e9;

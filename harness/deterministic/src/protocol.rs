@@ -9,7 +9,7 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Failure, Inputs};
+use crate::{CodeLocation, Failure, Inputs};
 
 /// The directory in which guests store what is to be kept. It is in memory, where inode numbers and listings are repeatable.
 pub const GUEST_DIRECTORY: &str = "/run/ordalia";
@@ -35,11 +35,16 @@ impl Host {
 pub struct Settings {
     /// The seed of all choices.
     pub seed: u64,
+    /// The wall clock at the start, in seconds since 1970; see [`next_start_date_s`](crate::next_start_date_s).
+    pub start_date_s: u32,
+    /// The polling loops in which a thread lets others run; see [`Settings::learn`].
+    pub breakpoints: Vec<CodeLocation>,
     /// The program of the first guest, and its arguments. The run ends with this guest.
     pub command: Vec<String>,
     /// All environment variables of the first guest.
     pub environment: BTreeMap<String, String>,
-    /// The working directory of the first guest. Like all files of the machine, it is read-only.
+    /// The working directory of the first guest. The guests write to a private copy of it, and all other files of the machine are
+    /// read-only.
     pub working_directory: PathBuf,
     /// The guests get an empty `/tmp` and `/run`, except for the entries that contain one of these paths.
     pub visible: Vec<PathBuf>,
@@ -53,6 +58,19 @@ pub struct Settings {
     pub expected_trace: Option<PathBuf>,
     /// A time on the monotonic clock of the guests at which the run stops, and leaves [core files](crate::Records::cores).
     pub stop_at_ns: Option<u64>,
+}
+
+impl Settings {
+    /// Adds a breakpoint if a run has ended in a new polling loop. Returns true if the run should then be restarted.
+    pub fn learn(&mut self, ending: &Ending) -> bool {
+        const MAX_BREAKPOINTS: usize = 16;
+        let Ending::Failed(Failure::Spins { breakpoint: Some(location), .. }) = ending else { return false };
+        let is_new = self.breakpoints.len() < MAX_BREAKPOINTS && !self.breakpoints.contains(location);
+        if is_new {
+            self.breakpoints.push(CodeLocation::clone(location));
+        }
+        is_new
+    }
 }
 
 /// How a run has ended.
@@ -81,13 +99,23 @@ pub struct Summary {
     pub stall_odds: u64,
     /// What the run depends on besides its settings.
     pub inputs: Inputs,
+    /// The names of the unusual calls that the engine has failed on other hosts than the first, although Linux has them.
+    pub refused_calls: Vec<String>,
 }
 
 impl Summary {
     /// The summary of a run of which nothing else is known.
     pub(crate) fn failed(failure: Failure) -> Self {
         let ending = Ending::Failed(failure);
-        Self { ending, calls: 0, digest: 0, elapsed_ns: 0, stall_odds: 0, inputs: Inputs::default() }
+        Self {
+            ending,
+            calls: 0,
+            digest: 0,
+            elapsed_ns: 0,
+            stall_odds: 0,
+            inputs: Inputs::default(),
+            refused_calls: Vec::new(),
+        }
     }
 }
 

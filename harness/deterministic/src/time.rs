@@ -1,6 +1,6 @@
 //! Virtual time. All times are nanoseconds on the monotonic clock of the guests.
 
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 pub(crate) const MICROSECOND: u64 = 1_000;
 pub(crate) const MILLISECOND: u64 = 1_000_000;
@@ -12,8 +12,20 @@ pub(crate) const NEVER: u64 = u64::MAX;
 /// The time at which the first guest starts. It is not zero, because programs subtract from the monotonic clock.
 pub(crate) const START_NS: u64 = 1_000 * SECOND;
 
-/// What the wall clock is ahead of the monotonic clock. Each run starts on 1 January 2025 at 00:00 UTC.
-pub(crate) const WALL_OFFSET_NS: u64 = 1_735_689_600 * SECOND - START_NS;
+/// How far the wall clock is ahead of the monotonic clock in a run that starts at this time, in seconds since 1970.
+pub(crate) fn wall_offset_ns(start_date_s: u32) -> u64 {
+    (u64::from(start_date_s) * SECOND).saturating_sub(START_NS)
+}
+
+/// The [start date](crate::Settings::start_date_s) for a new run: the next midnight (UTC) that is at least an hour away.
+///
+/// A certificate that was just issued is valid then, and all runs of a day get the same date. The margin lets the engine tell
+/// virtual file times from real ones.
+pub fn next_start_date_s() -> u32 {
+    const HOUR_S: u64 = 3_600;
+    let now_s = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs();
+    u32::try_from((now_s + HOUR_S).next_multiple_of(24 * HOUR_S)).unwrap_or(u32::MAX)
+}
 
 pub(crate) fn in_ns(duration: Duration) -> u64 {
     u64::try_from(duration.as_nanos()).unwrap_or(NEVER)

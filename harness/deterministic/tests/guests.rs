@@ -29,6 +29,7 @@ impl Run {
             command: command.iter().map(|word| (*word).to_owned()).collect(),
             environment: env::vars().filter(|(name, _)| name == "PATH").collect(),
             working_directory: guests(),
+            start_date_s: 1_735_689_600,
             records: records.path().to_owned(),
             ..Settings::default()
         };
@@ -91,7 +92,7 @@ macro_rules! conforming {
     };
 }
 
-conforming!(clocks, files, futexes, polling, processes, signals, tcp, timers, udp);
+conforming!(aio, clocks, files, futexes, ipv6, polling, ports, processes, signals, tcp, timers, udp);
 
 #[needs("python3 namespaces")]
 #[test]
@@ -141,11 +142,101 @@ fn an_unsupported_call_ends_the_run_with_its_name() {
     );
 }
 
+/// A run that calls a function of `library.c` in a shared library. The directory has that library.
+fn call_in_library(function: &str) -> (Run, TempDir) {
+    let directory = tempfile::tempdir().unwrap();
+    let mut compiler = Command::new("cc");
+    compiler
+        .args(["-O1", "-shared", "-fPIC", "-pthread", "-o", "library.so"])
+        .arg(guests().join("library.c"));
+    assert!(compiler.current_dir(&directory).status().unwrap().success());
+    let script = format!("import ctypes; print(ctypes.CDLL('./library.so').{function}())");
+    let mut run = Run::new(&["python3", "-c", &script]);
+    run.settings.working_directory = directory.path().to_owned();
+    (run, directory)
+}
+
+#[needs("cc python3 namespaces")]
+#[test]
+fn a_loop_without_progress_lets_other_threads_run() {
+    let (run, _directory) = call_in_library("wait_for_thread");
+    let first = run.finish();
+    assert_eq!((&first.0.ending, first.1.as_str()), (&Ending::Exited(0), "1\n"));
+    assert_eq!(run.finish(), first);
+}
+
+#[needs("cc python3 namespaces")]
+#[test]
+fn a_counting_loop_gets_a_breakpoint_and_then_counts_the_same_in_each_run() {
+    let (mut run, _directory) = call_in_library("count_while_waiting");
+    assert!(run.settings.learn(&run.finish().0.ending));
+    let first = run.finish();
+    assert_eq!(first.0.ending, Ending::Exited(0));
+    assert_eq!(run.finish(), first);
+}
+
+#[needs("cc python3 namespaces")]
+#[test]
+fn an_endless_loop_is_reported_with_its_symbol() {
+    let (run, _directory) = call_in_library("wait_forever");
+    let failure = run.failure().to_string();
+    assert!(failure.contains("keeps looping in wait_forever ("), "{failure}");
+}
+
+#[needs("cc python3 namespaces")]
+#[test]
+fn the_seed_decides_hardware_random_numbers() {
+    let (mut run, _directory) = call_in_library("hardware_random");
+    let first = run.finish().1;
+    assert_eq!(run.finish().1, first);
+    run.settings.seed += 1;
+    assert_ne!(run.finish().1, first);
+}
+
 #[needs("namespaces")]
 #[test]
-fn a_thread_that_spins_ends_the_run() {
-    let failure = Run::new(&["sh", "-c", "while :; do :; done"]).failure();
-    assert!(matches!(failure, Failure::Spins { .. }), "{failure}");
+fn guests_write_to_a_private_copy_of_the_working_directory() {
+    let directory = tempfile::tempdir().unwrap();
+    fs::write(directory.path().join("log"), "old\n").unwrap();
+    let mut run = Run::new(&["sh", "-c", "echo new >>log; cat log; date -ur log +%F"]);
+    run.settings.working_directory = directory.path().to_owned();
+    let (summary, output) = run.finish();
+    assert_eq!(output, "old\nnew\n2025-01-01\n");
+    assert_eq!(fs::read_to_string(directory.path().join("log")).unwrap(), "old\n");
+    assert!(summary.inputs.changes().is_empty());
+}
+
+/// The output of a Python script, after the hosts 1 and 2 have got the addresses 10.0.1.2 and 10.0.2.2.
+fn with_two_hosts(script: &str) -> String {
+    let setup = r#"import os
+engine = os.open('/dev/ordalia-engine', os.O_RDWR)
+for host in (1, 2):
+    os.write(engine, b'{"AddAddress": [%d, "10.0.%d.2"]}' % (host, host))"#;
+    Run::new(&["python3", "-c", &format!("{setup}\n{script}")]).finish().1
+}
+
+#[needs("python3 namespaces")]
+#[test]
+fn each_host_finds_its_own_address_on_an_interface() {
+    let output =
+        with_two_hosts("os.system('ORDALIA_GUEST_HOST=2 hostname -I; ORDALIA_GUEST_HOST=1 hostname -I')");
+    assert_eq!(Vec::from_iter(output.split_whitespace()), ["10.0.2.2", "10.0.1.2"]);
+}
+
+#[needs("python3 namespaces")]
+#[test]
+fn each_host_has_its_own_abstract_unix_addresses() {
+    let serve = r"from socket import *; s = socket(AF_UNIX); s.bind('\0name'); s.listen(); socket(AF_UNIX).connect('\0name'); s.accept()";
+    let other = format!(r#"os.system(r"""ORDALIA_GUEST_HOST=1 python3 -c "{serve}" """)"#);
+    assert_eq!(with_two_hosts(&format!("{serve}; print({other})")), "0\n");
+}
+
+#[needs("python3 namespaces")]
+#[test]
+fn multicast_ends_the_run_with_its_name() {
+    let script =
+        "from socket import *; socket(AF_INET, SOCK_DGRAM).setsockopt(0, IP_ADD_MEMBERSHIP, bytes(8))";
+    assert!(Run::new(&["python3", "-c", script]).failure().to_string().contains("uses multicast"));
 }
 
 #[needs("namespaces")]

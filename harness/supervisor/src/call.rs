@@ -34,7 +34,11 @@ pub(crate) fn rules(watched: Watched) -> Vec<Rule> {
     }
     if watched.files || watched.steps {
         let syncs = [libc::SYS_fsync, libc::SYS_fdatasync, libc::SYS_sync, libc::SYS_syncfs];
-        rules.extend(WRITES.into_iter().chain(syncs).map(Rule::always));
+        for number in WRITES.into_iter().chain(syncs) {
+            // A write to a socket matters only as a step.
+            let is_only_for_files = !watched.steps && [libc::SYS_write, libc::SYS_writev].contains(&number);
+            rules.push(Rule { is_only_for_files, ..Rule::always(number) });
+        }
         rules.extend([libc::SYS_fallocate, libc::SYS_ftruncate, libc::SYS_truncate].map(Rule::always));
         rules.push(Rule::always(libc::SYS_openat).only_if(Condition::has_flag(2, libc::O_TRUNC)));
         if let Some(open) = OPEN {

@@ -98,6 +98,15 @@ impl Engine {
         let _ = self.orders.write_all(b"\n");
     }
 
+    /// Kills all guests. Their files can still be read.
+    pub fn abort(&mut self) -> Summary {
+        // This fails only if the process has ended already.
+        let _ = self.process.kill();
+        // The pipe is closed when the tracer has ended too.
+        while self.messages.recv().is_ok() {}
+        Summary::failed(Failure::Aborted)
+    }
+
     /// The path at which this process can read the [`GUEST_DIRECTORY`], as long as this handle exists.
     pub fn directory(&self) -> PathBuf {
         let descriptor = self.directory.as_ref().map_or(-1, AsRawFd::as_raw_fd);

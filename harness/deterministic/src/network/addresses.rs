@@ -1,24 +1,38 @@
 //! The addresses of hosts, and the ports of sockets.
 
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::ops::RangeInclusive;
 
 use nix::errno::Errno;
 use nix::libc::{SO_REUSEADDR, SO_REUSEPORT};
 
-use super::socket::Socket;
+use super::socket::{Role, Socket};
 use super::{Network, SocketId};
 use crate::Host;
+use crate::time::SECOND;
 
 /// The ports that a socket gets if it asks for none, as in Linux.
 const DYNAMIC_PORTS: RangeInclusive<u16> = 32_768..=60_999;
+
+/// The length of `TIME_WAIT` in Linux.
+const TIME_WAIT_NS: u64 = 60 * SECOND;
+
+/// An accepted connection that the server has closed first. It keeps the server's address in use.
+#[derive(Debug)]
+pub(super) struct TimeWait {
+    pub host: Host,
+    address: SocketAddr,
+    /// Whether it had `SO_REUSEADDR`.
+    is_reusable: bool,
+    end_ns: u64,
+}
 
 /// How a host reaches an address.
 pub(super) struct Way {
     /// `None` if no host has the address, so that nothing answers.
     pub host: Option<Host>,
-    pub source: Ipv4Addr,
-    pub destination: SocketAddrV4,
+    pub source: IpAddr,
+    pub destination: SocketAddr,
 }
 
 impl Network {
@@ -27,27 +41,68 @@ impl Network {
         self.addresses.entry(host).or_default().push(address);
     }
 
-    pub fn bind(&mut self, id: SocketId, wanted: SocketAddrV4) -> Result<(), Errno> {
+    /// The host whose network a host uses. One without an address shares the first host's.
+    pub fn network_of(&self, host: Host) -> Host {
+        if self.addresses.contains_key(&host) { host } else { Host::FIRST }
+    }
+
+    /// The first address of a host's network, if it has one.
+    pub fn address_of(&self, host: Host) -> Option<Ipv4Addr> {
+        self.addresses.get(&self.network_of(host))?.first().copied()
+    }
+
+    pub fn bind(&mut self, id: SocketId, wanted: SocketAddr) -> Result<(), Errno> {
         let socket = self.socket(id)?;
         let host = socket.host;
         if socket.bound.is_some() || self.local_address(id)?.port() != 0 {
             return Err(Errno::EINVAL);
         }
-        if !wanted.ip().is_unspecified() && !self.is_local(host, *wanted.ip()) {
+        if !wanted.ip().is_unspecified() && !self.is_local(host, wanted.ip()) {
             return Err(Errno::EADDRNOTAVAIL);
         }
+        if self.is_in_time_wait(socket, wanted) {
+            return Err(Errno::EADDRINUSE);
+        }
         let port = if wanted.port() == 0 { self.free_port(host)? } else { wanted.port() };
-        let address = SocketAddrV4::new(*wanted.ip(), port);
+        let address = SocketAddr::new(wanted.ip(), port);
         self.check_free(id, address)?;
         self.ports.entry((host, port)).or_default().push(id);
         self.socket_mut(id)?.bound = Some(address);
         Ok(())
     }
 
+    fn is_in_time_wait(&self, socket: &Socket, wanted: SocketAddr) -> bool {
+        if wanted.port() == 0 || socket.is_udp() || socket.options.is_on(SO_REUSEPORT) {
+            return false;
+        }
+        self.time_waits.values().any(|wait| {
+            (wait.host, wait.address.port()) == (socket.host, wanted.port())
+                && wait.end_ns > self.now_ns
+                && socket.covers(wanted.ip(), wait.address.ip())
+                && !(wait.is_reusable && socket.options.is_on(SO_REUSEADDR))
+        })
+    }
+
+    /// Starts the `TIME_WAIT` of a connection that its server is closing, or cancels it after a reset.
+    pub(super) fn update_time_wait(&mut self, id: SocketId) {
+        let Some(socket @ Socket { role: Role::Stream(stream), .. }) = self.sockets.get(&id) else { return };
+        if stream.is_broken() {
+            self.time_waits.remove(&id);
+        } else if stream.is_closing_first() && !stream.route.end.is_client {
+            let is_reusable = socket.options.is_on(SO_REUSEADDR);
+            let end_ns = self.now_ns + TIME_WAIT_NS;
+            self.time_waits
+                .insert(id, TimeWait { host: socket.host, address: stream.route.local, is_reusable, end_ns });
+            while self.time_waits.first_key_value().is_some_and(|(_, oldest)| oldest.end_ns <= self.now_ns) {
+                self.time_waits.pop_first();
+            }
+        }
+    }
+
     /// Binds a socket to any port, unless it has one. Returns its address.
-    pub(super) fn ensure_bound(&mut self, id: SocketId) -> Result<SocketAddrV4, Errno> {
+    pub(super) fn ensure_bound(&mut self, id: SocketId) -> Result<SocketAddr, Errno> {
         if self.socket(id)?.bound.is_none() {
-            self.bind(id, SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0))?;
+            self.bind(id, self.socket(id)?.wildcard())?;
         }
         self.socket(id)?.bound.ok_or(Errno::EINVAL)
     }
@@ -64,25 +119,26 @@ impl Network {
     }
 
     /// Fails if another socket has the address, and the two may not share it.
-    pub(super) fn check_free(&self, id: SocketId, address: SocketAddrV4) -> Result<(), Errno> {
+    pub(super) fn check_free(&self, id: SocketId, address: SocketAddr) -> Result<(), Errno> {
         let socket = self.socket(id)?;
-        for (other_id, other) in self.bound_to(socket.host, address) {
+        for &other_id in self.ports.get(&(socket.host, address.port())).into_iter().flatten() {
+            let Ok(other @ Socket { bound: Some(taken), .. }) = self.socket(other_id) else { continue };
+            let overlaps = socket.covers(address.ip(), taken.ip()) || other.covers(taken.ip(), address.ip());
             let both_allow = |option| socket.options.is_on(option) && other.options.is_on(option);
             let may_share = both_allow(SO_REUSEPORT) || both_allow(SO_REUSEADDR) && !other.is_listening();
-            if other_id != id && other.is_udp() == socket.is_udp() && !may_share {
+            if other_id != id && overlaps && other.is_udp() == socket.is_udp() && !may_share {
                 return Err(Errno::EADDRINUSE);
             }
         }
         Ok(())
     }
 
-    /// The sockets whose addresses overlap with this one. Those with exactly this address come first.
-    pub(super) fn bound_to(&self, host: Host, address: SocketAddrV4) -> Vec<(SocketId, &Socket)> {
+    /// The sockets that receive the traffic for an address. Those with exactly this address come first.
+    pub(super) fn bound_to(&self, host: Host, address: SocketAddr) -> Vec<(SocketId, &Socket)> {
         let mut found = Vec::new();
         for id in self.ports.get(&(host, address.port())).into_iter().flatten() {
             let Some(socket) = self.sockets.get(id) else { continue };
-            let is_wildcard = socket.bound.is_some_and(|bound| bound.ip().is_unspecified());
-            if is_wildcard || address.ip().is_unspecified() || socket.bound == Some(address) {
+            if socket.bound.is_some_and(|bound| socket.covers(bound.ip(), address.ip())) {
                 found.push((*id, socket));
             }
         }
@@ -91,17 +147,23 @@ impl Network {
     }
 
     /// Finds the way from a socket to an address.
-    pub(super) fn way(&self, id: SocketId, mut destination: SocketAddrV4) -> Result<Way, Errno> {
+    pub(super) fn way(&self, id: SocketId, mut destination: SocketAddr) -> Result<Way, Errno> {
         let socket = self.socket(id)?;
-        if destination.ip().is_unspecified() {
-            destination.set_ip(Ipv4Addr::LOCALHOST);
+        if destination.is_ipv4() && socket.options.is_ipv6_only() {
+            return Err(Errno::ENETUNREACH);
         }
-        let ip = *destination.ip();
-        let chosen = socket.bound.map(|bound| *bound.ip()).filter(|bound| !bound.is_unspecified());
+        let localhost: IpAddr =
+            if destination.is_ipv4() { Ipv4Addr::LOCALHOST.into() } else { Ipv6Addr::LOCALHOST.into() };
+        if destination.ip().is_unspecified() {
+            destination.set_ip(localhost);
+        }
+        let ip = destination.ip();
+        let chosen = socket.bound.map(|bound| bound.ip()).filter(|bound| !bound.is_unspecified());
         if self.is_local(socket.host, ip) {
-            let default = if ip.is_loopback() { Ipv4Addr::LOCALHOST } else { ip };
+            let default = if ip.is_loopback() { localhost } else { ip };
             return Ok(Way { host: Some(socket.host), source: chosen.unwrap_or(default), destination });
         }
+        let IpAddr::V4(ip) = ip else { return Err(Errno::ENETUNREACH) };
 
         // The source is the own address that shares the longest prefix with the destination. There is no default route, so an
         // address outside of the hosts' network is unreachable at once.
@@ -112,11 +174,11 @@ impl Network {
             return Err(Errno::EINVAL);
         }
         let host = self.addresses.iter().find(|(_, all)| all.contains(&ip)).map(|(host, _)| *host);
-        Ok(Way { host, source: chosen.unwrap_or(nearest), destination })
+        Ok(Way { host, source: chosen.unwrap_or(nearest.into()), destination })
     }
 
-    fn is_local(&self, host: Host, ip: Ipv4Addr) -> bool {
-        ip.is_loopback() || self.addresses.get(&host).is_some_and(|own| own.contains(&ip))
+    fn is_local(&self, host: Host, ip: IpAddr) -> bool {
+        ip.is_loopback() || self.addresses.get(&host).is_some_and(|own| own.iter().any(|own| *own == ip))
     }
 
     /// Ports are given in turn, so a port that was just released is not used again soon.

@@ -1,7 +1,9 @@
-//! TCP and UDP over IPv4 between hosts, in virtual time and without I/O.
+//! TCP and UDP between hosts, in virtual time and without I/O.
 //!
 //! The kernel's TCP cannot be used, not even on the loopback interface: it retransmits and delays acknowledgements by real timers.
-//! So all sockets of the family `AF_INET` exist only here. Faults act on single packets, as they do between network namespaces.
+//! So all sockets of the families `AF_INET` and `AF_INET6` exist only here. Faults act on single packets, as they do between network namespaces.
+//!
+//! As in those namespaces, `::1` is the only IPv6 address. All addresses here are canonical: an IPv4-mapped one is an IPv4 address.
 //!
 //! The methods follow the system calls of the same names, and never block: they fail with `EAGAIN` instead.
 
@@ -10,6 +12,7 @@ mod options;
 mod packet;
 mod socket;
 mod stream;
+mod table;
 mod tcp;
 #[cfg(test)]
 mod tests;
@@ -17,12 +20,13 @@ mod udp;
 mod wire;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::{Ipv4Addr, SocketAddr};
 
 use nix::errno::Errno;
 use nix::libc::{self, SOL_SOCKET};
 use ordalia_nemesis::LinkState;
 
+use self::addresses::TimeWait;
 use self::options::OptionName;
 use self::packet::{End, Packet, Payload};
 use self::socket::{Datagrams, Role, Socket};
@@ -46,7 +50,7 @@ pub(crate) struct Received {
     /// A datagram is whole, even if it is longer than the limit of the read.
     pub bytes: Vec<u8>,
     /// The sender of a datagram.
-    pub sender: Option<SocketAddrV4>,
+    pub sender: Option<SocketAddr>,
 }
 
 /// All sockets of all hosts.
@@ -59,6 +63,7 @@ pub(crate) struct Network {
     ports: BTreeMap<(Host, u16), Vec<SocketId>>,
     last_ports: BTreeMap<Host, u16>,
     connections: BTreeMap<End, SocketId>,
+    time_waits: BTreeMap<SocketId, TimeWait>,
     /// The last number that a socket or a connection was given.
     last_number: u64,
     timers: BTreeSet<(u64, SocketId)>,
@@ -114,9 +119,9 @@ impl Network {
         self.wire.counts((from, to))
     }
 
-    /// Creates a socket. A host without an address uses the network of the first host.
+    /// Creates a socket.
     pub fn open(&mut self, host: Host, protocol: Protocol) -> SocketId {
-        let host = if self.addresses.contains_key(&host) { host } else { Host::FIRST };
+        let host = self.network_of(host);
         let role = match protocol {
             Protocol::Tcp => Role::Idle,
             Protocol::Udp => Role::Datagrams(Datagrams::default()),
@@ -124,8 +129,19 @@ impl Network {
         self.insert(Socket::new(host, role))
     }
 
+    /// Creates an `AF_INET6` socket, which also handles IPv4 unless `IPV6_V6ONLY` is set.
+    pub fn open_ipv6(&mut self, host: Host, protocol: Protocol) -> SocketId {
+        let id = self.open(host, protocol);
+        self.sockets.entry(id).and_modify(|socket| socket.is_ipv6 = true);
+        id
+    }
+
+    pub fn is_ipv6(&self, id: SocketId) -> bool {
+        self.socket(id).is_ok_and(|socket| socket.is_ipv6)
+    }
+
     /// Connects a socket. For TCP this only begins the handshake, and fails with `EINPROGRESS`.
-    pub fn connect(&mut self, id: SocketId, to: SocketAddrV4) -> Result<(), Errno> {
+    pub fn connect(&mut self, id: SocketId, to: SocketAddr) -> Result<(), Errno> {
         match self.socket(id)?.role {
             Role::Datagrams(_) => self.connect_datagrams(id, to),
             Role::Idle => self.begin_connection(id, to).and(Err(Errno::EINPROGRESS)),
@@ -138,7 +154,7 @@ impl Network {
     }
 
     /// Sends as many of the bytes as fit, and returns their number.
-    pub fn send(&mut self, id: SocketId, bytes: &[u8], to: Option<SocketAddrV4>) -> Result<usize, Errno> {
+    pub fn send(&mut self, id: SocketId, bytes: &[u8], to: Option<SocketAddr>) -> Result<usize, Errno> {
         let sent = match &mut self.socket_mut(id)?.role {
             Role::Datagrams(_) => return self.send_datagram(id, bytes, to),
             Role::Stream(stream) => stream.write(bytes),
@@ -195,15 +211,15 @@ impl Network {
         if self.socket(id).is_ok_and(Socket::is_udp) { Protocol::Udp } else { Protocol::Tcp }
     }
 
-    pub fn local_address(&self, id: SocketId) -> Result<SocketAddrV4, Errno> {
+    pub fn local_address(&self, id: SocketId) -> Result<SocketAddr, Errno> {
         let socket = self.socket(id)?;
         match &socket.role {
             Role::Stream(stream) => Ok(stream.route.local),
-            _ => Ok(socket.bound.unwrap_or(SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0))),
+            _ => Ok(socket.bound.unwrap_or(socket.wildcard())),
         }
     }
 
-    pub fn peer_address(&self, id: SocketId) -> Result<SocketAddrV4, Errno> {
+    pub fn peer_address(&self, id: SocketId) -> Result<SocketAddr, Errno> {
         match &self.socket(id)?.role {
             Role::Stream(stream) if stream.was_established() && !stream.is_over() => Ok(stream.route.peer),
             Role::Datagrams(Datagrams { peer: Some(peer), .. }) => Ok(*peer),
@@ -244,6 +260,7 @@ impl Network {
             ((SOL_SOCKET, libc::SO_TYPE), _) => libc::SOCK_STREAM,
             ((SOL_SOCKET, libc::SO_PROTOCOL), Role::Datagrams(_)) => libc::IPPROTO_UDP,
             ((SOL_SOCKET, libc::SO_PROTOCOL), _) => libc::IPPROTO_TCP,
+            ((SOL_SOCKET, libc::SO_DOMAIN), _) if socket.is_ipv6 => libc::AF_INET6,
             ((SOL_SOCKET, libc::SO_DOMAIN), _) => libc::AF_INET,
             ((SOL_SOCKET, libc::SO_ACCEPTCONN), Role::Listener(_)) => 1,
             ((libc::IPPROTO_TCP, libc::TCP_INFO), role) => {

@@ -80,6 +80,10 @@ impl Options {
         self.number((SOL_SOCKET, socket_option)) != 0
     }
 
+    pub(super) fn is_ipv6_only(&self) -> bool {
+        self.number((libc::IPPROTO_IPV6, libc::IPV6_V6ONLY)) != 0
+    }
+
     /// Whether `close` resets the connection: `SO_LINGER` is on, with a time of zero.
     pub(super) fn resets_on_close(&self) -> bool {
         let linger = self.get((SOL_SOCKET, libc::SO_LINGER));

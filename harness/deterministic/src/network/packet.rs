@@ -1,6 +1,6 @@
 //! What travels between two sockets.
 
-use std::net::SocketAddrV4;
+use std::net::SocketAddr;
 
 use ordalia_nemesis::Shapeable;
 
@@ -14,8 +14,8 @@ const HEADER_BYTES: usize = 52;
 pub(super) struct Packet {
     pub from: Host,
     pub to: Host,
-    pub source: SocketAddrV4,
-    pub destination: SocketAddrV4,
+    pub source: SocketAddr,
+    pub destination: SocketAddr,
     pub sent_ns: u64,
     pub payload: Payload,
 }

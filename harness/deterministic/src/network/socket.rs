@@ -1,7 +1,7 @@
 //! The state of one socket.
 
 use std::collections::VecDeque;
-use std::net::SocketAddrV4;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use nix::errno::Errno;
 
@@ -28,8 +28,10 @@ pub(crate) struct Readiness {
 #[derive(Debug)]
 pub(super) struct Socket {
     pub host: Host,
+    /// Whether its family is `AF_INET6`.
+    pub is_ipv6: bool,
     /// The address to which it is bound. An accepted socket has only the address of its connection.
-    pub bound: Option<SocketAddrV4>,
+    pub bound: Option<SocketAddr>,
     pub options: Options,
     pub role: Role,
     /// The listener that has made it, until its handshake is complete.
@@ -62,9 +64,11 @@ pub(super) struct Listener {
 #[derive(Debug, Default)]
 pub(super) struct Datagrams {
     /// The address to which it is connected.
-    pub peer: Option<SocketAddrV4>,
+    pub peer: Option<SocketAddr>,
+    /// Whether `connect` has bound it, so that it is unbound again when it disconnects.
+    pub has_implicit_address: bool,
     /// The unread datagrams, with their senders.
-    pub queue: VecDeque<(SocketAddrV4, Vec<u8>)>,
+    pub queue: VecDeque<(SocketAddr, Vec<u8>)>,
     pub error: Option<Errno>,
     /// Whether the program has shut down reading.
     pub is_closed: bool,
@@ -93,6 +97,7 @@ impl Socket {
     pub fn new(host: Host, role: Role) -> Self {
         Self {
             host,
+            is_ipv6: false,
             bound: None,
             options: Options::default(),
             role,
@@ -100,6 +105,17 @@ impl Socket {
             is_connecting: false,
             timer_ns: NEVER,
         }
+    }
+
+    /// The unspecified address of its family, without a port.
+    pub fn wildcard(&self) -> SocketAddr {
+        if self.is_ipv6 { (Ipv6Addr::UNSPECIFIED, 0).into() } else { (Ipv4Addr::UNSPECIFIED, 0).into() }
+    }
+
+    /// Whether it would receive the traffic for `ip` if it were bound to `bound`.
+    pub fn covers(&self, bound: IpAddr, ip: IpAddr) -> bool {
+        let is_dual_stack = bound.is_ipv6() && !self.options.is_ipv6_only();
+        bound == ip || bound.is_unspecified() && (bound.is_ipv4() == ip.is_ipv4() || is_dual_stack)
     }
 
     pub fn is_udp(&self) -> bool {

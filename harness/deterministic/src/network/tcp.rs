@@ -1,7 +1,7 @@
 //! TCP sockets: listening, connecting, and the delivery of segments.
 
 use std::collections::VecDeque;
-use std::net::SocketAddrV4;
+use std::net::SocketAddr;
 
 use nix::errno::Errno;
 
@@ -34,7 +34,7 @@ impl Network {
     }
 
     /// The connection that the next [`accept`](Self::accept) takes, and the address of its peer.
-    pub fn next_connection(&self, id: SocketId) -> Result<(SocketId, SocketAddrV4), Errno> {
+    pub fn next_connection(&self, id: SocketId) -> Result<(SocketId, SocketAddr), Errno> {
         let Role::Listener(listener) = &self.socket(id)?.role else { return Err(Errno::EINVAL) };
         let connection = *listener.queue.front().ok_or(Errno::EAGAIN)?;
         match &self.socket(connection)?.role {
@@ -50,9 +50,9 @@ impl Network {
     }
 
     /// Sends the SYN of a socket that is idle.
-    pub(super) fn begin_connection(&mut self, id: SocketId, to: SocketAddrV4) -> Result<(), Errno> {
+    pub(super) fn begin_connection(&mut self, id: SocketId, to: SocketAddr) -> Result<(), Errno> {
         let way = self.way(id, to)?;
-        let local = SocketAddrV4::new(way.source, self.ensure_bound(id)?.port());
+        let local = SocketAddr::new(way.source, self.ensure_bound(id)?.port());
         self.last_number += 1;
         let end = End { connection: self.last_number, is_client: true };
         self.open_stream(id, Route { end, local, peer: way.destination, peer_host: way.host })?;
@@ -118,6 +118,7 @@ impl Network {
         let options = listener.options.clone();
         let id = self.insert(Socket {
             options,
+            is_ipv6: listener.is_ipv6,
             listener: Some(listener_id),
             ..Socket::new(packet.to, Role::Idle)
         });
@@ -159,6 +160,7 @@ impl Network {
 
     /// Removes the closed connections of a host without notifying their peers, as a power loss does.
     pub fn destroy_orphans(&mut self, host: Host) {
+        self.time_waits.retain(|_, wait| wait.host != host);
         for (end, id) in self.connections.clone() {
             if let Some(socket @ Socket { role: Role::Stream(stream), .. }) = self.sockets.get(&id)
                 && socket.host == host
@@ -183,6 +185,7 @@ impl Network {
 
     /// Sends what a connection has to send, sets its timer, and forgets it when it is over.
     pub(super) fn flush(&mut self, id: SocketId) {
+        self.update_time_wait(id);
         let Some(socket) = self.sockets.get_mut(&id) else { return };
         let Role::Stream(stream) = &mut socket.role else { return };
         stream.flush(self.now_ns);

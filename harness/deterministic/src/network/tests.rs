@@ -5,7 +5,8 @@ use crate::time::{MILLISECOND, SECOND};
 
 const CLIENT: Host = Host(1);
 const SERVER: Host = Host(2);
-const ADDRESS: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::new(10, 0, 2, 2), 80);
+const SERVER_IP: Ipv4Addr = Ipv4Addr::new(10, 0, 2, 2);
+const ADDRESS: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(SERVER_IP), 80);
 
 /// Two hosts.
 struct Test(Network);
@@ -14,7 +15,7 @@ impl Test {
     fn new() -> Self {
         let mut network = Network::new(1);
         network.add_address(CLIENT, Ipv4Addr::new(10, 0, 1, 2));
-        network.add_address(SERVER, *ADDRESS.ip());
+        network.add_address(SERVER, SERVER_IP);
         Self(network)
     }
 
@@ -165,7 +166,7 @@ fn a_closed_connection_leaves_no_state_behind() {
 #[test]
 fn each_host_has_its_own_ports() {
     let mut test = Test::new();
-    let anywhere = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 80);
+    let anywhere = SocketAddr::new(Ipv4Addr::UNSPECIFIED.into(), 80);
     let results = [CLIENT, SERVER, SERVER].map(|host| {
         let socket = test.0.open(host, Protocol::Tcp);
         test.0.bind(socket, anywhere)

@@ -1,6 +1,6 @@
 //! UDP sockets. A datagram reaches only one host, as between the network namespaces of ordinary tests.
 
-use std::net::SocketAddrV4;
+use std::net::SocketAddr;
 
 use nix::errno::Errno;
 
@@ -28,17 +28,24 @@ impl Datagrams {
 }
 
 impl Network {
-    pub(super) fn connect_datagrams(&mut self, id: SocketId, to: SocketAddrV4) -> Result<(), Errno> {
+    pub(super) fn connect_datagrams(&mut self, id: SocketId, to: SocketAddr) -> Result<(), Errno> {
         let way = self.way(id, to)?;
+        let is_unbound = self.socket(id)?.bound.is_none();
+        self.datagrams(id)?.has_implicit_address |= is_unbound;
         let port = self.ensure_bound(id)?.port();
-        self.socket_mut(id)?.bound = Some(SocketAddrV4::new(way.source, port));
+        self.socket_mut(id)?.bound = Some(SocketAddr::new(way.source, port));
         self.datagrams(id)?.peer = Some(way.destination);
         Ok(())
     }
 
     /// Lets a connected UDP socket take datagrams from all senders again.
     pub fn disconnect(&mut self, id: SocketId) -> Result<(), Errno> {
-        self.datagrams(id)?.peer = None;
+        // The resolver of the C library reuses one socket to find the source address for each destination.
+        if self.datagrams(id)?.peer.take().is_some()
+            && std::mem::take(&mut self.datagrams(id)?.has_implicit_address)
+        {
+            self.unbind(id);
+        }
         Ok(())
     }
 
@@ -46,7 +53,7 @@ impl Network {
         &mut self,
         id: SocketId,
         bytes: &[u8],
-        to: Option<SocketAddrV4>,
+        to: Option<SocketAddr>,
     ) -> Result<usize, Errno> {
         let udp = self.datagrams(id)?;
         let to = to.or(udp.peer).ok_or(Errno::EDESTADDRREQ)?;
@@ -58,7 +65,7 @@ impl Network {
         }
 
         let way = self.way(id, to)?;
-        let source = SocketAddrV4::new(way.source, self.ensure_bound(id)?.port());
+        let source = SocketAddr::new(way.source, self.ensure_bound(id)?.port());
         if let Some(to) = way.host {
             let from = self.socket(id)?.host;
             let payload = Payload::Datagram(bytes.to_vec());

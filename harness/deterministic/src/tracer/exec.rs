@@ -47,6 +47,7 @@ impl Tracer {
         let (_, process) = self.process_of(pid)?;
         process.program = program.display().to_string();
         process.host = named_host(pid).unwrap_or(process.host);
+        process.breakpoints.clear();
         let host = process.host;
         self.opened.insert(program);
 
@@ -56,6 +57,7 @@ impl Tracer {
             return Err(Failure::Unsupported { guest: self.guest(pid), call: "32-bit code".to_owned() });
         }
         self.prepare_program(pid, host, registers)?;
+        self.insert_breakpoints(pid, 0..u64::MAX)?;
         call::set_registers(pid, registers)?;
         self.release_vfork_parent(pid);
         self.schedule_call(pid, host);

@@ -32,28 +32,31 @@ pub(super) const PASSING: &[i64] = {
         SYS_chdir, SYS_fchdir, SYS_access, SYS_faccessat, SYS_faccessat2, SYS_readlink, SYS_readlinkat, SYS_symlink,
         SYS_symlinkat, SYS_mknod, SYS_mknodat, SYS_chmod, SYS_fchmod, SYS_fchmodat, SYS_chown, SYS_fchown, SYS_lchown,
         SYS_fchownat, SYS_getxattr, SYS_lgetxattr, SYS_fgetxattr, SYS_setxattr, SYS_lsetxattr, SYS_fsetxattr, SYS_listxattr,
-        SYS_llistxattr, SYS_flistxattr, SYS_removexattr, SYS_lremovexattr, SYS_fremovexattr,
+        SYS_llistxattr, SYS_flistxattr, SYS_removexattr, SYS_lremovexattr, SYS_fremovexattr, SYS_io_setup, SYS_io_destroy, SYS_io_cancel,
     ]
 };
 
-/// The calls that fail with `ENOSYS`, as on an older kernel. Programs are written to do without them.
+/// The calls that standard libraries try all the time, and do without. They fail with `ENOSYS` and are not reported.
+const PROBED: &[i64] =
+    &[libc::SYS_rseq, libc::SYS_statx, libc::SYS_clone3, libc::SYS_copy_file_range, libc::SYS_pidfd_open];
+
+/// The other calls that fail with `ENOSYS`, as on an older kernel.
 #[rustfmt::skip]
-const ABSENT: &[i64] = {
+pub(super) const ABSENT: &[i64] = {
     use libc::*;
-    /// `cachestat`, `statmount` and `listmount`, for which the C library has no names yet.
-    const UNNAMED: [i64; 3] = [451, 457, 458];
+    /// `io_pgetevents`, `cachestat`, `statmount` and `listmount`, for which the C library has no names yet.
+    const UNNAMED: [i64; 4] = [333, 451, 457, 458];
     &[
-        SYS_rseq, SYS_statx, SYS_clone3, SYS_copy_file_range, SYS_io_uring_setup, SYS_io_setup, SYS_pidfd_open,
-        SYS_pidfd_send_signal, SYS_pidfd_getfd, SYS_futex_waitv, SYS_get_mempolicy, SYS_set_mempolicy, SYS_mbind,
+        SYS_io_uring_setup, SYS_pidfd_send_signal, SYS_pidfd_getfd, SYS_futex_waitv, SYS_get_mempolicy, SYS_set_mempolicy, SYS_mbind,
         SYS_move_pages, SYS_migrate_pages, SYS_sched_getattr, SYS_sched_setattr, SYS_name_to_handle_at, SYS_userfaultfd,
         SYS_perf_event_open, SYS_landlock_create_ruleset, SYS_fchmodat2, SYS_mseal, SYS_kcmp, SYS_keyctl, SYS_add_key,
-        SYS_request_key, UNNAMED[0], UNNAMED[1], UNNAMED[2],
+        SYS_request_key, UNNAMED[0], UNNAMED[1], UNNAMED[2], UNNAMED[3],
     ]
 };
 
 /// The calls that fail with `EPERM`, as they do for an ordinary user in a container.
 #[rustfmt::skip]
-const FORBIDDEN: &[i64] = {
+pub(super) const FORBIDDEN: &[i64] = {
     use libc::*;
     &[
         SYS_unshare, SYS_setns, SYS_mount, SYS_umount2, SYS_chroot, SYS_pivot_root, SYS_ptrace, SYS_bpf, SYS_settimeofday,
@@ -92,7 +95,21 @@ pub(super) fn compile() -> Vec<sock_filter> {
         program.extend(body);
     }
 
-    for (numbers, action) in [(PASSING, PASS), (ABSENT, fail(libc::ENOSYS)), (FORBIDDEN, fail(libc::EPERM))] {
+    // Code from a file may need breakpoints.
+    let is_set =
+        |flag: i32, jt, jf| sock_filter { jt, jf, ..statement(libc::BPF_JMP | libc::BPF_JSET, flag as u32) };
+    let body = [
+        load(argument(2)),
+        is_set(libc::PROT_EXEC, 0, 3),
+        load(argument(3)),
+        is_set(libc::MAP_ANONYMOUS, 1, 0),
+        statement(BPF_RET, STOP),
+        statement(BPF_RET, PASS),
+    ];
+    program.push(skip_unless(libc::SYS_mmap as u32, body.len() as u8));
+    program.extend(body);
+
+    for (numbers, action) in [(PASSING, PASS), (PROBED, fail(libc::ENOSYS))] {
         for number in numbers {
             program.extend([skip_unless(*number as u32, 1), statement(BPF_RET, action)]);
         }

@@ -15,9 +15,12 @@
 //! | `calls/` | the handlers |
 //! | `descriptors`, `stand_in` | the descriptors whose state is in the engine: sockets, timers and the like |
 //! | `life`, `exec`, `signals`, `timers` | threads and processes from birth to death |
-//! | `instructions` | `rdtsc` and `cpuid` |
+//! | `instructions` | `rdtsc`, `cpuid` and `rdrand` |
+//! | `spin/`, `breakpoints` | threads that wait in a loop without a system call |
+//! | `interface` | the network interface that has a node's address |
 //! | `trace`, `journal`, `core_file` | what is recorded |
 
+mod breakpoints;
 mod call;
 mod calls;
 mod core_file;
@@ -25,12 +28,14 @@ mod descriptors;
 mod exec;
 mod filter;
 mod instructions;
+mod interface;
 mod journal;
 mod life;
 mod names;
 mod sandbox;
 mod schedule;
 mod signals;
+mod spin;
 mod stand_in;
 mod state;
 mod step;
@@ -54,7 +59,7 @@ use self::trace::Trace;
 use crate::network::Network;
 use crate::protocol::Message;
 use crate::random::{self, Purpose};
-use crate::time::START_NS;
+use crate::time::{START_NS, wall_offset_ns};
 use crate::{Ending, Failure, Guest, Host, Inputs, Settings, Summary};
 
 /// The whole state of a run.
@@ -73,6 +78,8 @@ struct Tracer {
     poller: Epoll,
     descriptors: Descriptors,
     network: Network,
+    interface: Option<interface::Interface>,
+    breakpoints: breakpoints::Breakpoints,
     /// The threads that wait on futexes, the longest waiting first.
     waiters: Vec<Waiter>,
     timers: BTreeMap<TimerId, Timer>,
@@ -80,6 +87,7 @@ struct Tracer {
     identities: FileIdentities,
     /// The absolute paths that guests have executed or opened on the machine.
     opened: BTreeSet<PathBuf>,
+    refused_calls: BTreeSet<String>,
     page: SharedPage,
     vdso: Vdso,
     processor: Processor,
@@ -102,7 +110,7 @@ pub(crate) fn serve() -> Result<Summary, Failure> {
 
     let mut tracer = Tracer::new(&settings, trace, journal)?;
     let ending = tracer.start(&settings).and_then(|()| tracer.run(settings.stop_at_ns));
-    Ok(tracer.finish(ending))
+    Ok(tracer.finish(&settings, ending))
 }
 
 /// Reads a line from the controller. The end of the pipe is an error: the controller has died.
@@ -129,12 +137,16 @@ impl Tracer {
                 .map_err(Failure::internal("create an epoll"))?,
             descriptors: Descriptors::new().map_err(Failure::internal("create a socket"))?,
             network: Network::new(settings.seed),
+            interface: None,
+            breakpoints: breakpoints::Breakpoints::new(&settings.breakpoints),
             waiters: Vec::new(),
             timers: BTreeMap::new(),
             entropy: BTreeMap::new(),
             identities: FileIdentities::new().map_err(Failure::internal("inspect its mounts"))?,
             opened: BTreeSet::new(),
-            page: SharedPage::new().map_err(Failure::unavailable("create shared memory"))?,
+            refused_calls: BTreeSet::new(),
+            page: SharedPage::new(wall_offset_ns(settings.start_date_s))
+                .map_err(Failure::unavailable("create shared memory"))?,
             vdso: Vdso::new().map_err(Failure::unavailable("read the vDSO"))?,
             processor: Processor::default(),
             trace,
@@ -144,16 +156,20 @@ impl Tracer {
 
     /// Starts the first guest, which is then stopped at its `execve`.
     fn start(&mut self, settings: &Settings) -> Result<(), Failure> {
+        self.identities.overlay_device = sandbox::mount_private_copy(&settings.working_directory).ok();
         self.first_pid = sandbox::start_first_guest(settings)?;
         self.adopt_first(self.first_pid)?;
         watchdog::start()
     }
 
     /// Ends all guests, and completes the records.
-    fn finish(mut self, ending: Result<Ending, Failure>) -> Summary {
+    fn finish(mut self, settings: &Settings, ending: Result<Ending, Failure>) -> Summary {
         life::kill_all();
         let ending = ending.and_then(|ending| {
             sandbox::check_space()?;
+            if self.identities.overlay_device.is_some() {
+                sandbox::unmount_private_copy(&settings.working_directory)?;
+            }
             self.journal.flush()?;
             self.trace.finish(&ending, self.now_ns)?;
             Ok(ending)
@@ -169,6 +185,7 @@ impl Tracer {
             elapsed_ns: self.now_ns - START_NS,
             stall_odds: self.stall_odds,
             inputs,
+            refused_calls: self.refused_calls.into_iter().collect(),
         }
     }
 

@@ -1,6 +1,7 @@
 //! The namespaces of the guests, and the start of the first one.
 //!
-//! The files of the machine are read-only, and the network namespace is empty. `/tmp`, `/run` and `/dev` are new file systems in
+//! The files of the machine are read-only, except for a private copy of the working directory. The network namespace is empty.
+//! `/tmp`, `/run` and `/dev` are new file systems in
 //! memory, and `/sys` has only a few made-up files.
 
 use std::ffi::OsString;
@@ -8,7 +9,7 @@ use std::fs::{self, File};
 use std::io;
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::os::linux::net::SocketAddrExt;
-use std::os::unix::fs::{PermissionsExt, symlink};
+use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
 use std::os::unix::net::{SocketAddr, UnixListener};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
@@ -17,7 +18,7 @@ use std::process::{self, Command};
 use nix::errno::Errno;
 use nix::fcntl::{OFlag, open};
 use nix::libc;
-use nix::mount::{MsFlags, mount};
+use nix::mount::{MntFlags, MsFlags, mount, umount2};
 use nix::sched::{CloneFlags, CpuSet, sched_getaffinity, sched_setaffinity, unshare};
 use nix::sys::personality::{self, Persona};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
@@ -26,7 +27,7 @@ use nix::sys::stat::{Mode, umask};
 use nix::sys::{prctl, ptrace, statvfs};
 use nix::unistd::{self, ForkResult, Pid};
 
-use super::{filter, sys};
+use super::{filter, interface, sys};
 use crate::{Failure, GUEST_DIRECTORY, GUEST_OUTPUT, Settings};
 
 /// The directory that `TMPDIR` names. It is writable even if `/tmp` is that of the machine.
@@ -89,6 +90,7 @@ pub(super) fn enter(settings: &Settings) -> Result<(), Failure> {
     }
     prctl::set_pdeathsig(Signal::SIGKILL).map_err(Failure::internal("follow the controller"))?;
 
+    interface::disable_autoconfiguration();
     mount_all(settings).map_err(Failure::unavailable("mount the file systems of the guests"))?;
     set_up_machine().map_err(Failure::unavailable("set up the network namespace"))
 }
@@ -142,6 +144,28 @@ fn mount_all(settings: &Settings) -> io::Result<()> {
     Ok(())
 }
 
+/// Covers the working directory with an overlay, so that the guests' changes to it stay in memory. Returns the overlay's device.
+///
+/// Fails if the directory contains a mount point, or if the kernel allows no overlay in a user namespace. It then stays read-only.
+pub(super) fn mount_private_copy(directory: &Path) -> io::Result<u64> {
+    let [changes, scratch] = ["/run/overlay/changes", "/run/overlay/scratch"];
+    fs::create_dir_all(changes)?;
+    fs::create_dir_all(scratch)?;
+    // The directory's own path could contain the separators of the options.
+    let original = File::open(directory)?;
+    let options = format!(
+        "userxattr,lowerdir=/proc/self/fd/{},upperdir={changes},workdir={scratch}",
+        original.as_raw_fd()
+    );
+    mount(Some("overlay"), directory, Some("overlay"), MsFlags::MS_NOATIME, Some(options.as_str()))?;
+    Ok(fs::metadata(directory)?.dev())
+}
+
+/// Uncovers the working directory, whose original files are the inputs of the run.
+pub(super) fn unmount_private_copy(directory: &Path) -> Result<(), Failure> {
+    umount2(directory, MntFlags::MNT_DETACH).map_err(Failure::internal("unmount the working directory"))
+}
+
 /// The names of the entries of a directory that contain one of these paths, in order.
 fn entries_of(directory: &str, paths: &[PathBuf]) -> Vec<OsString> {
     let mut names = Vec::new();
@@ -179,10 +203,7 @@ fn replace_directory(directory: &str, kept: &[OsString]) -> io::Result<()> {
 fn set_up_machine() -> io::Result<()> {
     unistd::sethostname("localhost")?;
     // No packet uses the loopback interface, but programs look for it.
-    let mut request: sys::InterfaceRequest = [0; _];
-    request[..2].copy_from_slice(b"lo");
-    request[16] = libc::IFF_UP as u8;
-    sys::ask_interface(libc::SIOCSIFFLAGS, &mut request)?;
+    interface::bring_up("lo")?;
     // The engine has a descriptor for each socket of each guest.
     let (_, most_files) = getrlimit(Resource::RLIMIT_NOFILE)?;
     Ok(setrlimit(Resource::RLIMIT_NOFILE, most_files, most_files)?)

@@ -5,10 +5,12 @@ use nix::libc;
 use nix::sys::ptrace;
 use nix::unistd::Pid;
 
+use super::breakpoints::Hits;
 use super::call::{self, Action, Call, CallError};
 use super::names::call_name;
+use super::spin::{self, CpuMeter, Halt};
 use super::state::Stop;
-use super::watchdog::{MAX_CPU_SECONDS, Stuck, Watchdog};
+use super::watchdog::Watchdog;
 use super::{Tracer, sys};
 use crate::Failure;
 use crate::time::NEVER;
@@ -80,8 +82,11 @@ impl Tracer {
     /// Resumes a thread, and waits until it stops again or ends.
     fn run_thread(&mut self, tid: i32, signal: i32) -> Result<(), Failure> {
         self.page.set_time(self.now_ns);
-        sys::resume(tid, signal).map_err(Failure::internal("resume a thread"))?;
-        let (stopped, status) = self.wait_for_stop(tid, signal)?;
+        let spinning_since_ns = self.threads.get_mut(&tid).and_then(|thread| thread.spinning_since_ns.take());
+        let (stopped, status) = match self.run_past_breakpoints(tid, signal, spinning_since_ns.is_some())? {
+            Halt::Event(stopped, status) => (stopped, status),
+            Halt::Spinning => return self.park_spinner(tid, spinning_since_ns.unwrap_or(self.now_ns)),
+        };
         if !libc::WIFSTOPPED(status) {
             return self.note_death(stopped, status);
         }
@@ -94,19 +99,52 @@ impl Tracer {
         }
     }
 
-    /// Returns the id with which the thread has stopped or ended, and its status. An `execve` gives it the id of its process.
-    fn wait_for_stop(&mut self, tid: i32, signal: i32) -> Result<(i32, i32), Failure> {
+    /// Runs a thread until it has an event, or is found to spin.
+    fn run_past_breakpoints(
+        &mut self,
+        tid: i32,
+        mut signal: i32,
+        was_spinning: bool,
+    ) -> Result<Halt, Failure> {
+        // A thread that has spun will probably continue to, so it is examined without delay.
+        let mut examined = if was_spinning { spin::examine_briefly(tid)? } else { None };
+        let mut hits = Hits::default();
+        loop {
+            let halt = match examined.take() {
+                Some(halt) => halt,
+                None => self.resume_and_wait(tid, std::mem::take(&mut signal))?,
+            };
+            if halt != Halt::Event(tid, spin::TRAPPED) {
+                return Ok(halt);
+            }
+            if let Some(halt) = self.pass_breakpoint(tid, &mut hits)? {
+                return Ok(halt);
+            }
+        }
+    }
+
+    fn resume_and_wait(&mut self, tid: i32, signal: i32) -> Result<Halt, Failure> {
+        sys::resume(tid, signal).map_err(Failure::internal("resume a thread"))?;
         let last_number = self.threads.get(&tid).map_or(-1, |thread| thread.last_number);
         // If the whole process may end, its other threads must be reaped first.
         let mut may_end_others = signal != 0
             || [libc::SYS_exit_group, libc::SYS_execve, libc::SYS_execveat].contains(&last_number);
+        let mut meter = CpuMeter::default();
         let mut watchdog = Watchdog::default();
         loop {
             match sys::wait((!may_end_others).then_some(tid), 0) {
                 Ok((other, status)) if other != tid && !libc::WIFSTOPPED(status) => self.bury(other, status),
-                Ok(event) => return Ok(event),
+                Ok((stopped, status)) => return Ok(Halt::Event(stopped, status)),
                 Err(Errno::EINTR) => {
-                    watchdog.look(tid).map_err(|stuck| self.describe_stuck(tid, stuck, last_number))?;
+                    if watchdog.is_stuck(tid) {
+                        return Err(Failure::Blocked {
+                            guest: self.guest(tid),
+                            call: call_name(last_number),
+                        });
+                    }
+                    if let Some(halt) = self.check_for_spin(tid, &mut meter)? {
+                        return Ok(halt);
+                    }
                     // A tick alone must change nothing: during a `clone`, the next event could be that of the new thread.
                     may_end_others |= watchdog.is_zombie;
                 }
@@ -117,24 +155,15 @@ impl Tracer {
         }
     }
 
-    fn describe_stuck(&self, tid: i32, stuck: Stuck, last_number: i64) -> Failure {
-        let guest = self.guest(tid);
-        let call = call_name(last_number);
-        match stuck {
-            Stuck::Computing => Failure::Spins { guest, call, seconds: MAX_CPU_SECONDS },
-            Stuck::Asleep => Failure::Blocked { guest, call },
-        }
-    }
-
     /// A thread has stopped before a system call.
     fn note_call(&mut self, tid: i32) -> Result<(), Failure> {
         let (pid, process) = self.process_of(tid)?;
         let mut call = Call::new(tid, pid, process.host, call::registers(tid)?);
-        if process.listener.is_some() {
-            call.is_watched =
-                ptrace::getevent(Pid::from_raw(tid)).map_err(Failure::internal("read an event"))? != 0;
-        }
         process.calls += 1;
+        if process.listener.is_some() {
+            let data = ptrace::getevent(Pid::from_raw(tid)).map_err(Failure::internal("read an event"))?;
+            call.is_watched = self.is_watched(&call, data as u32);
+        }
 
         let host = call.host;
         if let Some(thread) = self.threads.get_mut(&tid) {

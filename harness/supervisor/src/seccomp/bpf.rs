@@ -8,6 +8,10 @@ pub const NUMBER: u32 = 0;
 /// The offset of the architecture in `seccomp_data`.
 pub const ARCH: u32 = 4;
 
+/// A hint in the data of a notifying action: the call matters only if its first argument is a regular file. The kernel ignores it,
+/// but the deterministic engine skips the other notifications.
+pub const ONLY_FILES: u32 = 2;
+
 /// The offset of the lower half of an argument in `seccomp_data`. The first has the index 0.
 pub const fn argument(index: u32) -> u32 {
     16 + 8 * index

@@ -2,7 +2,7 @@
 
 use nix::libc::{self, BPF_ALU, BPF_AND, BPF_RET, sock_filter};
 
-use super::bpf::{ARCH, NUMBER, argument, load, skip_if, skip_unless, statement};
+use super::bpf::{ARCH, NUMBER, ONLY_FILES, argument, load, skip_if, skip_unless, statement};
 use super::rule::{Condition, Rule};
 
 /// The value of `seccomp_data::arch` for the calls whose numbers we know (`AUDIT_ARCH_*`).
@@ -19,6 +19,7 @@ pub(super) fn compile(architecture: u32, rules: &[Rule]) -> Vec<sock_filter> {
     for rule in rules {
         let action = match rule.is_refused {
             true => libc::SECCOMP_RET_ERRNO | libc::ENOSYS as u32,
+            false if rule.is_only_for_files => libc::SECCOMP_RET_USER_NOTIF | ONLY_FILES,
             false => libc::SECCOMP_RET_USER_NOTIF,
         };
         // The body is built from its end, because a condition that fails skips all that follows it.

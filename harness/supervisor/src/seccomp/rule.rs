@@ -8,11 +8,13 @@ pub(crate) struct Rule {
     pub conditions: Vec<Condition>,
     /// Whether the call fails with `ENOSYS`, as on a kernel that does not have it.
     pub is_refused: bool,
+    /// See [`ONLY_FILES`](super::bpf::ONLY_FILES).
+    pub is_only_for_files: bool,
 }
 
 impl Rule {
     pub(crate) fn always(number: i64) -> Self {
-        Self { number, conditions: Vec::new(), is_refused: false }
+        Self { number, conditions: Vec::new(), is_refused: false, is_only_for_files: false }
     }
 
     pub(crate) fn only_if(mut self, condition: Condition) -> Self {

@@ -1,12 +1,12 @@
 //! One end of a TCP connection (RFC 9293), as a state machine without I/O.
 //!
 //! It has what a program or a fault can observe: the handshake, flow control, retransmission with the timeouts of Linux,
-//! keep-alive and resets. It leaves out congestion control, Nagle's algorithm, urgent data and `TIME_WAIT`.
+//! keep-alive and resets. It leaves out congestion control, Nagle's algorithm and urgent data.
 
 mod receiver;
 mod sender;
 
-use std::net::SocketAddrV4;
+use std::net::SocketAddr;
 
 use nix::errno::Errno;
 
@@ -25,8 +25,8 @@ const ORPHAN_TIMEOUT_NS: u64 = 60 * SECOND;
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Route {
     pub end: End,
-    pub local: SocketAddrV4,
-    pub peer: SocketAddrV4,
+    pub local: SocketAddr,
+    pub peer: SocketAddr,
     /// `None` if no host has the address of the peer.
     pub peer_host: Option<Host>,
 }
@@ -79,6 +79,11 @@ impl Stream {
     /// Whether no further segment is needed in either direction.
     pub fn is_over(&self) -> bool {
         self.is_broken || self.sender.is_fin_acknowledged() && self.receiver.has_fin
+    }
+
+    /// Whether this end has closed before its peer, so that it will enter `TIME_WAIT`.
+    pub fn is_closing_first(&self) -> bool {
+        self.sender.is_closed && !self.receiver.has_fin
     }
 
     pub fn is_orphan(&self) -> bool {

@@ -3,7 +3,7 @@
 use nix::errno::Errno;
 use nix::libc;
 
-use crate::time::{MICROSECOND, NEVER, SECOND, WALL_OFFSET_NS};
+use crate::time::{MICROSECOND, NEVER, SECOND};
 use crate::tracer::Tracer;
 use crate::tracer::call::{Action, Call, Handled};
 
@@ -35,7 +35,7 @@ impl Tracer {
         let [first, second, ..] = call.arguments;
         // The guests may have read the clock a little beyond the time of the engine.
         let monotonic_ns = self.page.set_time(self.now_ns);
-        let wall_ns = monotonic_ns + WALL_OFFSET_NS;
+        let wall_ns = monotonic_ns + self.page.wall_offset_ns;
         match call.number {
             libc::SYS_time => {
                 call.memory.write_optional(first, &[wall_ns / SECOND])?;
@@ -68,7 +68,7 @@ impl Tracer {
         if time_ns == NEVER {
             return NEVER;
         }
-        time_ns.saturating_sub(self.now_ns + if is_wall_clock(clock) { WALL_OFFSET_NS } else { 0 })
+        time_ns.saturating_sub(self.now_ns + if is_wall_clock(clock) { self.page.wall_offset_ns } else { 0 })
     }
 
     pub(super) fn sleep(

@@ -5,6 +5,8 @@
 //!
 //! A call that is not in the table ends the run, because a made-up answer could make a correct program misbehave.
 
+mod addresses;
+mod aio;
 mod clocks;
 mod control;
 mod futex;
@@ -31,8 +33,8 @@ use super::call::{Action, Call, CallError, Handled};
 use super::names::call_name;
 use super::sys::SharedPage;
 use super::{Tracer, filter};
-use crate::Failure;
 use crate::time::{MICROSECOND, MILLISECOND, NEVER};
+use crate::{Failure, Host};
 
 /// The result of the handlers of one topic: `None` for a call of another topic.
 type HandledIfKnown = Result<Option<Action>, CallError>;
@@ -127,6 +129,8 @@ impl Tracer {
             | libc::SYS_sendto
             | libc::SYS_sendmsg
             | libc::SYS_sendmmsg => self.write(call, &Transfer::new(call)?),
+            libc::SYS_io_submit => self.submit_requests(call),
+            libc::SYS_io_getevents => self.wait_for_completions(call),
             libc::SYS_sendfile => self.send_file(call),
             // Go falls back to reads and writes only after this error.
             libc::SYS_splice => Err(Errno::EINVAL.into()),
@@ -178,6 +182,7 @@ impl Tracer {
             libc::SYS_fstat => self.stat(call, a as i32, 0, b),
             libc::SYS_newfstatat => self.stat(call, a as i32, b, c),
             libc::SYS_statfs | libc::SYS_fstatfs => machine::file_system(call),
+            libc::SYS_mmap if c as i32 & libc::PROT_EXEC != 0 => self.map_code(call),
             libc::SYS_flock => self.lock(call),
             libc::SYS_fcntl if filter::WAITING_LOCKS.contains(&(b as i32)) => self.lock(call),
             _ => return Ok(None),
@@ -219,13 +224,25 @@ impl Tracer {
         handled.map(Some)
     }
 
-    fn handle_other(&self, call: &Call) -> Handled {
+    fn handle_other(&mut self, call: &Call) -> Handled {
         // A call that usually passes comes here after a guest's own filter has watched it.
         if filter::PASSING.contains(&call.number) || call.number == libc::SYS_fcntl {
             Ok(Action::Kernel)
+        } else if filter::ABSENT.contains(&call.number) {
+            Err(self.refuse(call, call_name(call.number), Errno::ENOSYS))
+        } else if filter::FORBIDDEN.contains(&call.number) {
+            Err(self.refuse(call, call_name(call.number), Errno::EPERM))
         } else {
             Err(self.unsupported(call, call_name(call.number)))
         }
+    }
+
+    /// Fails a call that might succeed natively. It is remembered, because it may explain the failure of a node.
+    fn refuse(&mut self, call: &Call, name: String, errno: Errno) -> CallError {
+        if call.host != Host::FIRST {
+            self.refused_calls.insert(name);
+        }
+        errno.into()
     }
 
     fn unsupported(&self, call: &Call, what: impl Into<String>) -> CallError {

@@ -6,6 +6,7 @@
 
 use nix::errno::Errno;
 use nix::libc;
+use ordalia_supervisor::bpf::ONLY_FILES;
 
 use crate::tracer::Tracer;
 use crate::tracer::call::{Action, Call, CallError, Handled};
@@ -19,7 +20,18 @@ const PROGRAM_BYTES: usize = 16;
 /// `AUDIT_ARCH_X86_64`.
 const ARCHITECTURE: u64 = 0xC000_003E;
 
+/// Marks the stops that a guest's filter has caused.
+const WATCHED: u32 = 1;
+
 impl Tracer {
+    /// Whether the listener wants to hear of a call. `data` is what the filters have returned with their action.
+    pub(in crate::tracer) fn is_watched(&self, call: &Call, data: u32) -> bool {
+        // Most writes go to sockets, and each notification costs about five further calls.
+        let is_file =
+            || self.open_file(call, call.arguments[0]).is_ok_and(|file| file.file_type() == libc::S_IFREG);
+        data & WATCHED != 0 && (data & ONLY_FILES == 0 || is_file())
+    }
+
     pub(super) fn install_filter(&mut self, call: &mut Call) -> Handled {
         let [operation, flags, program_address, ..] = call.arguments;
         if operation != u64::from(libc::SECCOMP_SET_MODE_FILTER)
@@ -41,8 +53,10 @@ impl Tracer {
         // The engine's own filter stops a call with the data 0. The filter that was installed last decides the data.
         let returning = |action: u32| (u64::from(action) << 32 | u64::from(libc::BPF_RET)).to_ne_bytes();
         for instruction in instructions.as_chunks_mut::<INSTRUCTION_BYTES>().0 {
-            if *instruction == returning(libc::SECCOMP_RET_USER_NOTIF) {
-                *instruction = returning(libc::SECCOMP_RET_TRACE | 1);
+            for hint in [0, ONLY_FILES] {
+                if *instruction == returning(libc::SECCOMP_RET_USER_NOTIF | hint) {
+                    *instruction = returning(libc::SECCOMP_RET_TRACE | WATCHED | hint);
+                }
             }
         }
 

@@ -5,7 +5,8 @@ use std::fs;
 use std::path::Path;
 
 use super::machine::{FREE_BYTES, MEMORY_BYTES, RESIDENT_BYTES};
-use crate::time::{MILLISECOND, SECOND, WALL_OFFSET_NS};
+use crate::network::Protocol;
+use crate::time::{MILLISECOND, SECOND};
 use crate::tracer::Tracer;
 use crate::tracer::call::Call;
 
@@ -41,6 +42,7 @@ impl Tracer {
         };
         let made_up = match entry {
             _ if REAL_ENTRIES.split(' ').any(|real| real == entry) => return ProcFile::Real,
+            "net" => self.network_file(call, parts.last().unwrap_or(first)),
             "stat" => self.thread_stat(tid),
             "status" => thread_status(tid, self.state_of(tid)),
             "statm" => Some(format!("{pages} {pages} 0 0 0 0 0\n", pages = RESIDENT_BYTES / PAGE_BYTES)),
@@ -50,6 +52,21 @@ impl Tracer {
             _ => None,
         };
         made_up.map_or(ProcFile::Missing, ProcFile::MadeUp)
+    }
+
+    /// A file in `/proc/net`.
+    fn network_file(&self, call: &Call, name: &str) -> Option<String> {
+        let protocol = match name {
+            "tcp" | "tcp6" => Protocol::Tcp,
+            "udp" | "udp6" => Protocol::Udp,
+            "if_inet6" => return Some(format!("{:032x} 01 80 10 80       lo\n", 1)),
+            _ => return None,
+        };
+        let mut open = Vec::new();
+        for (id, key) in &self.descriptors.by_socket {
+            open.push((*id, self.descriptors.all.get(key)?.inode));
+        }
+        Some(self.network.table(call.host, protocol, name.ends_with('6'), &open))
     }
 
     fn machine_file(&mut self, call: &Call, name: &str) -> ProcFile {
@@ -67,7 +84,7 @@ impl Tracer {
             "cpuinfo" => "processor\t: 0\nmodel name\t: virtual\ncpu MHz\t\t: 2000.000\n\n".to_owned(),
             "stat" => {
                 let times = "0 0 0 0 0 0 0 0 0 0";
-                format!("cpu  {times}\ncpu0 {times}\nctxt 0\nbtime {}\n", WALL_OFFSET_NS / SECOND)
+                format!("cpu  {times}\ncpu0 {times}\nctxt 0\nbtime {}\n", self.page.wall_offset_ns / SECOND)
             }
             "loadavg" => "0.00 0.00 0.00 1/1 1\n".to_owned(),
             "uptime" => format!("{}.00 0.00\n", self.now_ns / SECOND),

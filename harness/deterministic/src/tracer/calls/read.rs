@@ -9,7 +9,6 @@ use nix::unistd;
 
 use super::machine::MAX_RANDOM_BYTES;
 use super::poll::events_of;
-use super::sockets::write_address;
 use super::transfer::Transfer;
 use crate::network::{Protocol, SocketId};
 use crate::time::MILLISECOND;
@@ -166,7 +165,7 @@ impl Tracer {
         }
 
         match received.sender {
-            Some(sender) => write_address(call.memory, transfer.name, transfer.name_length, sender)?,
+            Some(sender) => self.write_address(call, id, (transfer.name, transfer.name_length), sender)?,
             None if transfer.name != 0 => call.memory.write_u32(transfer.name_length, 0)?,
             None => {}
         }

@@ -1,27 +1,24 @@
 //! The calls on sockets that transfer no data.
 //!
-//! Sockets of IPv4 are those of the engine's network. Unix and netlink sockets stay in the kernel. There is no IPv6, as on a machine
-//! where it is switched off.
+//! TCP and UDP sockets belong to the engine's network. Unix and netlink sockets stay in the kernel.
 
 use std::ffi::OsStr;
-use std::net::{Ipv4Addr, SocketAddrV4};
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
 use nix::errno::Errno;
 use nix::libc::{self, POLLIN, POLLOUT, SOL_SOCKET};
-use nix::sys::socket::{getsockopt, sockopt};
-use ordalia_supervisor::Memory;
+use nix::sys::socket::{SockType, getsockopt, sockopt};
 
 use super::open::{is_read_only, path_for_engine};
 use super::poll::events_of;
+use crate::Host;
 use crate::network::{Protocol, SocketId};
 use crate::tracer::call::{Action, Call, CallError, Handled};
 use crate::tracer::state::{Kind, OpenFile};
 use crate::tracer::{Tracer, sys};
 
-/// The size of a `struct sockaddr_in`, and of the largest address.
-const ADDRESS_BYTES: usize = 16;
+/// The size of the largest address.
 const MAX_ADDRESS_BYTES: u64 = 128;
 
 /// No option has a longer value.
@@ -30,48 +27,42 @@ const MAX_OPTION_BYTES: u64 = 1024;
 /// The bits of the type of a socket that are not flags.
 const TYPE_MASK: i32 = 0xf;
 
-pub(super) fn read_address(memory: Memory, address: u64, length: u64) -> Result<SocketAddrV4, Errno> {
-    if (length as u32 as usize) < ADDRESS_BYTES {
-        return Err(Errno::EINVAL);
-    }
-    let [first_word] = memory.read_words(address)?;
-    let [family_low, family_high, port_high, port_low, a, b, c, d] = first_word.to_ne_bytes();
-    if i32::from(u16::from_ne_bytes([family_low, family_high])) != libc::AF_INET {
-        return Err(Errno::EAFNOSUPPORT);
-    }
-    Ok(SocketAddrV4::new(Ipv4Addr::new(a, b, c, d), u16::from_be_bytes([port_high, port_low])))
-}
+/// The options that join a multicast group.
+const MULTICAST_OPTIONS: [(i32, i32); 5] = [
+    (libc::IPPROTO_IP, libc::IP_ADD_MEMBERSHIP),
+    (libc::IPPROTO_IP, libc::IP_ADD_SOURCE_MEMBERSHIP),
+    (libc::IPPROTO_IP, libc::MCAST_JOIN_GROUP),
+    (libc::IPPROTO_IPV6, libc::IPV6_ADD_MEMBERSHIP),
+    (libc::IPPROTO_IPV6, libc::MCAST_JOIN_GROUP),
+];
 
-/// Writes as much of an address as fits, and then its length. A null address is skipped.
-pub(super) fn write_address(
-    memory: Memory,
-    address: u64,
-    length_address: u64,
-    value: SocketAddrV4,
-) -> Result<(), Errno> {
-    if address == 0 {
-        return Ok(());
-    }
-    let family = (libc::AF_INET as u16).to_ne_bytes();
-    let bytes = [&family[..], &value.port().to_be_bytes(), &value.ip().octets(), &[0; 8]].concat();
-    let room = memory.read_u32(length_address)? as usize;
-    memory.write(address, &bytes[..room.min(ADDRESS_BYTES)])?;
-    memory.write_u32(length_address, ADDRESS_BYTES as u32)
-}
+/// `FS_SYNC_FL` and `FS_DIRSYNC_FL`. The guests' file systems are in memory, and do not have these attributes.
+const SYNC_ATTRIBUTES: u32 = 0x1_0008;
 
 impl Tracer {
     pub(super) fn socket(&mut self, call: &mut Call) -> Handled {
         let [family, kind, protocol, ..] = call.arguments;
         let protocol = match (family as i32, kind as i32 & TYPE_MASK, protocol as i32) {
+            // The kernel does not know the guests' sockets. After this error, `ss` reads `/proc/net` instead.
+            (libc::AF_NETLINK, _, libc::NETLINK_SOCK_DIAG) => return Err(Errno::EPROTONOSUPPORT.into()),
             (libc::AF_UNIX | libc::AF_NETLINK, ..) => return Ok(Action::Kernel),
-            (libc::AF_INET, libc::SOCK_STREAM, 0 | libc::IPPROTO_TCP) => Protocol::Tcp,
-            (libc::AF_INET, libc::SOCK_DGRAM, 0 | libc::IPPROTO_UDP) => Protocol::Udp,
-            (libc::AF_INET, ..) => return Err(Errno::EPROTONOSUPPORT.into()),
-            _ => return Err(Errno::EAFNOSUPPORT.into()),
+            (libc::AF_INET | libc::AF_INET6, libc::SOCK_STREAM, 0 | libc::IPPROTO_TCP) => Protocol::Tcp,
+            (libc::AF_INET | libc::AF_INET6, libc::SOCK_DGRAM, 0 | libc::IPPROTO_UDP) => Protocol::Udp,
+            // Go tries multipath TCP for each listener.
+            (.., libc::IPPROTO_MPTCP) => return Err(Errno::EPROTONOSUPPORT.into()),
+            (family, kind, protocol) => {
+                let is_ip = [libc::AF_INET, libc::AF_INET6].contains(&family);
+                let errno = if is_ip { Errno::EPROTONOSUPPORT } else { Errno::EAFNOSUPPORT };
+                return Err(self.refuse(call, format!("socket({family}, {kind}, {protocol})"), errno));
+            }
         };
         let host = call.host;
         let open = |tracer: &mut Self| Kind::Socket {
-            id: tracer.network.open(host, protocol),
+            id: if family as i32 == libc::AF_INET6 {
+                tracer.network.open_ipv6(host, protocol)
+            } else {
+                tracer.network.open(host, protocol)
+            },
             is_connecting: false,
         };
         Ok(Action::Return(self.create_descriptor(call, kind, open)?.0))
@@ -82,7 +73,7 @@ impl Tracer {
         let file = self.file_of(call, descriptor)?;
         let Some(id) = self.descriptors.socket(&file) else {
             self.check_unix_address(call, address, length)?;
-            return Ok(Action::Kernel);
+            return self.use_unix_address(call, &file);
         };
 
         let result = if std::mem::replace(&mut call.has_begun, true) {
@@ -90,7 +81,7 @@ impl Tracer {
         } else if call.memory.read(address, 2)? == (libc::AF_UNSPEC as u16).to_ne_bytes() {
             self.network.disconnect(id)
         } else {
-            self.network.connect(id, read_address(call.memory, address, length)?)
+            self.network.connect(id, self.read_address(call, id, address, length)?)
         };
         let waits = matches!(result, Err(Errno::EINPROGRESS | Errno::EALREADY)) && file.is_blocking(0);
         if let Some(Kind::Socket { is_connecting, .. }) = file.key.and_then(|key| self.descriptors.kind(key))
@@ -106,6 +97,36 @@ impl Tracer {
             Err(CallError::Guest(Errno::EAGAIN)) => Err(Errno::EINPROGRESS.into()),
             other => other,
         }
+    }
+
+    /// Makes a `bind` or a `connect` of a socket in the kernel.
+    ///
+    /// Abstract Unix addresses belong to a network namespace, which all guests share. So a host with a network of its own gets a
+    /// suffix for the names of its stream sockets.
+    fn use_unix_address(&mut self, call: &mut Call, file: &OpenFile) -> Handled {
+        const ABSTRACT: [u8; 3] = [libc::AF_UNIX as u8, 0, 0];
+        let [descriptor, address, length, ..] = call.arguments;
+        let host = self.network.network_of(call.host);
+        let mut name = call.memory.read(address, u64::from(length as u32).min(MAX_ADDRESS_BYTES) as usize)?;
+        if host == Host::FIRST
+            || !name.starts_with(&ABSTRACT)
+            || getsockopt(&file.copy, sockopt::SockType) != Ok(SockType::Stream)
+        {
+            return Ok(Action::Kernel);
+        }
+
+        // Some programs pad the name to its maximum length.
+        let suffix = format!("~n{}", host.0);
+        name.truncate(size_of::<libc::sockaddr_un>() - suffix.len());
+        name.extend(suffix.bytes());
+        let scratch = self.scratch(call);
+        call.memory.write(scratch, &name)?;
+        match call.perform_ok(call.number, [descriptor, scratch, name.len() as u64, 0, 0, 0]) {
+            // A name from `getsockname` is complete already.
+            Err(CallError::Guest(Errno::ECONNREFUSED)) => call.perform_ok(call.number, call.arguments),
+            result => result,
+        }
+        .map(Action::Return)
     }
 
     /// Refuses the Unix sockets of the machine, such as that of a container engine. A read-only mount does not protect them.
@@ -139,7 +160,7 @@ impl Tracer {
             }
             next => next?,
         };
-        write_address(call.memory, address, length_address, peer)?;
+        self.write_address(call, id, (address, length_address), peer)?;
         let (number, _) =
             self.create_descriptor(call, flags, |_| Kind::Socket { id: connection, is_connecting: false })?;
         self.network.accept(id);
@@ -155,16 +176,26 @@ impl Tracer {
             return match file.key {
                 Some(key) if call.number == libc::SYS_ioctl => self.use_listener(call, key, &file),
                 Some(_) => Err(Errno::ENOTSOCK.into()),
+                None if call.number == libc::SYS_ioctl
+                    && second == libc::FS_IOC_SETFLAGS
+                    && call.memory.read_u32(third)? & SYNC_ATTRIBUTES != 0 =>
+                {
+                    Err(self.unsupported(call, "synchronous files (chattr +S or +D)"))
+                }
+                None if call.number == libc::SYS_bind => self.use_unix_address(call, &file),
                 None => Ok(Action::Kernel),
             };
         };
 
-        let memory = call.memory;
         match call.number {
-            libc::SYS_bind => self.network.bind(id, read_address(memory, second, third)?)?,
+            libc::SYS_bind => self.network.bind(id, self.read_address(call, id, second, third)?)?,
             libc::SYS_listen => self.network.listen(id, second as u32 as usize)?,
-            libc::SYS_getsockname => write_address(memory, second, third, self.network.local_address(id)?)?,
-            libc::SYS_getpeername => write_address(memory, second, third, self.network.peer_address(id)?)?,
+            libc::SYS_getsockname => {
+                self.write_address(call, id, (second, third), self.network.local_address(id)?)?
+            }
+            libc::SYS_getpeername => {
+                self.write_address(call, id, (second, third), self.network.peer_address(id)?)?
+            }
             libc::SYS_shutdown => return self.shut_down(&file, id, second as i32),
             libc::SYS_ioctl => return self.socket_ioctl(call, id),
             _ => return self.socket_option(call, &file, id),
@@ -191,10 +222,14 @@ impl Tracer {
         // Programs try these, and do without them: they would change what the other calls mean.
         if matches!(
             name,
-            (SOL_SOCKET, libc::SO_ZEROCOPY)
-                | (libc::IPPROTO_TCP, libc::TCP_ULP)
-                | (libc::IPPROTO_UDP | libc::IPPROTO_IPV6, _)
+            (SOL_SOCKET, libc::SO_ZEROCOPY) | (libc::IPPROTO_TCP, libc::TCP_ULP) | (libc::IPPROTO_UDP, _)
         ) {
+            return Err(Errno::ENOPROTOOPT.into());
+        }
+        if MULTICAST_OPTIONS.contains(&name) {
+            return Err(self.unsupported(call, "multicast"));
+        }
+        if name.0 == libc::IPPROTO_IPV6 && !self.network.is_ipv6(id) {
             return Err(Errno::ENOPROTOOPT.into());
         }
         if call.number == libc::SYS_setsockopt {
@@ -218,6 +253,7 @@ impl Tracer {
         let [_, request, address, ..] = call.arguments;
         let request = u64::from(request as u32);
         let (unread, unacknowledged) = self.network.queued_bytes(id);
+        self.show_own_address(call.host)?;
         match request {
             libc::FIONREAD => call.memory.write_u32(address, unread as u32)?,
             libc::TIOCOUTQ => call.memory.write_u32(address, unacknowledged as u32)?,

@@ -15,7 +15,7 @@ use nix::sys::stat::{UtimensatFlags, utimensat};
 use nix::sys::time::TimeSpec;
 
 use super::open::path_for_engine;
-use crate::time::{SECOND, START_NS, WALL_OFFSET_NS};
+use crate::time::{SECOND, START_NS};
 use crate::tracer::Tracer;
 use crate::tracer::call::{Action, Call, Handled};
 
@@ -48,7 +48,7 @@ impl Tracer {
                 let modified_ns =
                     (metadata.mtime() as u64).wrapping_mul(SECOND).wrapping_add(metadata.mtime_nsec() as u64);
                 if self.identities.is_own(&metadata) && self.identities.is_real(modified_ns) {
-                    stamp(changed, (metadata.dev(), metadata.ino()), self.now_ns + WALL_OFFSET_NS);
+                    stamp(changed, (metadata.dev(), metadata.ino()), self.now_ns + self.page.wall_offset_ns);
                 }
             }
         }
@@ -75,7 +75,7 @@ impl Tracer {
         if identities.own_devices.contains(&stat[DEVICE]) {
             let written_ns = identities.written_ns.remove(&identity);
             if identities.is_real(modified_ns) {
-                modified_ns = written_ns.unwrap_or(self.now_ns) + WALL_OFFSET_NS;
+                modified_ns = written_ns.unwrap_or(self.now_ns) + self.page.wall_offset_ns;
                 let path = if path_address == 0 {
                     Default::default()
                 } else {
@@ -90,13 +90,20 @@ impl Tracer {
             // Only the regular files of the machine keep their times. Its directories change, for example with each stored run.
             let is_stored = stat[DEVICE] != identities.proc_device && stat[LINKS] > 0;
             if file_type != libc::S_IFREG || !is_stored {
-                modified_ns = START_NS + WALL_OFFSET_NS;
+                modified_ns = START_NS + self.page.wall_offset_ns;
+            } else if identities.is_real(modified_ns) {
+                // A guest has changed this file in its copy of the working directory.
+                modified_ns =
+                    identities.written_ns.get(&identity).unwrap_or(&START_NS) + self.page.wall_offset_ns;
             }
             accessed_ns = modified_ns;
             if stat[DEVICE] == identities.proc_device {
                 // The kernel numbers these anew whenever it has dropped them from its cache.
                 stat[INODE] = 1;
-            } else if !is_stored || [libc::S_IFIFO, libc::S_IFSOCK].contains(&file_type) {
+            } else if !is_stored
+                || identities.overlay_device == Some(stat[DEVICE])
+                || [libc::S_IFIFO, libc::S_IFSOCK].contains(&file_type)
+            {
                 stat[INODE] = identities.inode_number(identity);
             }
             if file_type == libc::S_IFDIR {

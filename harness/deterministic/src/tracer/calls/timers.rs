@@ -4,7 +4,7 @@ use nix::errno::Errno;
 use nix::libc;
 
 use super::clocks::{check_clock, is_cpu_clock, is_wall_clock};
-use crate::time::{MICROSECOND, NEVER, SECOND, WALL_OFFSET_NS};
+use crate::time::{MICROSECOND, NEVER, SECOND};
 use crate::tracer::Tracer;
 use crate::tracer::call::{Action, Call, Handled};
 use crate::tracer::state::{Key, Kind};
@@ -141,7 +141,7 @@ impl Tracer {
             // An absolute time may be in the past, and then the timer has missed some intervals.
             let due_ns = match is_absolute {
                 _ if value_ns == 0 || is_cpu_clock(old.clock) => NEVER,
-                true if is_wall_clock(old.clock) => value_ns.saturating_sub(WALL_OFFSET_NS),
+                true if is_wall_clock(old.clock) => value_ns.saturating_sub(self.page.wall_offset_ns),
                 true => value_ns,
                 false => self.now_ns.saturating_add(value_ns),
             };

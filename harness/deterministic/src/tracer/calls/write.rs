@@ -6,11 +6,11 @@ use nix::sys::uio::pread;
 use nix::unistd::{self, Whence, lseek};
 
 use super::poll::events_of;
-use super::sockets::read_address;
 use super::transfer::Transfer;
 use crate::network::{Protocol, SocketId};
 use crate::time::MILLISECOND;
 use crate::tracer::call::{Action, Call, CallError, Handled};
+use crate::tracer::interface::is_netlink;
 use crate::tracer::state::{Kind, OpenFile};
 use crate::tracer::{Tracer, sys};
 use crate::{Host, Output};
@@ -80,6 +80,9 @@ impl Tracer {
             self.check_unix_address(call, transfer.name, transfer.receiver_length(call)?)?;
         }
         let is_socket = file.file_type() == libc::S_IFSOCK;
+        if is_socket && is_netlink(&file) {
+            self.show_own_address(call.host)?;
+        }
         let may_block = is_socket || file.file_type() == libc::S_IFIFO;
         if call.number == libc::SYS_sendmmsg || transfer.has_control_messages || transfer.name != 0 {
             return self.send_message(call, transfer, file);
@@ -136,7 +139,7 @@ impl Tracer {
         }
         let mut receiver = None;
         if transfer.name != 0 && self.network.protocol(id) == Protocol::Udp {
-            receiver = Some(read_address(call.memory, transfer.name, transfer.receiver_length(call)?)?);
+            receiver = Some(self.read_address(call, id, transfer.name, transfer.receiver_length(call)?)?);
         }
 
         // A write that is short must leave the buffer full, because only then does the socket become writable again.

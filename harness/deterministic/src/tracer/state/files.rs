@@ -16,6 +16,8 @@ pub(in crate::tracer) struct FileIdentities {
     /// The devices of the file systems in memory that belong to this run.
     pub own_devices: Vec<u64>,
     pub proc_device: u64,
+    /// The device of the directories in the private copy of the working directory. Their inode numbers are not stable.
+    pub overlay_device: Option<u64>,
     /// The real time at which these were made, in nanoseconds since 1970.
     mounted_ns: u64,
     /// The devices in the order in which guests have seen them.
@@ -44,6 +46,7 @@ impl FileIdentities {
         Ok(Self {
             own_devices,
             proc_device,
+            overlay_device: None,
             mounted_ns,
             devices: Vec::new(),
             numbers: HashMap::new(),

@@ -1,5 +1,6 @@
 //! The threads and the processes of the guests.
 
+use std::collections::BTreeMap;
 use std::os::fd::OwnedFd;
 
 use super::Key;
@@ -32,6 +33,8 @@ pub(in crate::tracer) struct Thread {
     pub streak: u32,
     /// The number of its latest calls that were all `sched_yield`.
     pub yields: u32,
+    /// When it was first found to spin, if it has done nothing else since.
+    pub spinning_since_ns: Option<u64>,
     /// The number of the last system call at which it has stopped.
     pub last_number: i64,
     /// The engine's copies of the descriptors for which it waits.
@@ -50,6 +53,8 @@ pub(in crate::tracer) struct Process {
     pub threads: usize,
     /// The address of the shared page.
     pub page: u64,
+    /// The original byte at the address of each breakpoint.
+    pub breakpoints: BTreeMap<u64, u8>,
     /// Whether it has got SIGSTOP. The kernel never sees that signal: the threads are only not scheduled.
     pub is_paused: bool,
     /// False if no signal for the whole process is pending.
@@ -80,6 +85,7 @@ impl Process {
             program: parent.map(|parent| parent.program.clone()).unwrap_or_default(),
             threads: 0,
             page: parent.map_or(0, |parent| parent.page),
+            breakpoints: parent.map(|parent| parent.breakpoints.clone()).unwrap_or_default(),
             is_paused: false,
             may_have_signal: false,
             calls: 0,

@@ -62,6 +62,27 @@ pub(super) fn replace_signal_mask(tid: i32, mask: u64) -> Result<u64, Errno> {
     Ok(former)
 }
 
+/// Sends SIGSTOP to one thread.
+pub(super) fn interrupt(tid: i32) -> Result<(), Errno> {
+    // SAFETY: the call takes no address.
+    unsafe { call(libc::SYS_tkill, [tid as c_ulong, libc::SIGSTOP as c_ulong, 0, 0, 0]) }.map(drop)
+}
+
+/// The floating-point and vector registers of a stopped thread, in the format of `xsave`.
+pub(super) fn vector_registers(tid: i32) -> Result<Vec<u8>, Errno> {
+    const NT_X86_XSTATE: c_ulong = 0x202;
+    /// The header says which registers the processor knows to be zero, and a context switch can change that.
+    const HEADER: std::ops::Range<usize> = 512..576;
+    let mut bytes = vec![0_u8; 16_384];
+    let mut buffer = libc::iovec { iov_base: bytes.as_mut_ptr().cast(), iov_len: bytes.len() };
+    let arguments =
+        [libc::PTRACE_GETREGSET as c_ulong, tid as c_ulong, NT_X86_XSTATE, &raw mut buffer as c_ulong, 0];
+    // SAFETY: the kernel writes at most the length of the buffer, and updates that length.
+    unsafe { call(libc::SYS_ptrace, arguments) }?;
+    bytes[HEADER].fill(0);
+    Ok(bytes)
+}
+
 pub(super) fn open_process(pid: i32) -> Result<OwnedFd, Errno> {
     // SAFETY: the call takes no address, and returns a descriptor that nothing else owns.
     unsafe { Ok(OwnedFd::from_raw_fd(call(libc::SYS_pidfd_open, [pid as c_ulong, 0, 0, 0, 0])? as RawFd)) }
@@ -163,6 +184,9 @@ pub(super) fn ask_interface(request: u64, argument: &mut InterfaceRequest) -> Re
     use nix::sys::socket::{AddressFamily, SockFlag, SockType, socket};
     let known = [
         libc::SIOCSIFFLAGS,
+        libc::SIOCGIFFLAGS,
+        libc::SIOCSIFADDR,
+        libc::SIOCSIFNETMASK,
         libc::SIOCGIFADDR,
         libc::SIOCGIFDSTADDR,
         libc::SIOCGIFBRDADDR,

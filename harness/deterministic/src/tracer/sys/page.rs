@@ -14,7 +14,7 @@ use std::ptr;
 use nix::errno::Errno;
 use nix::libc;
 
-use crate::time::{MILLISECOND, SECOND, WALL_OFFSET_NS};
+use crate::time::{MILLISECOND, SECOND};
 
 const DATA_OFFSET: usize = 4096;
 const SCRATCH_OFFSET: usize = 8192;
@@ -148,6 +148,8 @@ pub(in crate::tracer) struct Entry {
 #[derive(Debug)]
 pub(in crate::tracer) struct SharedPage {
     pub id: i32,
+    /// How far the wall clock is ahead of the monotonic clock.
+    pub wall_offset_ns: u64,
     start: *mut u8,
 }
 
@@ -163,13 +165,13 @@ impl SharedPage {
     ];
 
     /// Creates the segment. It ends with the IPC namespace.
-    pub fn new() -> Result<Self, Errno> {
+    pub fn new(wall_offset_ns: u64) -> Result<Self, Errno> {
         // SAFETY: the kernel maps the new segment at a free address, and the code fits into it.
         unsafe {
             let id = Errno::result(libc::shmget(libc::IPC_PRIVATE, TOTAL_BYTES, libc::IPC_CREAT | 0o700))?;
             let start: *mut u8 = Errno::result(libc::shmat(id, ptr::null(), 0))?.cast();
             start.copy_from(ordalia_clock_code.as_ptr(), CODE_BYTES);
-            Ok(Self { id, start })
+            Ok(Self { id, wall_offset_ns, start })
         }
     }
 
@@ -188,7 +190,7 @@ impl SharedPage {
             let shown_ns = data.add(NOW).read_volatile().clamp(now_ns, now_ns + MILLISECOND);
             data.add(NOW).write_volatile(shown_ns);
             data.add(READINGS_LEFT).write_volatile(MAX_READINGS);
-            data.add(WALL_OFFSET).write_volatile(WALL_OFFSET_NS);
+            data.add(WALL_OFFSET).write_volatile(self.wall_offset_ns);
             shown_ns
         }
     }

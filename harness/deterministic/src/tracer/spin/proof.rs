@@ -1,0 +1,139 @@
+//! Proves by single-stepping that a loop makes no progress: its registers recur, and so does all memory that it writes.
+
+use std::collections::BTreeMap;
+
+use iced_x86::{FlowControl, Instruction, InstructionInfoFactory, Mnemonic, OpAccess};
+use nix::libc::{self, user_regs_struct};
+use ordalia_supervisor::Memory;
+
+use super::{Halt, TRAPPED, single_step, with_signal_mask};
+use crate::Failure;
+use crate::tracer::instructions::{Snapshot, decode, read_code, register_value, snapshot};
+use crate::tracer::signals::bit;
+use crate::tracer::{call, sys};
+
+/// A loop that writes more bytes is not proven.
+const MAX_WRITTEN_BYTES: usize = 16_384;
+
+/// The result of an examination.
+pub(super) enum Examined {
+    Halted(Halt),
+    /// The thread is stopped at an arbitrary instruction, so it must be resumed.
+    Unproven(Path),
+}
+
+/// The registers before each step.
+#[derive(Default)]
+pub(super) struct Path(Vec<Snapshot>);
+
+impl Path {
+    /// Whether each iteration has exactly the same registers, so that the loop counts at most in memory.
+    pub fn has_recurring_registers(&self) -> bool {
+        // A counter in memory shows in the flags.
+        let states = Vec::from_iter(self.0.iter().map(|state| (state.address, state.values)));
+        (1..states.len() / 2).any(|period| states.starts_with(&states[period..]))
+    }
+
+    /// The first instruction of the outermost frame that the thread has executed more than once.
+    pub fn loop_address(&self) -> Option<u64> {
+        let mut places = Vec::from_iter(self.0.iter().map(|state| (state.stack, state.address)));
+        places.sort_unstable();
+        places.windows(2).find(|pair| pair[0] == pair[1]).map(|pair| pair[0].1)
+    }
+
+    /// The position of the canonical state in one iteration: the least one whose registers occur only once. It does not depend on
+    /// where the iteration was entered.
+    fn canonical_position(&self) -> Option<usize> {
+        let mut states = Vec::from_iter(self.0.iter().zip(0..));
+        states.sort_unstable();
+        states.chunk_by(|state, next| state.0 == next.0).find(|same| same.len() == 1).map(|same| same[0].1)
+    }
+}
+
+/// The bytes that a thread has overwritten.
+#[derive(Default)]
+struct Overwritten {
+    originals: BTreeMap<u64, u8>,
+    /// Whether a write could not be followed.
+    is_incomplete: bool,
+}
+
+impl Overwritten {
+    /// Saves the bytes that an instruction is about to overwrite. Returns `None` if they are not known.
+    fn save(
+        &mut self,
+        memory: Memory,
+        instruction: &Instruction,
+        registers: &user_regs_struct,
+    ) -> Option<()> {
+        for used in InstructionInfoFactory::new().info(instruction).used_memory() {
+            if matches!(used.access(), OpAccess::Read | OpAccess::CondRead | OpAccess::NoMemAccess) {
+                continue;
+            }
+            // Instructions such as `rep movs` and `xsave` have no fixed size.
+            let size = Some(used.memory_size().size()).filter(|size| *size > 0)?;
+            let address = used.virtual_address(0, |register, _, _| register_value(*registers, register))?;
+            for (byte, address) in memory.read(address, size).ok()?.into_iter().zip(address..) {
+                self.originals.entry(address).or_insert(byte);
+            }
+        }
+        (self.originals.len() <= MAX_WRITTEN_BYTES).then_some(())
+    }
+
+    fn is_restored(&self, memory: Memory) -> bool {
+        !self.is_incomplete
+            && self.originals.iter().all(|(address, byte)| memory.read(*address, 1) == Ok(vec![*byte]))
+    }
+}
+
+/// Single-steps a stopped thread, at most `max_steps` times. If it spins, it is left in the canonical state of its loop.
+pub(super) fn examine(tid: i32, max_steps: usize) -> Result<Examined, Failure> {
+    // The kernel may still have to restart a system call that the interruption has ended.
+    if (-516..=-512).contains(&(call::registers(tid)?.rax as i64)) {
+        return Ok(Examined::Unproven(Path::default()));
+    }
+    // A step with SIGTRAP blocked would reset the program's handler.
+    with_signal_mask(tid, |own| own & !bit(libc::SIGTRAP), || follow(tid, max_steps))
+}
+
+fn follow(tid: i32, max_steps: usize) -> Result<Examined, Failure> {
+    let memory = Memory(tid);
+    let vectors = || sys::vector_registers(tid).map_err(Failure::internal("read the vector registers"));
+    let first_vectors = vectors()?;
+    let mut overwritten = Overwritten::default();
+    let mut path = Path::default();
+    for _ in 0..max_steps {
+        let registers = call::registers(tid)?;
+        let state = snapshot(&registers);
+        if path.0.first() == Some(&state) && overwritten.is_restored(memory) && vectors()? == first_vectors {
+            let Some(position) = path.canonical_position() else { break };
+            for _ in 0..position {
+                single_step(tid)?;
+            }
+            return Ok(Examined::Halted(Halt::Spinning));
+        }
+
+        let instruction = decode(&read_code(tid, registers.rip), registers.rip);
+        if !can_step(&instruction) {
+            break;
+        }
+        overwritten.is_incomplete =
+            overwritten.is_incomplete || overwritten.save(memory, &instruction, &registers).is_none();
+        path.0.push(state);
+        let status = single_step(tid)?;
+        if status != TRAPPED {
+            return Ok(Examined::Halted(Halt::Event(tid, status)));
+        }
+    }
+    Ok(Examined::Unproven(path))
+}
+
+/// False for instructions that enter the kernel, or that would see the trap flag.
+fn can_step(instruction: &Instruction) -> bool {
+    use Mnemonic::{Popf, Popfq, Pushf, Pushfq, Syscall, Sysenter};
+    !matches!(instruction.mnemonic(), Syscall | Sysenter | Pushf | Pushfq | Popf | Popfq)
+        && !matches!(
+            instruction.flow_control(),
+            FlowControl::Interrupt | FlowControl::Exception | FlowControl::XbeginXabortXend
+        )
+}
