@@ -72,7 +72,7 @@ fn a_power_loss_takes_unsynced_writes_inside_of_the_engine() {
     let directory = log_kv();
     let command = "run log-kv.toml --faults power-loss --fault-duration 200ms --failover-time none -t 3s -r 30 --seed 1 --deterministic";
     let output = expect_in(directory.path(), command, 1, "acknowledged writes at risk");
-    assert!(output.contains("repeated exactly"), "{output}");
+    assert!(output.contains("repeated exactly") && output.contains("also seen natively"), "{output}");
 }
 
 #[needs("python3 namespaces")]
@@ -111,6 +111,27 @@ fn an_unsupported_call_gives_unknown_and_keeps_the_history() {
     assert!(latest(here, "history.jsonl").lines().count() > 20);
     let verdict = json(&here.join("results/latest/verdict.json"));
     assert_eq!(Vec::from_iter(verdict["checkers"].as_object().unwrap().keys()), ["coverage", "run"]);
+}
+
+#[needs("python3 namespaces")]
+#[test]
+fn a_node_that_fails_after_a_refused_call_names_the_call_and_the_engine() {
+    let directory = log_kv();
+    prepend(directory.path(), "import ctypes; exit(ctypes.CDLL(None).unshare(0))");
+    let command = "run log-kv.toml --faults none -t 1s --seed 1 --deterministic";
+    expect_in(directory.path(), command, 255, "in the deterministic engine, which refused unshare");
+}
+
+#[needs("python3 namespaces")]
+#[test]
+fn a_failure_that_only_the_engine_has_is_unknown() {
+    let directory = log_kv();
+    prepend(
+        directory.path(),
+        "import os, threading; 'ORDALIA_GUEST_HOST' in os.environ and threading.Timer(0.5, os.abort).start()",
+    );
+    let command = "run log-kv.toml --faults none -t 1s -r 50 --liveness 5s --seed 1 --deterministic";
+    expect_in(directory.path(), command, 2, "but no native run did");
 }
 
 fn kill(id: u64, at_ms: u64) -> Value {

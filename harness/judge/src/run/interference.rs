@@ -8,7 +8,7 @@
 use ordalia_history::verdict::wording::node;
 use ordalia_history::verdict::{Judgement, TestVerdict, Verdict, message};
 
-use ordalia_store::record::{Repetition, RunInfo};
+use ordalia_store::record::{CrossCheck, Repetition, RunInfo};
 
 /// The only judgement of a run that the deterministic engine could not finish, or could not repeat. `None` for all other runs.
 pub(super) fn judge_engine(info: &RunInfo) -> Option<Judgement> {
@@ -28,8 +28,14 @@ pub(super) fn judge_engine(info: &RunInfo) -> Option<Judgement> {
 /// Turns each violation into an unknown finding that names the interference. Any of them may be its consequence: a node can
 /// end, hang, or lose a write. A run without violations keeps its verdict.
 pub(super) fn doubt_violations(info: &RunInfo, verdict: &mut TestVerdict) {
-    let Some((name, why)) = info.interference.first_key_value() else { return };
-    let doubt = message!("; the harness may have caused this on {}: {why}", node(name));
+    let cross_check = info.determinism.as_ref().and_then(|engine| engine.cross_check.as_ref());
+    let doubt = match (info.interference.first_key_value(), cross_check) {
+        (Some((name, why)), _) => message!("; the harness may have caused this on {}: {why}", node(name)),
+        (None, Some(result @ CrossCheck::OnlyInEngine)) => {
+            message!("; the harness may have caused this: {result}")
+        }
+        _ => return,
+    };
     for judgement in verdict.checkers.values_mut() {
         for violation in judgement.findings.iter_mut().filter(|finding| finding.valid == Verdict::Invalid) {
             violation.valid = Verdict::Unknown;

@@ -4,22 +4,16 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
-use ordalia_deterministic::{GUEST_DIRECTORY, Settings};
+use ordalia_deterministic::{CodeLocation, GUEST_DIRECTORY, Settings, next_start_date_s};
 use ordalia_runner::TestSettings;
 use ordalia_store::record::{ConfinedPath, RunDirectory};
 use serde::{Deserialize, Serialize};
 
-use super::GUEST_COMMAND;
+use super::{GUEST_COMMAND, environment};
 use crate::Failure;
 
 /// The file in the directory of the guests that has the settings of the test.
 pub(super) const TEST_FILE: &str = "test.json";
-
-/// The variables of the environment that guests get, besides those whose names end like [`KEPT_ENDINGS`]. Others, such as `OLDPWD`,
-/// would change from one shell to the next, and might be secrets.
-const KEPT_NAMES: [&str; 7] =
-    ["HOME", "LANG", "LC_ALL", "TZ", "VIRTUAL_ENV", "CONDA_PREFIX", "PYENV_VERSION"];
-const KEPT_ENDINGS: [&str; 3] = ["PATH", "_HOME", "_ROOT"];
 
 /// The environment variable that stops the allocator from returning memory. It reads the clock when it plans to do that, and each
 /// call takes virtual time. So the times of a run would depend on the layout of the heap, which a longer schedule changes.
@@ -34,6 +28,12 @@ pub(super) struct Job {
     pub test: TestSettings,
     environment: BTreeMap<String, String>,
     pub working_directory: PathBuf,
+    /// The wall clock at the start, in seconds since 1970.
+    #[serde(default)]
+    start_date_s: u32,
+    /// The polling loops that earlier attempts at this run have found.
+    #[serde(default)]
+    pub breakpoints: Vec<CodeLocation>,
 }
 
 /// The directory of a run that has the files of the engine.
@@ -45,19 +45,19 @@ impl Job {
     pub const FILE: &str = "job.json";
 
     pub fn new(test: &TestSettings) -> Result<Self, Failure> {
-        let mut environment = BTreeMap::new();
-        for (name, value) in env::vars_os() {
-            let Some((name, value)) = name.to_str().zip(value.to_str()) else { continue };
-            if KEPT_NAMES.contains(&name) || KEPT_ENDINGS.iter().any(|ending| name.ends_with(ending)) {
-                environment.insert(name.to_owned(), value.to_owned());
-            }
-        }
+        let mut environment = environment::common();
         // Otherwise the guest would read the key that seals runs, which does not exist before the user's first run.
         environment.insert("XDG_STATE_HOME".to_owned(), "/run/state".to_owned());
 
         let results = Path::new(GUEST_DIRECTORY).join("results");
         let test = TestSettings { results, command: String::new(), ..test.clone() };
-        Ok(Self { test, environment, working_directory: env::current_dir()? })
+        Ok(Self {
+            test,
+            environment,
+            working_directory: env::current_dir()?,
+            start_date_s: next_start_date_s(),
+            breakpoints: Vec::new(),
+        })
     }
 
     /// The settings of an engine that runs this job, and puts its records into a directory.
@@ -67,7 +67,10 @@ impl Job {
         let mut visible = vec![program.clone()];
         let plan = &self.test.plan;
         let description = fs::read_to_string(&plan.target).unwrap_or_default();
-        for text in self.environment.values().chain([&test, &description]) {
+        let mut environment =
+            environment::mentioned_in(format!("{description} {:?}", plan.options).as_bytes());
+        environment.extend(self.environment.clone());
+        for text in environment.values().chain([&test, &description]) {
             visible.extend(private_paths(text));
         }
         for name in plan.options.values().chain([&plan.target]) {
@@ -75,11 +78,12 @@ impl Job {
         }
         visible.retain(|path| !path.starts_with(GUEST_DIRECTORY));
 
-        let mut environment = self.environment.clone();
         environment.insert(NO_PURGE.0.to_owned(), NO_PURGE.1.to_owned());
 
         Ok(Settings {
             seed: self.test.seed(),
+            start_date_s: self.start_date_s,
+            breakpoints: self.breakpoints.clone(),
             command: vec![program.display().to_string(), GUEST_COMMAND.to_owned()],
             environment,
             working_directory: self.working_directory.clone(),

@@ -8,6 +8,7 @@
 //! | module | does |
 //! |---|---|
 //! | `job` | what the guest is given: the test, and the environment |
+//! | `environment` | chooses the environment variables |
 //! | `guest` | runs the test inside, and reports its progress |
 //! | `session` | follows one engine from outside |
 //! | `record` | stores a run, and proves a finding by running it again |
@@ -16,6 +17,7 @@
 //!
 //! The directory `engine` of a run has the job, the inputs and the trace of system calls.
 
+mod environment;
 mod guest;
 mod job;
 mod record;

@@ -13,7 +13,7 @@ use tokio::sync::watch;
 use super::job::{Job, engine_directory};
 use super::repeat::Original;
 use super::session::Session;
-use super::timeline;
+use super::{environment, timeline};
 use crate::Failure;
 use crate::run::{as_usage, runtime};
 
@@ -41,27 +41,74 @@ pub(crate) fn record(
     observer.directory(run.root());
     runtime()?.block_on(target.setup().build(run.root())).map_err(Failure::usage)?;
 
-    let job = match original {
+    // Only the build shows that the sources of a program have changed.
+    let rebuilt = original.map(Original::changed_inputs).unwrap_or_default();
+    if !rebuilt.is_empty() {
+        observer.note(&format!("this is a new test, because after the build {}", rebuilt.join(", ")));
+    }
+    let original = original.filter(|_| rebuilt.is_empty());
+
+    let mut job = match original {
         Some(original) => original.job.clone(),
         None => Job::new(test)?,
     };
     let records = engine_directory(&run);
     records.create_dir_all().map_err(RecordError::at(&records))?;
-    write_json(&records.join(Job::FILE), &job)?;
     let expected_trace = original.and_then(Original::expected_trace);
-    let settings = Settings { expected_trace, ..job.settings(records.path())? };
-    let session = Session::run(&settings, Some(run.root()), observer, interrupted)?;
+    let mut settings = Settings { expected_trace, ..job.settings(records.path())? };
+    let session = loop {
+        job.breakpoints.clone_from(&settings.breakpoints);
+        write_json(&records.join(Job::FILE), &job)?;
+        let session = Session::run(&settings, Some(run.root()), observer, interrupted)?;
+        if original.is_some() || session.was_interrupted || !settings.learn(&session.summary.ending) {
+            break session;
+        }
+        let why = session.engine_failure().unwrap_or_default();
+        observer.note(&format!("{why}; restarting the test with a breakpoint in that loop"));
+    };
+    note_withheld_variables(&session, &settings, test, observer);
 
     let mut info = collect(&session, &run, planned)?;
     let load_start_ns = info.determinism.as_ref().and_then(|recorded| recorded.load_start_ns);
-    info.determinism =
-        Some(Determinism { load_start_ns, ..describe(&session, settings.expected_trace.is_some()) });
+    let cross_check = original.and_then(|original| original.cross_check.clone());
+    info.determinism = Some(Determinism {
+        load_start_ns,
+        cross_check,
+        ..describe(&session, settings.expected_trace.is_some())
+    });
     run.write_info(&info)?;
     write_json(&records.join(INPUTS), &session.summary.inputs)?;
     timeline::write(&run, &info)?;
     match session.failure {
-        Some(failure) => Err(failure),
+        Some(failure) => Err(with_engine_hint(&failure, &session.summary.refused_calls)),
         None => Ok(run),
+    }
+}
+
+/// Adds to the failure of a test that the engine may have caused it.
+fn with_engine_hint(failure: &Failure, refused_calls: &[String]) -> Failure {
+    let refused = if refused_calls.is_empty() {
+        String::new()
+    } else {
+        format!(", which refused {}", refused_calls.join(", "))
+    };
+    let text = format!(
+        "{failure}\nthis happened in the deterministic engine{refused}; try the test without --deterministic"
+    );
+    if matches!(failure, Failure::Usage(_)) { Failure::usage(text) } else { anyhow::Error::msg(text).into() }
+}
+
+fn note_withheld_variables(
+    session: &Session,
+    settings: &Settings,
+    test: &TestSettings,
+    observer: &dyn Observer,
+) {
+    let Ok(target_file) = std::fs::canonicalize(&test.plan.target) else { return };
+    let directories = [&settings.working_directory, target_file.parent().unwrap_or(&target_file)];
+    let files = session.summary.inputs.files.keys();
+    if let Some(warning) = environment::warn_about_withheld(files, &directories, &settings.environment) {
+        observer.note(&warning);
     }
 }
 
@@ -85,7 +132,9 @@ fn collect(session: &Session, run: &RunDirectory, planned: RunInfo) -> Result<Ru
 fn describe(session: &Session, was_compared: bool) -> Determinism {
     let summary = &session.summary;
     let (failure, repetition) = match &summary.ending {
-        Ending::Failed(engine::Failure::Diverged { .. }) if session.was_interrupted => {
+        Ending::Failed(engine::Failure::Diverged { .. } | engine::Failure::Aborted)
+            if was_compared && session.was_interrupted =>
+        {
             (None, Some(Repetition::Interrupted))
         }
         Ending::Failed(difference @ engine::Failure::Diverged { .. }) => {
@@ -102,6 +151,8 @@ fn describe(session: &Session, was_compared: bool) -> Determinism {
         load_start_ns: None,
         failure,
         repetition,
+        refused_calls: summary.refused_calls.clone(),
+        cross_check: None,
     }
 }
 
@@ -117,7 +168,8 @@ pub(crate) fn prove(
 ) -> Result<bool, Failure> {
     let mut info = RunInfo::read(&run.run_json())?;
     let determinism = info.determinism.get_or_insert_default();
-    if determinism.repetition == Some(Repetition::Interrupted) {
+    // A repeat was compared with its original while it ran, and an interrupted run cannot be repeated.
+    if determinism.repetition.is_some() {
         return Ok(false);
     }
     observer.phase("running the test again, to prove that it repeats");

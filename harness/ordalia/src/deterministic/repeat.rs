@@ -7,11 +7,11 @@ use std::{env, fs};
 
 use anyhow::Context;
 use ordalia_checker::TestVerdict;
-use ordalia_deterministic::{Ending, Records, Settings, copy_directory};
+use ordalia_deterministic::{Ending, Inputs, Records, Settings, copy_directory};
 use ordalia_report::Story;
 use ordalia_runner::Observer;
 use ordalia_store::plan::{TestPlan, span};
-use ordalia_store::record::{RecordError, Repetition, RunDirectory, create_directory, read_json};
+use ordalia_store::record::{CrossCheck, RecordError, Repetition, RunDirectory, create_directory, read_json};
 use tokio::sync::watch;
 
 use super::job::{Job, engine_directory};
@@ -25,6 +25,8 @@ use crate::run::info_of;
 pub struct Original {
     run: RunDirectory,
     pub(super) job: Job,
+    pub(super) cross_check: Option<CrossCheck>,
+    inputs: Inputs,
     changes: Vec<String>,
 }
 
@@ -114,12 +116,17 @@ impl Original {
         {
             changes.push("the stored run was interrupted, or the engine has failed in it".to_owned());
         }
-        Ok(Some(Self { run, job, changes }))
+        Ok(Some(Self { run, job, cross_check: determinism.cross_check, inputs, changes }))
     }
 
     /// What has changed since the run, one line each. If this is not empty, the run may not repeat exactly.
     pub fn changes(&self) -> &[String] {
         &self.changes
+    }
+
+    /// The inputs of the run that differ at this moment, one line each.
+    pub(super) fn changed_inputs(&self) -> Vec<String> {
+        self.inputs.changes()
     }
 
     pub(super) fn expected_trace(&self) -> Option<PathBuf> {

@@ -23,6 +23,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The real time between two copies of the growing history. A kill of this process loses at most so much of it.
 const COPY_INTERVAL: Duration = Duration::from_secs(1);
 
+/// The real time that an interrupted test gets to stop in an orderly way.
+const GRACE_PERIOD: Duration = Duration::from_secs(4);
+
 /// An engine that has ended. The files of its guests exist as long as this does.
 pub(super) struct Session {
     engine: Engine,
@@ -59,11 +62,15 @@ impl Session {
         let mut engine = start(settings).map_err(unavailable)?;
         let mut guest_run = None;
         let mut failure = None;
-        let mut was_interrupted = false;
+        let mut interrupted_at: Option<Instant> = None;
         let mut last_copy = Instant::now();
         loop {
-            match engine.next_event(POLL_INTERVAL) {
+            let is_overdue = interrupted_at.is_some_and(|time| time.elapsed() > GRACE_PERIOD);
+            let event =
+                if is_overdue { Event::Ended(engine.abort()) } else { engine.next_event(POLL_INTERVAL) };
+            match event {
                 Event::Ended(summary) => {
+                    let was_interrupted = interrupted_at.is_some();
                     return Ok(Self { engine, summary, guest_run, failure, was_interrupted });
                 }
                 Event::Nothing => {}
@@ -87,7 +94,8 @@ impl Session {
                 }
             }
 
-            if *interrupted.borrow() && !std::mem::replace(&mut was_interrupted, true) {
+            if *interrupted.borrow() && interrupted_at.is_none() {
+                interrupted_at = Some(Instant::now());
                 engine.interrupt();
             }
             if let Some((inside, copy)) = guest_run.as_deref().zip(copy)
@@ -154,7 +162,7 @@ pub fn probe() -> Result<String, Failure> {
             let caveat = if first.inputs.hides_random_instructions {
                 ""
             } else {
-                "; but this processor cannot hide rdrand"
+                "; but this processor cannot hide rdrand from generated code"
             };
             Ok(format!("a day of sleep and {} repeated exactly{caveat}", many(first.calls, "system call")))
         }

@@ -5,6 +5,8 @@
 
 mod claim;
 #[cfg(feature = "real")]
+mod cross_check;
+#[cfg(feature = "real")]
 mod drawn;
 #[cfg(feature = "real")]
 pub(crate) mod fitting;

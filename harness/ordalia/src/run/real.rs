@@ -1,6 +1,7 @@
 //! One test with real processes.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use ordalia_checker::{Budget, Criteria, Verdict};
 use ordalia_external::programs::judged_by;
@@ -28,6 +29,8 @@ use crate::script::Script;
 pub struct RealTest {
     target: Box<dyn Target>,
     workload: Box<dyn Workload>,
+    /// The entries from which those two were made. Each of them serves only one run.
+    entries: (Startable, Arc<WorkloadEntry>),
     settings: TestSettings,
     note: Option<String>,
     profile: Option<Chosen>,
@@ -102,12 +105,14 @@ impl RealTest {
             lacks_failover: lacks_failover(&entry, given, target.as_ref(), nodes),
             is_calibration: false,
         };
+        let entries = (entry.clone(), Arc::clone(&workload));
         let workload = workload.with_programs(&target.info().programs, &settings.workload());
         check_test(target.as_ref(), &settings).map_err(as_usage)?;
         let note = entry.note().map(str::to_owned).or(target.info().note);
         Ok(Self {
             target,
             workload,
+            entries,
             settings,
             note,
             profile,
@@ -126,6 +131,24 @@ impl RealTest {
         let mut test = Self::new(catalog, plan, &self.results)?.stored_in(&self.settings.results);
         test.settings.allows_hazards = self.settings.allows_hazards;
         Ok(test)
+    }
+
+    /// A new test of the same target and workload, with settings that are already complete.
+    pub(super) fn with_settings(&self, settings: TestSettings) -> Result<Self, Failure> {
+        let (entry, workload) = &self.entries;
+        let target = entry.make(&settings.plan)?;
+        Ok(Self {
+            workload: workload.with_programs(&target.info().programs, &settings.workload()),
+            target,
+            entries: self.entries.clone(),
+            note: None,
+            profile: None,
+            given: settings.plan.clone(),
+            results: settings.results.clone(),
+            settings,
+            is_in_catalog: true,
+            original: None,
+        })
     }
 
     /// The plan from which the test was made.
@@ -268,7 +291,8 @@ impl RealTest {
         block_on(target, test)?.map_err(as_usage)
     }
 
-    /// Runs and checks the test. A deterministic test with a violation is run a second time. It stops cleanly when `interrupted` becomes true.
+    /// Runs and checks the test. A deterministic test with a violation is run a second time, and is cross-checked natively.
+    /// It stops cleanly when `interrupted` becomes true.
     ///
     /// # Errors
     /// Fails if the test cannot be completed.
@@ -277,20 +301,34 @@ impl RealTest {
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
     ) -> Result<(RunDirectory, RunVerdict), Failure> {
+        let (directory, mut verdict) = self.run_without_cross_check(observer, interrupted)?;
+        if self.settings.plan.deterministic && verdict.valid == Verdict::Invalid {
+            self.cross_check(&directory, &verdict, observer, interrupted)?;
+            verdict = self.judge(&directory)?;
+        }
+        Ok((directory, verdict))
+    }
+
+    pub(super) fn judge(&self, directory: &RunDirectory) -> Result<RunVerdict, Failure> {
+        let plan = &self.settings.plan;
+        let criteria = self.workload.criteria(plan.claim.as_deref(), &self.target.info().settings.options);
+        judge_run(directory, &criteria, &plan.budget())
+    }
+
+    /// Like [`run`](Self::run), for the many variants of a test that has been cross-checked already.
+    pub(crate) fn run_without_cross_check(
+        &self,
+        observer: &dyn Observer,
+        interrupted: &watch::Receiver<bool>,
+    ) -> Result<(RunDirectory, RunVerdict), Failure> {
         let directory = self.record(observer, interrupted)?;
         observer.phase("checking the history");
-        let criteria =
-            self.workload.criteria(self.settings.plan.claim.as_deref(), &self.target.info().settings.options);
-        let budget = self.settings.plan.budget();
-        let mut verdict = judge_run(&directory, &criteria, &budget)?;
-
-        // A repeat was compared with its original while it ran.
-        let needs_proof = self.settings.plan.deterministic && self.original.is_none();
-        if needs_proof
+        let mut verdict = self.judge(&directory)?;
+        if self.settings.plan.deterministic
             && verdict.valid == Verdict::Invalid
             && deterministic::prove(&directory, observer, interrupted)?
         {
-            verdict = judge_run(&directory, &criteria, &budget)?;
+            verdict = self.judge(&directory)?;
         }
         Ok((directory, verdict))
     }

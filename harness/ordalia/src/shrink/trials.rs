@@ -283,7 +283,7 @@ fn run_one(
     if shrink.first.settings().allows_hazards {
         test.allow_hazards();
     }
-    let ran = test.run(&Silent, interrupted);
+    let ran = test.run_without_cross_check(&Silent, interrupted);
     if !*interrupted.borrow() {
         return ran.map(|(run, verdict)| Some((run, verdict.into_judgements())));
     }

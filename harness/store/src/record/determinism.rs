@@ -24,6 +24,39 @@ pub struct Determinism {
     /// The comparison with another run of the same seed; `None` if there was no such run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub repetition: Option<Repetition>,
+    /// The unusual system calls of nodes that the engine has refused.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub refused_calls: Vec<String>,
+    /// Whether the run's finding also occurs without the engine; `None` if that was not tried.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cross_check: Option<CrossCheck>,
+}
+
+/// The result of running a failed test natively, and with other seeds in the engine.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum CrossCheck {
+    /// The same checker failed natively.
+    Confirmed,
+    /// The native runs did not fail, but neither did several seeds in the engine.
+    Rare,
+    /// The native runs did not fail, but almost every seed in the engine did. So the engine is the likely cause.
+    OnlyInEngine,
+    /// The further runs decided nothing. The text says why.
+    Undecided(String),
+}
+
+impl fmt::Display for CrossCheck {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Confirmed => f.write_str("the finding was also seen natively"),
+            Self::Rare => f.write_str("the finding was not seen natively, and only some seeds have it"),
+            Self::OnlyInEngine => {
+                f.write_str("almost every seed fails in the deterministic engine, but no native run did")
+            }
+            Self::Undecided(why) => write!(f, "the finding could not be cross-checked: {why}"),
+        }
+    }
 }
 
 /// The comparison of two runs with the same seed.
@@ -73,6 +106,10 @@ impl fmt::Display for Determinism {
             Some(Repetition::Differs(_)) => "NOT repeated",
             Some(Repetition::Interrupted) => "interrupted, so not repeated",
         };
-        write!(f, "{outcome}: {}, digest {}", many(self.calls, "system call"), self.digest)
+        write!(f, "{outcome}: {}, digest {}", many(self.calls, "system call"), self.digest)?;
+        if !self.refused_calls.is_empty() {
+            write!(f, "; it refused {}", self.refused_calls.join(", "))?;
+        }
+        self.cross_check.iter().try_for_each(|result| write!(f, "; {result}"))
     }
 }

@@ -63,7 +63,7 @@ mod traffic;
 pub use assertions::{ASSERTIONS, CLIENT_LOG, read_assertions};
 pub use compress::{Saved, append_line, plain_or_compressed};
 pub use confined::ConfinedPath;
-pub use determinism::{Determinism, Forwarded, Repetition};
+pub use determinism::{CrossCheck, Determinism, Forwarded, Repetition};
 pub use directory::{
     RunDirectory, create_directory, directories, inside, write_history, write_json, write_json_lines,
     write_whole,

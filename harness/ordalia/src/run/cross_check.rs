@@ -1,0 +1,121 @@
+//! Checks that the deterministic engine has not caused a finding.
+//!
+//! A wrong emulation repeats as exactly as a real bug. But it usually breaks almost every seed, and never a native run.
+
+use std::path::Path;
+use std::sync::Mutex;
+
+use ordalia_history::verdict::text::one_line;
+use ordalia_history::verdict::{TestVerdict, Verdict};
+use ordalia_runner::{Observer, Silent, TestSettings, lock};
+use ordalia_store::record::{CrossCheck, RunDirectory, RunInfo};
+use tokio::sync::watch;
+
+use super::generator::Generator;
+use super::{RealTest, real_scope};
+use crate::Failure;
+
+const NATIVE_RUNS: u32 = 3;
+/// The number of further seeds in the engine. All but one of them must fail for the engine to be blamed.
+const OTHER_SEEDS: u64 = 4;
+
+/// Deterministic tests run in parallel even if their native versions would share a port or a file.
+static NATIVE_RUN: Mutex<()> = Mutex::new(());
+
+/// The further runs for one finding.
+struct Trials<'a> {
+    test: &'a RealTest,
+    /// The names of the checkers that have failed.
+    checkers: Vec<&'a String>,
+    results: &'a Path,
+    interrupted: &'a watch::Receiver<bool>,
+}
+
+impl RealTest {
+    /// Cross-checks an invalid run of the engine, and records the result in it. The further runs are stored in its `cross-check`
+    /// directory.
+    pub(super) fn cross_check(
+        &self,
+        run: &RunDirectory,
+        verdict: &TestVerdict,
+        observer: &dyn Observer,
+        interrupted: &watch::Receiver<bool>,
+    ) -> Result<(), Failure> {
+        let mut info = RunInfo::read(&run.run_json())?;
+        // A repeat has the result of its original.
+        let Some(engine) = info.determinism.as_mut().filter(|engine| engine.cross_check.is_none()) else {
+            return Ok(());
+        };
+        let failed = verdict.checkers.iter().filter(|(_, judgement)| judgement.valid == Verdict::Invalid);
+        let results = run.root().join("cross-check");
+        let trials = Trials {
+            test: self,
+            checkers: failed.map(|(name, _)| name).collect(),
+            results: &results,
+            interrupted,
+        };
+        let result = trials.decide(observer);
+        engine.cross_check =
+            Some(result.unwrap_or_else(|failure| CrossCheck::Undecided(one_line(&failure.to_string()))));
+        Ok(run.write_info(&info)?)
+    }
+}
+
+impl Trials<'_> {
+    fn decide(&self, observer: &dyn Observer) -> Result<CrossCheck, Failure> {
+        observer.phase("running the test natively, to cross-check the finding");
+        let mut native = self.test.settings().clone();
+        native.plan.deterministic = false;
+        let mut has_passed = false;
+        for _ in 0..NATIVE_RUNS {
+            let _turn = lock(&NATIVE_RUN);
+            match self.run(native.clone())? {
+                Verdict::Invalid => return Ok(CrossCheck::Confirmed),
+                verdict => has_passed |= verdict == Verdict::Valid,
+            }
+        }
+        if !has_passed {
+            return Ok(CrossCheck::Undecided("the native runs were unknown".to_owned()));
+        }
+
+        observer.phase("trying other seeds, because the native runs did not fail");
+        let mut misses = 0;
+        for offset in 1..=OTHER_SEEDS {
+            misses += u32::from(self.run(self.with_seed(offset)?)? != Verdict::Invalid);
+            if misses > 1 {
+                return Ok(CrossCheck::Rare);
+            }
+        }
+        Ok(CrossCheck::OnlyInEngine)
+    }
+
+    /// The same test with a later seed. Generated faults are generated anew, because in virtual time a schedule can hit even a
+    /// rare window with every seed.
+    fn with_seed(&self, offset: u64) -> Result<TestSettings, Failure> {
+        let mut settings = self.test.settings().clone();
+        let seed = settings.seed().wrapping_add(offset);
+        settings.plan = settings.plan.with_seed(seed);
+        if settings.plan.schedule.is_none() && !settings.is_calibration {
+            let (target, nodes) = (self.test.target(), settings.schedule.nodes);
+            let scope = real_scope(target, nodes, &settings.plan);
+            let generator = Generator { target, scope: &scope, nodes, is_sampled: settings.has_drawn_kinds };
+            settings.schedule = generator.generate(&settings.plan, seed)?;
+        }
+        Ok(settings)
+    }
+
+    /// Runs a test, and returns the worst verdict among the checkers of the finding.
+    fn run(&self, settings: TestSettings) -> Result<Verdict, Failure> {
+        self.check_interruption()?;
+        let settings = TestSettings { results: self.results.to_owned(), ..settings };
+        let directory = self.test.with_settings(settings)?.record(&Silent, self.interrupted)?;
+        self.check_interruption()?;
+        let verdict = self.test.judge(&directory)?;
+        let judgements = self.checkers.iter().filter_map(|name| verdict.checkers.get(*name));
+        Ok(judgements.map(|judgement| judgement.valid).max().unwrap_or(verdict.valid.min(Verdict::Unknown)))
+    }
+
+    fn check_interruption(&self) -> Result<(), Failure> {
+        if *self.interrupted.borrow() { Err(anyhow::anyhow!("it was interrupted").into()) } else { Ok(()) }
+    }
+}
