@@ -41,6 +41,8 @@ const ALLOWED: &[(&str, &str, &str)] = &[
     ("chain", "", "iterators and errors have chains"),
     ("ring", "nemesis/src/", "a partition can have this shape"),
     ("ring", "checker/src/linearizable/frontier/pending.rs", "a ring buffer"),
+    ("ring", "deterministic/src/tracer/calls/aio.rs", "the same"),
+    ("ring", "supervisor/src/call.rs", "the same"),
     ("raft", "node/src/invariant.rs", "the paper is the example of an invariant's source"),
     ("raft", "judge/src/run/status.rs", "the paper is the source of these invariants"),
     ("raft", "nemesis/src/", "Figure 8 of the paper is a schedule of faults"),
