@@ -89,7 +89,7 @@ impl Trials<'_> {
         Ok(CrossCheck::OnlyInEngine)
     }
 
-    /// The same test with a later seed. Generated faults are generated anew, because in virtual time a schedule can hit even a
+    /// The same test with a later seed. A generated schedule is regenerated, because in virtual time a schedule can hit even a
     /// rare window with every seed.
     fn with_seed(&self, offset: u64) -> Result<TestSettings, Failure> {
         let mut settings = self.test.settings().clone();
