@@ -83,10 +83,21 @@ impl Deployment {
         probe: &Probe,
         within: Duration,
     ) -> Result<Probed, ProbeError> {
+        self.probe_over(&mut None, member, probe, within).await
+    }
+
+    /// Like [`probe`](Self::probe). An HTTP probe uses the `kept` connection if it is open, and leaves its connection there.
+    pub async fn probe_over(
+        &self,
+        kept: &mut Option<Http>,
+        member: &Member,
+        probe: &Probe,
+        within: Duration,
+    ) -> Result<Probed, ProbeError> {
         let address = member.render(probe.tcp.as_deref().unwrap_or("{client}"));
         let address: SocketAddr = address.parse().map_err(|_| ProbeError::Address(address))?;
         let within = if probe.command.is_some() { COMMAND_LIMIT } else { within };
-        let answer = timeout(within, self.ask(member, probe, address))
+        let answer = timeout(within, self.ask(kept, member, probe, address))
             .await
             .map_err(|_| ProbeError::Timeout(within))?;
         let answer = answer.inspect_err(|error| self.note(member, &"a probe", error));
@@ -121,15 +132,20 @@ impl Deployment {
         if passes { Ok(()) } else { Err(format!("the probe `{name}` fails: {wanted}{}", excerpt(&text))) }
     }
 
-    async fn ask(&self, member: &Member, probe: &Probe, address: SocketAddr) -> io::Result<Answer> {
+    async fn ask(
+        &self,
+        kept: &mut Option<Http>,
+        member: &Member,
+        probe: &Probe,
+        address: SocketAddr,
+    ) -> io::Result<Answer> {
         // Another address may belong to another program, which must not get the credentials.
         let access = if probe.tcp.is_none() { Arc::clone(&member.access) } else { Arc::default() };
         if let Some(path) = &probe.http {
             let headers = member.render_all(&self.file.client.headers);
-            let answer = Http::connect(address, &access)
-                .await?
-                .send("GET", &member.render(path), &headers, None)
-                .await?;
+            let mut http = Http::reuse(kept.take(), address, &access).await?;
+            let answer = http.send("GET", &member.render(path), &headers, None).await?;
+            *kept = Some(http);
             return Ok(if answer.is_error { Answer::error(answer.to_string()) } else { answer });
         }
         if let Some(command) = &probe.redis {

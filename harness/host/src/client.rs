@@ -123,7 +123,11 @@ impl WireClient {
         Self::open(address, head, within).await
     }
 
-    async fn to_any_node(address: SocketAddr, within: Duration) -> Result<WireClient, ClientError> {
+    /// Connects to whichever node listens at an address.
+    ///
+    /// # Errors
+    /// Fails like [`connect`](Self::connect).
+    pub async fn to_any_node(address: SocketAddr, within: Duration) -> Result<WireClient, ClientError> {
         // Without a `dest`, any node answers.
         Self::open(address, r#"{"src":"c0","body":"#.to_owned(), within).await
     }
@@ -146,6 +150,18 @@ impl WireClient {
         let result = read_reply(&body);
         self.unusable = result.is_err();
         result?.map_err(ClientError::Refused)
+    }
+
+    /// Requests the status of the node.
+    ///
+    /// # Errors
+    /// Fails like [`call`](Self::call).
+    pub async fn status(&mut self, within: Duration) -> Result<StatusBody, ClientError> {
+        let msg_id = self.last_msg_id + 1;
+        let body =
+            self.exchange(&serde_json::json!({"type": "status", "msg_id": msg_id}), msg_id, within).await?;
+        read_reply(&body)?.map_err(ClientError::Refused)?;
+        serde_json::from_str(body.get()).map_err(|_| ClientError::Malformed(excerpt(body.get().as_bytes())))
     }
 
     /// Sends a body and waits for the body of its reply.
@@ -191,19 +207,7 @@ impl WireClient {
 /// # Errors
 /// Fails if no valid reply arrives in time.
 pub async fn status(address: SocketAddr, within: Duration) -> Result<StatusBody, ClientError> {
-    /// The body of the request.
-    #[derive(Serialize)]
-    struct StatusRequest {
-        #[serde(rename = "type")]
-        kind: &'static str,
-        msg_id: u64,
-    }
-    let mut client = WireClient::to_any_node(address, within).await?;
-    let body = client.exchange(&StatusRequest { kind: "status", msg_id: 1 }, 1, within).await?;
-    if let Err(refusal) = read_reply(&body)? {
-        return Err(ClientError::Refused(refusal));
-    }
-    serde_json::from_str(body.get()).map_err(|_| ClientError::Malformed(excerpt(body.get().as_bytes())))
+    WireClient::to_any_node(address, within).await?.status(within).await
 }
 
 /// Requests the state machine and the length of the log of the node that listens at an address. `None` if the node does

@@ -42,6 +42,12 @@ pub(super) trait Connection: Send {
     fn call<'a>(&'a mut self, call: Call<'a>) -> Async<'a, io::Result<Outcome>>;
 }
 
+/// A kept connection, unless the other side has closed it.
+pub(super) async fn still_open<C: Connection>(kept: Option<C>) -> Option<C> {
+    let mut connection = kept?;
+    connection.is_open().await.then_some(connection)
+}
+
 impl<'a> Call<'a> {
     /// The description of the request, and the values of its placeholders: keys, the owner and the version as text, and other fields as JSON.
     pub fn described(&self) -> io::Result<(&'a RequestSpec, Values)> {

@@ -14,7 +14,7 @@ use ordalia_runner::target::Async;
 use tokio::task::JoinSet;
 
 use super::Answer;
-use super::call::{Call, Connection, Outcome};
+use super::call::{Call, Connection, Outcome, still_open};
 use crate::access::Access;
 use crate::error::{denied, impossible, malformed};
 use crate::lines::LONGEST;
@@ -50,6 +50,14 @@ impl Http {
             authorization: access.authorization.clone(),
             _task: task,
         })
+    }
+
+    /// Connects unless the `kept` connection is still open.
+    pub async fn reuse(kept: Option<Self>, address: SocketAddr, access: &Arc<Access>) -> io::Result<Self> {
+        match still_open(kept).await {
+            Some(http) => Ok(http),
+            None => Self::connect(address, access).await,
+        }
     }
 
     /// Sends a request, and waits for the head of its response.

@@ -19,7 +19,7 @@ use ordalia_node::{FaultModel, Group, NodeId};
 use ordalia_runner::placement::{LaunchSpec, Local, Pipes, Placement, Site};
 use ordalia_runner::target::{
     Administrator, Async, Client, ClientKind, Companion, CustomFaults, DataInfo, Inspector, Layout,
-    NodePlace, NodeReport, Ports, Probes, Proof, Setup, Target, TargetInfo, Timing, Wiring,
+    NodePlace, NodeReport, Ports, Probes, Proof, Setup, StatusPoller, Target, TargetInfo, Timing, Wiring,
 };
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{CLIENT_LOG, Finding, StateHash, TargetSettings, Traffic};
@@ -463,6 +463,10 @@ impl Target for External {
             let member = member.ok_or_else(|| format!("no node is at {address}"))?;
             Ok(NodeReport { pid: None, fsyncs: None, status: self.status_of(member, within).await? })
         })
+    }
+
+    fn status_poller(&self, address: SocketAddr) -> Option<Box<dyn StatusPoller + '_>> {
+        self.poller_of(self.deployment().members.values().find(|member| member.place.listen == address)?)
     }
 
     fn client(&self, node: NodeId, address: SocketAddr, name: &str) -> Box<dyn Client> {

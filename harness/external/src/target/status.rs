@@ -4,30 +4,74 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use ordalia_node::{Group, Status};
+use ordalia_runner::target::{Async, NodeReport, StatusPoller};
 use ordalia_store::record::StateHash;
 
 use super::{External, PROBE_TIMEOUT};
-use crate::clients::etcd;
+use crate::clients::Http;
+use crate::clients::etcd::{self, Etcd};
 use crate::deployment::Member;
 use crate::excerpt;
 use crate::file::{Probe, Protocol};
 use crate::probe::Probed;
 
+/// The connections that one status request leaves for the next.
+#[derive(Default)]
+struct Connections {
+    client: Option<Etcd>,
+    probe: Option<Http>,
+}
+
+struct Poller<'a> {
+    target: &'a External,
+    member: &'a Member,
+    kept: Connections,
+}
+
+impl StatusPoller for Poller<'_> {
+    fn poll(&mut self, timeout: Duration) -> Async<'_, Result<NodeReport, String>> {
+        Box::pin(async move {
+            let status = self.target.status_over(&mut self.kept, self.member, timeout).await?;
+            Ok(NodeReport { pid: None, fsyncs: None, status })
+        })
+    }
+}
+
 impl External {
+    /// `None` unless clients keep HTTP connections to the same port. Elsewhere, an idle connection could block a server that
+    /// handles one at a time.
+    pub(super) fn poller_of<'a>(&'a self, member: &'a Member) -> Option<Box<dyn StatusPoller + 'a>> {
+        let has_other_port = self.file.leader_probe(&member.role).is_some_and(|probe| probe.tcp.is_some());
+        if has_other_port || !matches!(self.file.client.protocol, Protocol::Http | Protocol::Etcd) {
+            return None;
+        }
+        Some(Box::new(Poller { target: self, member, kept: Connections::default() }))
+    }
+
     pub(super) async fn status_of(&self, member: &Member, within: Duration) -> Result<Status, String> {
+        self.status_over(&mut Connections::default(), member, within).await
+    }
+
+    async fn status_over(
+        &self,
+        kept: &mut Connections,
+        member: &Member,
+        within: Duration,
+    ) -> Result<Status, String> {
         let Member { role, place, .. } = member;
         let leader = self.file.leader_probe(role);
         let mut status = Status::new(if role.name.is_empty() { "up" } else { &role.name });
         match self.hub.get() {
             _ if self.file.client.protocol == Protocol::Etcd && role.leader.is_none() => {
-                status = etcd::status(member, within).await?
+                status = etcd::status(&mut kept.client, member, within).await?
             }
             _ if leader.is_some() => {}
             Some(hub) => hub.is_ready(place.node)?,
             None => self.deployment().demand(member, ("ready", &Probe::default()), within).await?,
         }
         let Some(probe) = leader else { return Ok(status) };
-        let Probed { passes, text, whole, .. } = self.deployment().probe(member, probe, within).await?;
+        let Probed { passes, text, whole, .. } =
+            self.deployment().probe_over(&mut kept.probe, member, probe, within).await?;
         (if passes { "leader" } else { "follower" }).clone_into(&mut status.role);
         if let Some(term) = &probe.term {
             status.term = term.number(&whole, &member.values);

@@ -15,8 +15,8 @@ use ordalia_store::record::{Reported, TargetSettings};
 
 use crate::placement::{HostsPlan, LaunchSpec, Site, Upload};
 use crate::target::{
-    Async, Backing, Client, Layout, NodePlace, NodeReport, OwnTransport, Setup, Target, TargetInfo,
-    Transport, Wiring,
+    Async, Backing, Client, Layout, NodePlace, NodeReport, OwnTransport, Setup, StatusPoller, Target,
+    TargetInfo, Transport, Wiring,
 };
 
 /// A target whose nodes this executable runs as `ordalia node TARGET …`.
@@ -217,10 +217,11 @@ impl Target for BuiltIn {
     }
 
     fn status(&self, address: SocketAddr, timeout: Duration) -> Async<'_, Result<NodeReport, String>> {
-        Box::pin(async move {
-            let body = client::status(address, timeout).await.map_err(|error| error.to_string())?;
-            Ok(NodeReport { pid: Some(body.pid), status: body.status, fsyncs: body.fsyncs })
-        })
+        Box::pin(async move { Poller { address, connection: None }.poll(timeout).await })
+    }
+
+    fn status_poller(&self, address: SocketAddr) -> Option<Box<dyn StatusPoller + '_>> {
+        Some(Box::new(Poller { address, connection: None }))
     }
 
     fn client(&self, node: NodeId, address: SocketAddr, name: &str) -> Box<dyn Client> {
@@ -228,6 +229,36 @@ impl Target for BuiltIn {
             Some(transport) => (transport.client)((transport.address)(address)),
             None => Box::new(Caller { node, address, name: name.to_owned(), connection: None }),
         }
+    }
+}
+
+struct Poller {
+    address: SocketAddr,
+    connection: Option<WireClient>,
+}
+
+impl Poller {
+    async fn try_poll(&mut self, timeout: Duration) -> Result<NodeReport, ClientError> {
+        let mut connection = match self.connection.take() {
+            Some(connection) => connection,
+            None => WireClient::to_any_node(self.address, timeout).await?,
+        };
+        let body = connection.status(timeout).await?;
+        self.connection = Some(connection);
+        Ok(NodeReport { pid: Some(body.pid), status: body.status, fsyncs: body.fsyncs })
+    }
+}
+
+impl StatusPoller for Poller {
+    fn poll(&mut self, timeout: Duration) -> Async<'_, Result<NodeReport, String>> {
+        Box::pin(async move {
+            let was_connected = self.connection.is_some();
+            let mut report = self.try_poll(timeout).await;
+            if was_connected && matches!(report, Err(ClientError::Closed | ClientError::Io(_))) {
+                report = self.try_poll(timeout).await;
+            }
+            report.map_err(|error| error.to_string())
+        })
     }
 }
 

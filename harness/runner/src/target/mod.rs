@@ -140,6 +140,12 @@ pub struct NodeReport {
     pub status: Status,
 }
 
+/// Polls the status of one node, and keeps its connection between polls.
+pub trait StatusPoller: Send {
+    /// Like [`Target::status`]. It reconnects if the node has restarted.
+    fn poll(&mut self, timeout: Duration) -> Async<'_, Result<NodeReport, String>>;
+}
+
 /// Something that runs until it is dropped.
 pub type Companion = Box<dyn Any + Send + Sync>;
 
@@ -157,6 +163,11 @@ pub trait Target: Send + Sync {
 
     /// Requests the status of a node. The error is a text for the user.
     fn status(&self, address: SocketAddr, timeout: Duration) -> Async<'_, Result<NodeReport, String>>;
+
+    /// Requests the status of one node repeatedly, over one connection. `None` if each poll calls [`status`](Self::status).
+    fn status_poller(&self, _address: SocketAddr) -> Option<Box<dyn StatusPoller + '_>> {
+        None
+    }
 
     /// A client for one node. It connects when it is first called.
     fn client(&self, node: NodeId, address: SocketAddr, name: &str) -> Box<dyn Client>;

@@ -6,6 +6,7 @@ mod shared;
 mod watch_logs;
 mod watches;
 
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,7 +26,7 @@ use tokio::time::timeout;
 use watch_logs::LogRequest;
 
 use super::Http;
-use super::call::{Call, Connection, Outcome, Served};
+use super::call::{Call, Connection, Outcome, Served, still_open};
 use crate::access::Access;
 use crate::deployment::Member;
 use crate::error::{denied, impossible, malformed};
@@ -35,13 +36,15 @@ use crate::lock;
 const DENIED: [&str; 4] =
     ["user name is empty", "authentication failed", "authentication is not enabled", "permission denied"];
 
-pub(super) struct Etcd {
+pub(crate) struct Etcd {
     http: Http,
     access: Arc<Access>,
     shared: Arc<Shared>,
     /// Whether the connection cannot be used again: it has carried a watch, or the server has refused its token. A server
     /// forgets all tokens when it restarts.
     is_spent: bool,
+    /// The names of the members by their ids, as of the last request for them.
+    names: BTreeMap<String, String>,
 }
 
 /// Why a request of several steps has no answer.
@@ -66,9 +69,22 @@ impl Failure {
     }
 }
 
-/// The status of a server that knows a leader.
-pub(crate) async fn status(member: &Member, within: Duration) -> Result<Status, String> {
-    let status = timeout(within, async { Etcd::connect(member, Arc::default()).await?.status().await }).await;
+/// The status of a server that knows a leader. It uses the `kept` connection if that is open, and leaves its connection there.
+pub(crate) async fn status(
+    kept: &mut Option<Etcd>,
+    member: &Member,
+    within: Duration,
+) -> Result<Status, String> {
+    let request = async {
+        let mut connection = match still_open(kept.take()).await {
+            Some(connection) => connection,
+            None => Etcd::connect(member, Arc::default()).await?,
+        };
+        let status = connection.status().await?;
+        *kept = Some(connection);
+        io::Result::Ok(status)
+    };
+    let status = timeout(within, request).await;
     status.map_err(|_| format!("no answer within {within:?}"))?.map_err(|error| error.to_string())
 }
 
@@ -77,7 +93,8 @@ impl Etcd {
     pub async fn connect(member: &Member, shared: Arc<Shared>) -> io::Result<Self> {
         let access = &member.access;
         let http = Http::connect(member.place.listen, access).await?;
-        let mut own = Self { http, access: Arc::clone(access), shared, is_spent: false };
+        let mut own =
+            Self { http, access: Arc::clone(access), shared, is_spent: false, names: BTreeMap::new() };
         own.http.authorization = lock(&access.etcd_token).clone();
         if access.user.is_some() && own.http.authorization.is_none() {
             let credentials = json!({"name": access.user, "password": access.password});
@@ -162,13 +179,17 @@ impl Etcd {
 
     async fn status(&mut self) -> io::Result<Status> {
         let (_, status) = self.post("/v3/maintenance/status", &json!({})).await?;
-        let (_, list) = self.post("/v3/cluster/member/list", &json!({})).await?;
-        let leader =
-            list["members"].as_array().into_iter().flatten().find(|member| member["ID"] == status["leader"]);
+        let leader_id = status["leader"].to_string();
+        if self.names.get(&leader_id).is_none_or(String::is_empty) {
+            let (_, list) = self.post("/v3/cluster/member/list", &json!({})).await?;
+            for member in list["members"].as_array().into_iter().flatten() {
+                self.names
+                    .insert(member["ID"].to_string(), member["name"].as_str().unwrap_or_default().to_owned());
+            }
+        }
         // Members may have other names than ours. A term without a leader would look like an election.
-        let leader = leader.ok_or_else(|| io::Error::other("it has no leader"))?["name"]
-            .as_str()
-            .and_then(|name| name.parse().ok());
+        let leader =
+            self.names.get(&leader_id).ok_or_else(|| io::Error::other("it has no leader"))?.parse().ok();
         let shown = |(theirs, ours): (&str, &str)| Some((ours.to_owned(), number(&status[theirs])?.into()));
         let fields =
             [("raftIndex", "commit_index"), ("raftAppliedIndex", "applied_index"), ("dbSize", "bytes")];
