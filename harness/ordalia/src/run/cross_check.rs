@@ -96,7 +96,8 @@ impl Trials<'_> {
         let seed = settings.seed().wrapping_add(offset);
         settings.plan = settings.plan.with_seed(seed);
         if settings.plan.schedule.is_none() && !settings.is_calibration {
-            let (target, nodes) = (self.test.target(), settings.schedule.nodes);
+            let target = self.test.target();
+            let nodes = settings.schedule.nodes;
             let scope = real_scope(target, nodes, &settings.plan);
             let generator = Generator { target, scope: &scope, nodes, is_sampled: settings.has_drawn_kinds };
             settings.schedule = generator.generate(&settings.plan, seed)?;

@@ -301,7 +301,17 @@ impl RealTest {
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
     ) -> Result<(RunDirectory, RunVerdict), Failure> {
-        let (directory, mut verdict) = self.run_without_cross_check(observer, interrupted)?;
+        self.conclude(self.record(observer, interrupted)?, observer, interrupted)
+    }
+
+    /// The part of [`run`](Self::run) that follows the recording.
+    pub(crate) fn conclude(
+        &self,
+        directory: RunDirectory,
+        observer: &dyn Observer,
+        interrupted: &watch::Receiver<bool>,
+    ) -> Result<(RunDirectory, RunVerdict), Failure> {
+        let mut verdict = self.judge_and_prove(&directory, observer, interrupted)?;
         if self.settings.plan.deterministic && verdict.valid == Verdict::Invalid {
             self.cross_check(&directory, &verdict, observer, interrupted)?;
             verdict = self.judge(&directory)?;
@@ -322,15 +332,25 @@ impl RealTest {
         interrupted: &watch::Receiver<bool>,
     ) -> Result<(RunDirectory, RunVerdict), Failure> {
         let directory = self.record(observer, interrupted)?;
+        let verdict = self.judge_and_prove(&directory, observer, interrupted)?;
+        Ok((directory, verdict))
+    }
+
+    fn judge_and_prove(
+        &self,
+        directory: &RunDirectory,
+        observer: &dyn Observer,
+        interrupted: &watch::Receiver<bool>,
+    ) -> Result<RunVerdict, Failure> {
         observer.phase("checking the history");
-        let mut verdict = self.judge(&directory)?;
+        let verdict = self.judge(directory)?;
         if self.settings.plan.deterministic
             && verdict.valid == Verdict::Invalid
-            && deterministic::prove(&directory, observer, interrupted)?
+            && deterministic::prove(directory, observer, interrupted)?
         {
-            verdict = self.judge(&directory)?;
+            return self.judge(directory);
         }
-        Ok((directory, verdict))
+        Ok(verdict)
     }
 }
 

@@ -32,6 +32,9 @@ const MAX_KEPT_UNKNOWN: usize = 10;
 /// How many extra tests a fault kind gets if it was sampled, but has had no effect.
 const MAX_FOLLOW_UPS: usize = 2;
 
+/// How long a deterministic test may continue after the end of the budget.
+const OVERTIME: Duration = Duration::from_secs(20);
+
 pub(super) struct TestSource<'a> {
     search: &'a Search<'a>,
     /// Where the runs are stored: the directory of results, or the work directory of a shard.
@@ -56,10 +59,14 @@ pub(super) struct TestSource<'a> {
     started: Instant,
     /// Tells the running tests to stop.
     cancel: watch::Sender<bool>,
+    /// Stops the running tests, but lets their findings be proven and cross-checked.
+    stop: watch::Sender<bool>,
 }
 
 /// A test that has ended.
 pub(super) struct Ended {
+    /// Whether the search has cut the test short.
+    was_stopped: bool,
     /// The directory of its run, which may exist even if the test has failed.
     run: Option<PathBuf>,
     verdict: Result<RunVerdict, Failure>,
@@ -106,14 +113,16 @@ impl<'a> TestSource<'a> {
             time_before,
             started: Instant::now(),
             cancel: watch::Sender::new(false),
+            stop: watch::Sender::new(false),
         })
     }
 
     /// Runs tests until the search ends, and returns all of them with what the search was expected to try.
     pub fn run(mut self) -> Result<(Vec<Tested>, Expected), Failure> {
         let cancelled = self.cancel.subscribe();
+        let stopped = self.stop.subscribe();
         let threads = self.search.jobs;
-        let ran = pool::run(&mut self, threads, |test| run_test(test, &cancelled));
+        let ran = pool::run(&mut self, threads, |test| run_test(test, &stopped, &cancelled));
         crate::results::repair_links(self.directory)?;
         ran?;
         if let Some(failure) = self.first_failure.take() {
@@ -132,6 +141,11 @@ impl<'a> TestSource<'a> {
 
     fn elapsed(&self) -> Duration {
         self.time_before.saturating_add(self.started.elapsed())
+    }
+
+    /// A native test has a time limit, but one in the deterministic engine can take any amount of real time.
+    fn is_overdue(&self) -> bool {
+        self.search.plan.deterministic && self.elapsed() > self.search.time.saturating_add(OVERTIME)
     }
 
     fn has_finding(&self) -> bool {
@@ -209,11 +223,14 @@ impl JobSource for TestSource<'_> {
     fn tick(&mut self, has_failed: bool) {
         if has_failed || *self.watcher.interrupted.borrow() || self.has_finding() {
             self.cancel.send_replace(true);
+            self.stop.send_replace(true);
+        } else if self.is_overdue() && !self.stop.send_replace(true) {
+            (self.watcher.note)("the budget is used up; stopping the tests that have no finding");
         }
     }
 
     fn next_job(&mut self) -> Result<Option<Self::Job>, Failure> {
-        if *self.cancel.borrow() {
+        if *self.stop.borrow() {
             return Ok(None);
         }
         if self.admission.as_mut().is_some_and(|admission| !admission.admits(self.running)) {
@@ -246,7 +263,7 @@ impl JobSource for TestSource<'_> {
 
         // A test that was cancelled proves nothing, unless it has found a violation all the same.
         let is_invalid = ended.verdict.as_ref().is_ok_and(|verdict| verdict.valid == Verdict::Invalid);
-        if *self.cancel.borrow() && !is_invalid {
+        if (ended.was_stopped || *self.cancel.borrow()) && !is_invalid {
             return self.discard(&test, ended.run.as_deref(), None);
         }
 
@@ -314,11 +331,17 @@ impl Observer for DirectoryObserver {
     }
 }
 
-fn run_test(test: &RealTest, cancelled: &watch::Receiver<bool>) -> Ended {
+fn run_test(test: &RealTest, stopped: &watch::Receiver<bool>, cancelled: &watch::Receiver<bool>) -> Ended {
     let observer = DirectoryObserver(OnceLock::new());
-    let verdict = match pool::catch_panic(|| test.run(&observer, cancelled)) {
+    let mut was_stopped = false;
+    let run = || {
+        let directory = test.record(&observer, stopped);
+        was_stopped = *stopped.borrow();
+        test.conclude(directory?, &observer, cancelled)
+    };
+    let verdict = match pool::catch_panic(run) {
         Ok(ran) => ran.map(|(_, verdict)| verdict),
         Err(why) => Err(anyhow::Error::msg(why).into()),
     };
-    Ended { run: observer.0.into_inner(), verdict }
+    Ended { run: observer.0.into_inner(), verdict, was_stopped }
 }
