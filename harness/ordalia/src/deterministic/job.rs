@@ -1,6 +1,6 @@
 //! What the first guest is given. A run depends on each byte of it, so it has nothing that differs between two runs of a test.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
@@ -27,6 +27,9 @@ const PRIVATE_DIRECTORIES: [&str; 2] = ["/tmp/", "/run/"];
 pub(super) struct Job {
     pub test: TestSettings,
     environment: BTreeMap<String, String>,
+    /// The names of the [mentioned variables](Self::mentioned_variables) that were set.
+    #[serde(default)]
+    pub passed_variables: BTreeSet<String>,
     pub working_directory: PathBuf,
     /// The wall clock at the start, in seconds since 1970.
     #[serde(default)]
@@ -51,13 +54,23 @@ impl Job {
 
         let results = Path::new(GUEST_DIRECTORY).join("results");
         let test = TestSettings { results, command: String::new(), ..test.clone() };
-        Ok(Self {
+        let mut job = Self {
             test,
             environment,
+            passed_variables: BTreeSet::new(),
             working_directory: env::current_dir()?,
             start_date_s: next_start_date_s(),
             breakpoints: Vec::new(),
-        })
+        };
+        job.passed_variables = job.mentioned_variables().into_keys().collect();
+        Ok(job)
+    }
+
+    /// The variables of this process that the target file or an option mentions. Their values are not stored.
+    pub fn mentioned_variables(&self) -> BTreeMap<String, String> {
+        let plan = &self.test.plan;
+        let description = fs::read_to_string(&plan.target).unwrap_or_default();
+        environment::mentioned_in(format!("{description} {:?}", plan.options).as_bytes())
     }
 
     /// The settings of an engine that runs this job, and puts its records into a directory.
@@ -67,8 +80,7 @@ impl Job {
         let mut visible = vec![program.clone()];
         let plan = &self.test.plan;
         let description = fs::read_to_string(&plan.target).unwrap_or_default();
-        let mut environment =
-            environment::mentioned_in(format!("{description} {:?}", plan.options).as_bytes());
+        let mut environment = self.mentioned_variables();
         environment.extend(self.environment.clone());
         for text in environment.values().chain([&test, &description]) {
             visible.extend(private_paths(text));

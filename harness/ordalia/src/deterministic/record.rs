@@ -46,7 +46,7 @@ pub(crate) fn record(
     if !rebuilt.is_empty() {
         observer.note(&format!("this is a new test, because after the build {}", rebuilt.join(", ")));
     }
-    let original = original.filter(|_| rebuilt.is_empty());
+    let original = if rebuilt.is_empty() { original } else { None };
 
     let mut job = match original {
         Some(original) => original.job.clone(),
@@ -67,6 +67,7 @@ pub(crate) fn record(
         observer.note(&format!("{why}; restarting the test with a breakpoint in that loop"));
     };
     note_withheld_variables(&session, &settings, test, observer);
+    note_unstored_variables(&session, &job, observer);
 
     let mut info = collect(&session, &run, planned)?;
     let load_start_ns = info.determinism.as_ref().and_then(|recorded| recorded.load_start_ns);
@@ -96,6 +97,16 @@ fn with_engine_hint(failure: &Failure, refused_calls: &[String]) -> Failure {
         "{failure}\nthis happened in the deterministic engine{refused}; try the test without --deterministic"
     );
     if matches!(failure, Failure::Usage(_)) { Failure::usage(text) } else { anyhow::Error::msg(text).into() }
+}
+
+fn note_unstored_variables(session: &Session, job: &Job, observer: &dyn Observer) {
+    let has_diverged = matches!(session.summary.ending, Ending::Failed(engine::Failure::Diverged { .. }));
+    if has_diverged && !job.passed_variables.is_empty() {
+        let names = Vec::from_iter(job.passed_variables.iter().cloned()).join(", ");
+        observer.note(&format!(
+            "these environment variables are not stored with a run, and may have changed: {names}"
+        ));
+    }
 }
 
 fn note_withheld_variables(

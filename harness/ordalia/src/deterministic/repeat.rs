@@ -102,6 +102,11 @@ impl Original {
             changes.push(format!("the working directory was {}", job.working_directory.display()));
             job.working_directory = here;
         }
+        for name in
+            job.passed_variables.symmetric_difference(&job.mentioned_variables().into_keys().collect())
+        {
+            changes.push(format!("the environment variable {name} is set in only one of the two runs"));
+        }
         let asked = plan.executable.as_ref().map(fs::canonicalize).transpose()?;
         if asked != stored.executable.as_ref().and_then(|path| fs::canonicalize(path).ok()) {
             changes.push("the nodes have another --executable".to_owned());
