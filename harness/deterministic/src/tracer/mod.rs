@@ -157,6 +157,9 @@ impl Tracer {
     /// Starts the first guest, which is then stopped at its `execve`.
     fn start(&mut self, settings: &Settings) -> Result<(), Failure> {
         self.identities.overlay_device = sandbox::mount_private_copy(&settings.working_directory).ok();
+        if self.identities.overlay_device.is_none() {
+            self.refused_calls.insert("writes to the working directory".to_owned());
+        }
         self.first_pid = sandbox::start_first_guest(settings)?;
         self.adopt_first(self.first_pid)?;
         watchdog::start()
