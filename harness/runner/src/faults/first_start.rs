@@ -116,7 +116,7 @@ impl FirstStart {
         if uses_shell(&launch) {
             return Err(NotTested::Shell);
         }
-        world.network.amend(node, &mut launch);
+        world.join_network(node, &mut launch);
         launch.watched = Some(Watched { steps: true, ..Watched::default() });
         launch.log_file = directory.join("first-start").join("node.log");
         launch.assertion_directory = None;

@@ -261,9 +261,6 @@ impl Test<'_> {
 
     /// Records a violation if a node cannot start again after a crash during its first start.
     async fn crash_first_start(&mut self, world: &World<'_>) {
-        if self.settings.plan.deterministic {
-            return;
-        }
         match first_start::crash(world, &self.settings.schedule).await {
             Ok(Crashed { violation: Some(why), .. }) => {
                 self.info.findings.push(Finding::violation(LIVENESS, "first-start", why))

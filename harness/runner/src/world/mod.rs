@@ -167,6 +167,14 @@ impl<'t> World<'t> {
         })
     }
 
+    /// Changes a launch so that its processes run in the network of a node.
+    pub(crate) fn join_network(&self, node: NodeId, launch: &mut LaunchSpec) {
+        self.network.amend(node, launch);
+        if self.is_guest {
+            launch.env.insert(Host::VARIABLE.to_owned(), node.number().to_string());
+        }
+    }
+
     /// Starts all nodes and waits until each responds. Then waits a limited time until they agree on a leader.
     pub(crate) async fn start(&self) -> Result<(), RunError> {
         self.target.setup().reset().await.map_err(RunError::Target)?;
@@ -266,10 +274,7 @@ impl<'t> World<'t> {
         for amend in &self.amendments {
             amend(node, &mut launch);
         }
-        self.network.amend(node, &mut launch);
-        if self.is_guest {
-            launch.env.insert(Host::VARIABLE.to_owned(), node.number().to_string());
-        }
+        self.join_network(node, &mut launch);
         let (evidence, pipes) = self.placement.start(node, &launch).await?;
         self.deaths.note_start(node);
         // A node that has ended again has no network that could need its faults.
