@@ -4,7 +4,7 @@
 
 use std::fs::File;
 use std::io::{self, Read, Write};
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, SocketAddr};
 
 use ordalia_nemesis::{LinkState, Shaped};
 use serde::{Deserialize, Serialize};
@@ -26,12 +26,34 @@ pub struct LinkCounts {
     pub dropped: u64,
     /// The packets that other faults have affected.
     pub shaped: Shaped,
+    /// The bytes that the link's [`Relay`] has delivered to its upstream.
+    pub bytes: u64,
+    /// The newlines among these bytes.
+    pub lines: u64,
+    /// The connections through that relay.
+    pub connections: u64,
+}
+
+/// A port at which one host reaches another, if they share the network of the first host. It acts like a TCP proxy that has the
+/// faults of their link.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct Relay {
+    /// The host that connects.
+    pub from: Host,
+    /// The host that accepts.
+    pub to: Host,
+    /// Where that host listens.
+    pub upstream: SocketAddr,
+    /// Whether each line is a message, whose text is recorded.
+    pub has_lines: bool,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Request {
     AddAddress(Host, Ipv4Addr),
     SetLink(Host, Host, LinkState),
+    AddRelay(Relay),
+    Mute(Host),
     DestroyOrphans(Host),
     Count(Host, Host),
     Tell(String),
@@ -40,6 +62,7 @@ pub(crate) enum Request {
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Reply {
     Done,
+    Address(SocketAddr),
     Counts(LinkCounts),
     Interrupted,
 }
@@ -65,6 +88,19 @@ impl Control {
     /// Replaces the faults of a directed link.
     pub fn set_link(&mut self, from: Host, to: Host, state: LinkState) -> io::Result<()> {
         self.ask(&Request::SetLink(from, to, state)).map(drop)
+    }
+
+    /// Opens a relay, and returns its address.
+    pub fn add_relay(&mut self, relay: Relay) -> io::Result<SocketAddr> {
+        match self.ask(&Request::AddRelay(relay))? {
+            Reply::Address(address) => Ok(address),
+            other => Err(io::Error::other(format!("expected an address from the engine, found {other:?}"))),
+        }
+    }
+
+    /// Drops what a host sends to all hosts but the first, until [`destroy_orphans`](Self::destroy_orphans).
+    pub fn mute(&mut self, host: Host) -> io::Result<()> {
+        self.ask(&Request::Mute(host)).map(drop)
     }
 
     /// Removes the closed connections of a host without notifying their peers.

@@ -38,7 +38,7 @@ mod tracer;
 
 use std::io;
 
-pub use control::{Control, LinkCounts};
+pub use control::{Control, LinkCounts, Relay};
 pub use engine::{Engine, Event, copy_directory, copy_new_lines};
 pub use failure::{CodeLocation, Failure, Guest};
 pub use inputs::Inputs;

@@ -65,7 +65,7 @@ pub struct FileWrite {
 }
 
 /// A packet with data between two hosts, of which neither is the first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Transmission {
     /// The sender.
     pub from: Host,
@@ -77,4 +77,7 @@ pub struct Transmission {
     pub arrived_ns: Option<u64>,
     /// The length of its data.
     pub bytes: u64,
+    /// The beginning of each line of its data, if its [`Relay`](crate::Relay) has lines.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lines: Vec<String>,
 }

@@ -10,6 +10,7 @@
 mod addresses;
 mod options;
 mod packet;
+mod relay;
 mod socket;
 mod stream;
 mod table;
@@ -33,7 +34,7 @@ use self::socket::{Datagrams, Role, Socket};
 pub(crate) use self::socket::{Readiness, SocketId};
 use self::wire::Wire;
 use crate::time::NEVER;
-use crate::{Host, LinkCounts, Transmission};
+use crate::{Host, LinkCounts, Relay, Transmission};
 
 /// The size of `struct tcp_info`.
 const TCP_INFO_BYTES: usize = 232;
@@ -58,6 +59,7 @@ pub(crate) struct Received {
 pub(crate) struct Network {
     now_ns: u64,
     addresses: BTreeMap<Host, Vec<Ipv4Addr>>,
+    relays: BTreeMap<SocketAddr, Relay>,
     sockets: BTreeMap<SocketId, Socket>,
     /// The sockets that are bound to each port of each host.
     ports: BTreeMap<(Host, u16), Vec<SocketId>>,
@@ -113,6 +115,11 @@ impl Network {
 
     pub fn set_link(&mut self, from: Host, to: Host, state: LinkState) {
         self.wire.set((from, to), state, self.now_ns);
+    }
+
+    /// Drops what a host sends to its peers, until [`destroy_orphans`](Self::destroy_orphans).
+    pub fn mute(&mut self, host: Host) {
+        self.wire.mute(host);
     }
 
     pub fn link_counts(&mut self, from: Host, to: Host) -> LinkCounts {

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 
 use ordalia_nemesis::Shapeable;
 
-use crate::Host;
+use crate::{Host, Relay};
 
 /// The bytes that the headers of IP and TCP add to each packet.
 const HEADER_BYTES: usize = 52;
@@ -18,6 +18,10 @@ pub(super) struct Packet {
     pub destination: SocketAddr,
     pub sent_ns: u64,
     pub payload: Payload,
+    /// The relay of its connection.
+    pub relay: Option<Relay>,
+    /// How many of its sequence numbers, at its end, no earlier segment had.
+    pub fresh: usize,
 }
 
 #[derive(Clone, Debug)]
@@ -66,7 +70,34 @@ impl End {
     }
 }
 
+impl Segment {
+    pub const RESET: Self = Self { sequence: 0, content: Content::Reset, acknowledged: 0, window_end: 0 };
+
+    /// The sequence number after its content.
+    pub fn end(&self) -> u64 {
+        match &self.content {
+            Content::Data(bytes) => self.sequence + bytes.len() as u64,
+            Content::Syn | Content::Fin => self.sequence + 1,
+            Content::Ack | Content::Probe | Content::Reset => self.sequence,
+        }
+    }
+}
+
 impl Packet {
+    /// The sender and the receiver of the link on which it travels.
+    pub fn ends(&self) -> (Host, Host) {
+        match (self.relay, &self.payload) {
+            (Some(relay), Payload::Segment(End { is_client: true, .. }, _)) => (relay.to, relay.from),
+            (Some(relay), _) => (relay.from, relay.to),
+            (None, _) => (self.from, self.to),
+        }
+    }
+
+    /// The part of its data that is no retransmission.
+    pub fn fresh_data(&self) -> &[u8] {
+        &self.data()[self.data().len().saturating_sub(self.fresh)..]
+    }
+
     /// The bytes that a program has sent in this packet.
     pub fn data(&self) -> &[u8] {
         match &self.payload {
@@ -83,10 +114,7 @@ impl Packet {
             Payload::Segment(_, Segment { content: Content::Reset, .. }) | Payload::Unreachable => {
                 return None;
             }
-            Payload::Segment(end, _) => {
-                let reset = Segment { sequence: 0, content: Content::Reset, acknowledged: 0, window_end: 0 };
-                Payload::Segment(end.other(), reset)
-            }
+            Payload::Segment(end, _) => Payload::Segment(end.other(), Segment::RESET),
             Payload::Datagram(_) => Payload::Unreachable,
         };
         Some(Self {
@@ -96,6 +124,8 @@ impl Packet {
             destination: self.source,
             sent_ns: now_ns,
             payload,
+            relay: self.relay,
+            fresh: 0,
         })
     }
 }
@@ -110,7 +140,7 @@ impl Shapeable for Packet {
     }
 
     fn prefix(&self, length: usize) -> Option<Self> {
-        let mut prefix = self.clone();
+        let mut prefix = Self { fresh: 0, ..self.clone() };
         let Payload::Segment(_, Segment { content: Content::Data(bytes), .. }) = &mut prefix.payload else {
             return None;
         };

@@ -40,6 +40,8 @@ pub(super) struct Socket {
     pub is_connecting: bool,
     /// Its time among the timers of the network.
     pub timer_ns: u64,
+    /// The first sequence number that it has never sent.
+    pub unsent: u64,
 }
 
 #[derive(Debug)]
@@ -104,6 +106,7 @@ impl Socket {
             listener: None,
             is_connecting: false,
             timer_ns: NEVER,
+            unsent: 0,
         }
     }
 

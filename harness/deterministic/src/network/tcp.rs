@@ -55,7 +55,8 @@ impl Network {
         let local = SocketAddr::new(way.source, self.ensure_bound(id)?.port());
         self.last_number += 1;
         let end = End { connection: self.last_number, is_client: true };
-        self.open_stream(id, Route { end, local, peer: way.destination, peer_host: way.host })?;
+        let relay = self.relays.get(&way.destination).copied();
+        self.open_stream(id, Route { end, local, peer: way.destination, peer_host: way.host, relay })?;
         self.socket_mut(id)?.is_connecting = true;
         self.flush(id);
         Ok(())
@@ -122,8 +123,13 @@ impl Network {
             listener: Some(listener_id),
             ..Socket::new(packet.to, Role::Idle)
         });
-        let route =
-            Route { end, local: packet.destination, peer: packet.source, peer_host: Some(packet.from) };
+        let route = Route {
+            end,
+            local: packet.destination,
+            peer: packet.source,
+            peer_host: Some(packet.from),
+            relay: packet.relay,
+        };
         self.open_stream(id, route).ok()?;
         Some(id)
     }
@@ -160,13 +166,15 @@ impl Network {
 
     /// Removes the closed connections of a host without notifying their peers, as a power loss does.
     pub fn destroy_orphans(&mut self, host: Host) {
+        self.wire.unmute(host);
         self.time_waits.retain(|_, wait| wait.host != host);
         for (end, id) in self.connections.clone() {
             if let Some(socket @ Socket { role: Role::Stream(stream), .. }) = self.sockets.get(&id)
-                && socket.host == host
+                && stream.route.relayed_host().unwrap_or(socket.host) == host
                 && stream.is_orphan()
             {
                 self.timers.remove(&(socket.timer_ns, id));
+                self.time_waits.remove(&id);
                 self.connections.remove(&end);
                 self.sockets.remove(&id);
             }
@@ -190,14 +198,22 @@ impl Network {
         let Role::Stream(stream) = &mut socket.role else { return };
         stream.flush(self.now_ns);
         let route = stream.route;
+        let destination = match route.relay {
+            Some(relay) if route.end.is_client => relay.upstream,
+            _ => route.peer,
+        };
         for segment in std::mem::take(&mut stream.outbox) {
             let Some(to) = route.peer_host else { continue };
+            let fresh = segment.end().saturating_sub(socket.unsent.max(segment.sequence));
+            socket.unsent += fresh;
             let payload = Payload::Segment(route.end.other(), segment);
             let packet = Packet {
                 from: socket.host,
                 to,
                 source: route.local,
-                destination: route.peer,
+                destination,
+                relay: route.relay,
+                fresh: fresh as usize,
                 sent_ns: self.now_ns,
                 payload,
             };

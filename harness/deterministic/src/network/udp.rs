@@ -69,8 +69,16 @@ impl Network {
         if let Some(to) = way.host {
             let from = self.socket(id)?.host;
             let payload = Payload::Datagram(bytes.to_vec());
-            let packet =
-                Packet { from, to, source, destination: way.destination, sent_ns: self.now_ns, payload };
+            let packet = Packet {
+                from,
+                to,
+                source,
+                destination: way.destination,
+                sent_ns: self.now_ns,
+                payload,
+                relay: None,
+                fresh: 0,
+            };
             self.wire.send(packet, self.now_ns);
         }
         Ok(bytes.len())

@@ -10,13 +10,16 @@ use ordalia_nemesis::{CutMode, LinkState, Release, Shaper};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
-use super::packet::Packet;
+use super::packet::{Content, Packet, Payload, Segment};
 use crate::random::{self, Purpose};
 use crate::time::{NEVER, in_ns};
 use crate::{Host, LinkCounts, Transmission};
 
 /// The time that a packet takes on a link without faults. Within a host it takes no time.
 const LATENCY_NS: Range<u64> = 50_000..150_000;
+
+/// The number of bytes of a line that are recorded.
+const MAX_LINE_BYTES: usize = 256;
 
 /// A directed link: the sender, and the receiver.
 type Ends = (Host, Host);
@@ -25,8 +28,9 @@ type Ends = (Host, Host);
 struct Link {
     state: LinkState,
     shaper: Shaper<Packet>,
-    passed: u64,
-    dropped: u64,
+    counts: LinkCounts,
+    /// The packets that a cut of the link's relay holds back.
+    held: Vec<Packet>,
     rng: ChaCha8Rng,
     /// When the latest packet arrives. Only a fault lets a packet overtake another.
     last_arrival_ns: u64,
@@ -36,6 +40,9 @@ struct Link {
 #[derive(Debug, Default)]
 pub(super) struct Wire {
     seed: u64,
+    /// Whether the links are [relays](super::relay).
+    pub is_relayed: bool,
+    muted: BTreeSet<Host>,
     links: BTreeMap<Ends, Link>,
     /// The links whose shapers may have packets.
     shaping: BTreeSet<Ends>,
@@ -53,45 +60,103 @@ impl Wire {
 
     /// Replaces the faults of a link.
     pub fn set(&mut self, ends: Ends, state: LinkState, now_ns: u64) {
+        // A relay applies its cut when a packet arrives.
+        let cut = if self.is_relayed { None } else { state.cut };
         let link = self.link(ends);
         link.state = state;
-        link.shaper.set(state, Duration::from_nanos(now_ns));
+        link.shaper.set(LinkState { cut, ..state }, Duration::from_nanos(now_ns));
+        if state.cut != Some(CutMode::Drop) {
+            for packet in std::mem::take(&mut link.held) {
+                self.arrive_at(now_ns, packet);
+            }
+        }
         self.shaping.insert(ends);
+    }
+
+    /// Drops what a host sends to its peers. What a cut holds back was still in that host's memory, so it is lost too.
+    pub fn mute(&mut self, host: Host) {
+        self.muted.insert(host);
+        for link in self.links.values_mut() {
+            link.held.retain(|packet| packet.ends().0 != host);
+        }
+    }
+
+    pub fn unmute(&mut self, host: Host) {
+        self.muted.remove(&host);
     }
 
     pub fn counts(&mut self, ends: Ends) -> LinkCounts {
         let link = self.link(ends);
-        LinkCounts { passed: link.passed, dropped: link.dropped, shaped: link.shaper.shaped() }
+        LinkCounts { shaped: link.shaper.shaped(), ..link.counts }
     }
 
     pub fn send(&mut self, packet: Packet, now_ns: u64) {
-        let ends = (packet.from, packet.to);
-        if packet.from == packet.to {
+        let ends @ (from, to) = packet.ends();
+        if from == to {
             return self.arrive_at(now_ns, packet);
+        }
+        let is_muted = to != Host::FIRST && self.muted.contains(&from);
+        if is_muted || packet.relay.is_none() && !self.passes_filter(&packet, now_ns) {
+            return self.note(&packet, None);
         }
 
         let link = self.link(ends);
-        let state = link.state;
-        let is_lost = state.loss > 0.0 && link.rng.random::<f64>() < state.loss;
-        if is_lost || state.cut.is_some() {
-            link.dropped += 1;
-            self.note(&packet, None);
-            // The refusal comes from the link itself, so no fault of the opposite link stops it.
-            if state.cut == Some(CutMode::Reject)
-                && let Some(refusal) = packet.refusal(now_ns)
-            {
-                self.arrive_at(now_ns + LATENCY_NS.start, refusal);
-            }
-            return;
-        }
-
-        link.passed += 1;
-        if state.is_clear() && link.shaper.next_time().is_none() {
+        if link.state.is_clear() && link.shaper.next_time().is_none() {
             self.carry(packet, now_ns);
         } else {
             link.shaper.offer(packet, Duration::from_nanos(now_ns));
             self.shaping.insert(ends);
         }
+    }
+
+    /// Applies the cut and the loss of its link to a packet between two networks.
+    fn passes_filter(&mut self, packet: &Packet, now_ns: u64) -> bool {
+        let link = self.link(packet.ends());
+        let state = link.state;
+        let is_lost = state.loss > 0.0 && link.rng.random::<f64>() < state.loss;
+        if !is_lost && state.cut.is_none() {
+            link.counts.passed += 1;
+            return true;
+        }
+        link.counts.dropped += 1;
+        // The refusal comes from the link itself, so no fault of the opposite link stops it.
+        if state.cut == Some(CutMode::Reject)
+            && let Some(refusal) = packet.refusal(now_ns)
+        {
+            self.arrive_at(now_ns + LATENCY_NS.start, refusal);
+        }
+        false
+    }
+
+    /// Applies the cut of its relay to a packet that has arrived. Returns the packet if it passes.
+    fn pass_relay(&mut self, packet: Packet, now_ns: u64) -> Option<Packet> {
+        let (Some(relay), Payload::Segment(end, segment)) = (packet.relay, &packet.payload) else {
+            return Some(packet);
+        };
+        let link = self.link((relay.from, relay.to));
+        let Some(cut) = link.state.cut else {
+            link.counts.passed += 1;
+            if !end.is_client && packet.fresh > 0 {
+                link.counts.connections += u64::from(segment.content == Content::Syn);
+                link.counts.bytes += packet.fresh_data().len() as u64;
+                link.counts.lines += memchr::memchr_iter(b'\n', packet.fresh_data()).count() as u64;
+            }
+            return Some(packet);
+        };
+        link.counts.dropped += 1;
+        if cut == CutMode::Drop {
+            link.held.push(packet);
+            return None;
+        }
+
+        // Both ends get a reset. These come from the relay itself, so no cut stops them.
+        let reset = Payload::Segment(*end, Segment::RESET);
+        self.note(&packet, None);
+        let packet = Packet { relay: None, ..packet };
+        if let Some(refusal) = packet.refusal(now_ns) {
+            self.arrive_at(now_ns, refusal);
+        }
+        Some(Packet { payload: reset, ..packet })
     }
 
     /// When the next packet leaves a shaper or arrives.
@@ -107,9 +172,13 @@ impl Wire {
     /// Takes the next packet that has arrived.
     pub fn take_arrived(&mut self, now_ns: u64) -> Option<Packet> {
         self.release_shaped(now_ns);
-        let packet = self.in_flight.first_entry().filter(|first| first.key().0 <= now_ns)?.remove();
-        self.note(&packet, Some(now_ns));
-        Some(packet)
+        loop {
+            let packet = self.in_flight.first_entry().filter(|first| first.key().0 <= now_ns)?.remove();
+            if let Some(packet) = self.pass_relay(packet, now_ns) {
+                self.note(&packet, Some(now_ns));
+                return Some(packet);
+            }
+        }
     }
 
     fn release_shaped(&mut self, now_ns: u64) {
@@ -128,7 +197,7 @@ impl Wire {
 
     /// Lets a packet arrive after the latency of its link.
     fn carry(&mut self, packet: Packet, now_ns: u64) {
-        let link = self.link((packet.from, packet.to));
+        let link = self.link(packet.ends());
         let arrival_ns = link.last_arrival_ns.max(now_ns + link.rng.random_range(LATENCY_NS));
         link.last_arrival_ns = arrival_ns;
         self.arrive_at(arrival_ns, packet);
@@ -140,18 +209,20 @@ impl Wire {
     }
 
     fn note(&mut self, packet: &Packet, arrived_ns: Option<u64>) {
-        let is_between_nodes = packet.from != packet.to && ![packet.from, packet.to].contains(&Host::FIRST);
-        let bytes = packet.data().len() as u64;
-        if is_between_nodes && bytes > 0 {
-            let sent_ns = packet.sent_ns;
-            self.transmissions.push(Transmission {
-                from: packet.from,
-                to: packet.to,
-                sent_ns,
-                arrived_ns,
-                bytes,
-            });
+        let (from, to) = packet.ends();
+        // A relay loses nothing, so its retransmissions would only look like duplicate messages.
+        let data = if packet.relay.is_some() { packet.fresh_data() } else { packet.data() };
+        if data.is_empty() || from == to || [from, to].contains(&Host::FIRST) {
+            return;
         }
+        let mut lines = Vec::new();
+        if packet.relay.is_some_and(|relay| relay.has_lines) {
+            for line in data.trim_ascii_end().split(|byte| *byte == b'\n') {
+                lines.push(String::from_utf8_lossy(&line[..line.len().min(MAX_LINE_BYTES)]).into_owned());
+            }
+        }
+        let bytes = data.len() as u64;
+        self.transmissions.push(Transmission { from, to, sent_ns: packet.sent_ns, arrived_ns, bytes, lines });
     }
 
     fn link(&mut self, ends: Ends) -> &mut Link {
@@ -159,8 +230,8 @@ impl Wire {
         self.links.entry(ends).or_insert_with(|| Link {
             state: LinkState::default(),
             shaper: Shaper::new(self.seed, Purpose::Faults(from, to).number()),
-            passed: 0,
-            dropped: 0,
+            counts: LinkCounts::default(),
+            held: Vec::new(),
             rng: random::stream(self.seed, Purpose::Latency(from, to)),
             last_arrival_ns: 0,
         })

@@ -22,6 +22,7 @@ use super::job::engine_directory;
 
 /// The longest text of an event, in characters. The logs and the history have the rest.
 const MAX_TEXT: usize = 400;
+const MAX_MESSAGE_TEXT: usize = 200;
 
 struct Timeline {
     events: Vec<TraceEvent>,
@@ -122,11 +123,21 @@ impl Timeline {
         });
     }
 
-    /// Adds the packets between nodes that have addresses of their own.
+    /// Adds the packets between nodes.
     fn add_traffic(&mut self, file: &ConfinedPath) {
-        each(file, |Transmission { from, to, sent_ns, arrived_ns, bytes }| {
-            let text = format!("packet of {}", many(bytes, "byte"));
-            self.add_message(node_of(from), node_of(to), sent_ns, arrived_ns, text);
+        each(file, |Transmission { from, to, sent_ns, arrived_ns, bytes, mut lines }| {
+            if lines.is_empty() {
+                lines.push(format!("packet of {}", many(bytes, "byte")));
+            }
+            for line in lines {
+                self.add_message(
+                    node_of(from),
+                    node_of(to),
+                    sent_ns,
+                    arrived_ns,
+                    shorten(&line, MAX_MESSAGE_TEXT),
+                );
+            }
         });
     }
 

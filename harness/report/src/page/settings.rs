@@ -107,6 +107,7 @@ fn network(info: &RunInfo) -> &'static str {
         (true, _) => "simulated; all times are virtual",
         _ if info.namespaces && info.determinism.is_some() => "emulated, with an address for each node",
         _ if info.namespaces => "network namespaces, with a router between them",
+        (false, true) if info.determinism.is_some() => "emulated, with a port for each link",
         (false, true) => "through proxies of the harness",
         _ if info.placed.is_some() => "that of their places",
         (false, false) => "direct connections",

@@ -1,26 +1,34 @@
 //! The network of the deterministic engine, in which this process is the first guest.
 //!
-//! It has the addresses of the network namespaces, and the same faults of packets. So a test means the same in both.
+//! It replaces either the network namespaces, with the same addresses and packet faults, or the proxies, with one [`Relay`] for
+//! each of them. So a test means the same with and without the engine.
 
+use std::collections::BTreeMap;
 use std::io;
+use std::net::SocketAddr;
 use std::sync::Mutex;
 
-use ordalia_deterministic::{Control, Host, LinkCounts};
+use ordalia_deterministic::{Control, Host, LinkCounts, Relay};
 use ordalia_nemesis::{CutMode, Link, LinkChange, LinkState, Outcome};
 use ordalia_node::NodeId;
+use ordalia_store::record::LinkTotals;
 
-use super::Network;
 use super::namespaces::{End, Packets, Path, Shaped, address, router_address};
 use super::packets::{PacketFaults, PacketRules, outcome, path, paths_of_clients};
+use super::{ClientCuts, Network};
 use crate::lock;
-use crate::target::Async;
+use crate::target::{Async, Transport};
 
 /// The [`Network`] of nodes that are hosts of the deterministic engine. The clients are on its first host.
 #[derive(Debug)]
 pub(crate) struct EmulatedNetwork {
     control: Mutex<Control>,
     links: Vec<Link>,
+    /// All transports but [`Transport::Packets`] have relays.
+    transport: Transport,
     faults: PacketFaults,
+    /// Clients pass no relay, so they drop their own requests.
+    client_cuts: ClientCuts,
     /// The links whose faults the last heal could not remove.
     unhealed: Mutex<Vec<Link>>,
 }
@@ -35,12 +43,51 @@ impl EmulatedNetwork {
             control.add_address(Host::FIRST, router_address(from))?;
             links.extend(nodes.iter().filter(|to| **to != from).map(|&to| Link { from, to }));
         }
-        Ok(Self {
+        Ok(Self::new(control, links, Transport::Packets))
+    }
+
+    /// Replaces each address at which a node reaches a peer with a relay's address. Fails outside of the engine.
+    pub(crate) fn open_relays(
+        peers: &mut BTreeMap<NodeId, BTreeMap<NodeId, SocketAddr>>,
+        transport: Transport,
+    ) -> io::Result<Self> {
+        let mut control = Control::open()?;
+        let mut links = Vec::new();
+        for (&from, neighbours) in peers {
+            for (&to, address) in neighbours {
+                *address = control.add_relay(Relay {
+                    from: host(End::Node(from)),
+                    to: host(End::Node(to)),
+                    upstream: *address,
+                    has_lines: transport == Transport::Lines,
+                })?;
+                links.push(Link { from, to });
+            }
+        }
+        Ok(Self::new(control, links, transport))
+    }
+
+    fn new(control: Control, links: Vec<Link>, transport: Transport) -> Self {
+        Self {
             control: Mutex::new(control),
             links,
+            transport,
             faults: PacketFaults::default(),
+            client_cuts: ClientCuts::default(),
             unhealed: Mutex::default(),
-        })
+        }
+    }
+
+    /// Takes a step of a power loss for each of these nodes.
+    fn lose_power(&self, nodes: &[NodeId], step: fn(&mut Control, Host) -> io::Result<()>) -> io::Result<()> {
+        // The connections of this transport belong to the harness and not to the system.
+        if self.transport == Transport::Lines {
+            return Ok(());
+        }
+        for &node in nodes {
+            step(&mut lock(&self.control), host(End::Node(node)))?;
+        }
+        Ok(())
     }
 
     fn count(&self, Path(from, to): Path) -> io::Result<LinkCounts> {
@@ -84,27 +131,49 @@ impl Network for EmulatedNetwork {
     }
 
     fn cut_clients<'a>(&'a self, fault: u64, nodes: &'a [NodeId]) -> Async<'a, Outcome> {
+        if self.transport != Transport::Packets {
+            return self.client_cuts.begin(fault, nodes);
+        }
         outcome(self.faults.begin(self, fault, paths_of_clients(nodes), LinkChange::Cut(CutMode::Drop)))
     }
 
-    fn mute<'a>(&'a self, fault: u64, nodes: &'a [NodeId]) -> Async<'a, io::Result<()>> {
-        Box::pin(self.faults.mute(self, fault, &self.links, nodes))
+    fn client_drops(&self, node: NodeId) -> bool {
+        self.client_cuts.drops(node)
     }
 
-    fn forget_connections<'a>(&'a self, fault: u64, nodes: &'a [NodeId]) -> Async<'a, io::Result<()>> {
-        Box::pin(async move {
-            let mut destroyed = Ok(());
-            for &node in nodes {
-                destroyed = destroyed.and(lock(&self.control).destroy_orphans(host(End::Node(node))));
-            }
-            // The nodes must not stay muted after an error.
-            self.faults.unmute(self, fault).await?;
-            destroyed
-        })
+    fn mute<'a>(&'a self, _: u64, nodes: &'a [NodeId]) -> Async<'a, io::Result<()>> {
+        Box::pin(async { self.lose_power(nodes, Control::mute) })
+    }
+
+    fn forget_connections<'a>(&'a self, _: u64, nodes: &'a [NodeId]) -> Async<'a, io::Result<()>> {
+        Box::pin(async { self.lose_power(nodes, Control::destroy_orphans) })
     }
 
     fn end(&self, fault: u64) -> Async<'_, Outcome> {
-        outcome(self.faults.end(self, fault))
+        outcome(async move {
+            match self.client_cuts.end(fault) {
+                Some(ended) => Ok(ended),
+                None => self.faults.end(self, fault).await,
+            }
+        })
+    }
+
+    fn totals(&self) -> Vec<LinkTotals> {
+        if self.transport == Transport::Packets {
+            return Vec::new();
+        }
+        let total = |link: &Link| {
+            let counts = self.count(path(link)).unwrap_or_default();
+            LinkTotals {
+                from: link.from.to_string(),
+                to: link.to.to_string(),
+                messages: counts.lines,
+                bytes: counts.bytes,
+                connections: counts.connections,
+                ..LinkTotals::default()
+            }
+        };
+        self.links.iter().map(total).collect()
     }
 
     fn heal(&self) -> Async<'_, ()> {

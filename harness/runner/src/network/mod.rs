@@ -1,7 +1,7 @@
 //! The links between real nodes, and between them and the clients. A [`Network`] injects faults into them.
 //!
 //! On this machine, [`ProxyNetwork`] has a TCP proxy on each link, and [`NamespaceNetwork`] a packet filter between network
-//! namespaces. Nodes on hosts and in containers each get a [`filter`]. The deterministic engine emulates the namespaces.
+//! namespaces. Nodes on hosts and in containers each get a [`filter`]. The deterministic engine emulates proxies and namespaces.
 //!
 //! # Link faults go through a `Network`
 //! It changes links, cuts off clients, heals, and gives the evidence. Only `world/wires.rs` chooses between proxies,

@@ -59,6 +59,12 @@ impl Wires {
             return Ok(Self { addresses, peers, network: Arc::new(network) });
         }
 
+        if has_relays(wiring.transport, settings) {
+            let network = EmulatedNetwork::open_relays(&mut peers, wiring.transport)
+                .map_err(RunError::system("the engine cannot be reached"))?;
+            return Ok(Self { addresses, peers, network: Arc::new(network) });
+        }
+
         // Otherwise, packets pass a router between network namespaces.
         if has_router {
             let failed = RunError::system("the network namespaces cannot be made; see `ordalia doctor`");
@@ -101,6 +107,15 @@ fn for_peers(target: &dyn Target, first: SocketAddr) -> SocketAddr {
     let default_address =
         SocketAddr::new(first.ip(), first.port().saturating_add(target.info().wiring.has_peer_port.into()));
     target.layout().address_for_peers(first).unwrap_or(default_address)
+}
+
+/// Whether the engine's relays replace the proxies. They cannot drop, duplicate or reorder single messages.
+fn has_relays(transport: Transport, settings: &TestSettings) -> bool {
+    let mut kinds = settings.schedule.faults.iter().map(|timed| timed.fault.kind());
+    settings.plan.deterministic
+        && !settings.plan.direct
+        && matches!(transport, Transport::Lines | Transport::Streams)
+        && kinds.all(|kind| !kind.is_of_links() || Injector::StreamProxy.supports(kind))
 }
 
 /// Whether the nodes of a test run in network namespaces.

@@ -15,8 +15,8 @@ use self::sender::Sender;
 use super::Readiness;
 use super::options::Tuning;
 use super::packet::{Content, End, Segment};
-use crate::Host;
 use crate::time::{NEVER, SECOND};
+use crate::{Host, Relay};
 
 /// How long a connection whose socket is closed waits for a silent peer (`tcp_fin_timeout`).
 const ORPHAN_TIMEOUT_NS: u64 = 60 * SECOND;
@@ -29,6 +29,14 @@ pub(super) struct Route {
     pub peer: SocketAddr,
     /// `None` if no host has the address of the peer.
     pub peer_host: Option<Host>,
+    pub relay: Option<Relay>,
+}
+
+impl Route {
+    /// The host at this end of a relayed connection.
+    pub fn relayed_host(&self) -> Option<Host> {
+        self.relay.map(|relay| if self.end.is_client { relay.from } else { relay.to })
+    }
 }
 
 #[derive(Debug)]

@@ -24,7 +24,7 @@ pub(super) struct Survivor<'a> {
 }
 
 impl<'a> Survivor<'a> {
-    /// Returns `None` if segments are not counted, as in the deterministic engine.
+    /// Returns `None` if the kernel does not count segments.
     pub(super) fn new(stream: &'a TcpStream) -> Option<Self> {
         Some(Self { stream, segments: segments_received(stream)? })
     }

@@ -1,0 +1,24 @@
+//! The engine's replacement for the runner's TCP proxies, which would double the intercepted calls of each message.
+//!
+//! A relay is a loopback port that leads to a node. As with a proxy, the nodes share one network, and only connections to such
+//! a port have faults. A cut acts on both directions of these connections, and holds their packets back until it ends.
+
+use std::net::{Ipv4Addr, SocketAddr};
+
+use nix::errno::Errno;
+
+use super::{Network, Protocol};
+use crate::{Host, Relay};
+
+impl Network {
+    /// Opens a relay, and returns its address.
+    pub fn add_relay(&mut self, relay: Relay) -> Result<SocketAddr, Errno> {
+        // This socket only keeps the port in use.
+        let reservation = self.open(Host::FIRST, Protocol::Tcp);
+        self.bind(reservation, (Ipv4Addr::LOCALHOST, 0).into())?;
+        let address = self.local_address(reservation)?;
+        self.relays.insert(address, relay);
+        self.wire.is_relayed = true;
+        Ok(address)
+    }
+}
