@@ -1,7 +1,7 @@
 //! The thread that waits in a system call: its descriptors and its memory, as `proc(5)` shows them.
 
-use std::fs::{self, File};
-use std::io::{self, Read};
+use std::fs;
+use std::io;
 use std::ops::Range;
 use std::os::fd::OwnedFd;
 use std::path::PathBuf;
@@ -10,7 +10,7 @@ use nix::libc;
 use rustix::fs::{Mode, OFlags, ResolveFlags, open, openat2};
 
 use crate::write::{Length, Offset, WRITES, Write};
-use crate::{Mapping, Memory};
+use crate::{Mapping, Memory, untraced};
 
 /// The kernel refuses a call with more vectors.
 const MAX_VECTORS: u64 = 1024;
@@ -131,7 +131,8 @@ impl Caller {
 
     fn position_and_flags(self, descriptor: i32) -> io::Result<(u64, i32)> {
         let mut start = [0; 64];
-        let length = File::open(self.entry(&format!("fdinfo/{descriptor}")))?.read(&mut start)?;
+        let file = untraced::open(&self.entry(&format!("fdinfo/{descriptor}")))?;
+        let length = untraced::read_at(&file, &mut start, 0)?;
         let text = String::from_utf8_lossy(&start[..length]);
         let parsed = match Vec::from_iter(text.split_whitespace().take(4))[..] {
             ["pos:", position, "flags:", flags] => {

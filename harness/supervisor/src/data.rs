@@ -1,6 +1,6 @@
 //! The directory of a node's data. No walk in it follows a symbolic link.
 
-use std::fs::{self, File, Metadata};
+use std::fs::{self, Metadata};
 use std::io;
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::{MetadataExt, lchown, symlink};
@@ -11,7 +11,7 @@ use crate::SupervisorError;
 /// A file or a directory, whatever its names are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct Inode {
-    device: u64,
+    pub device: u64,
     pub number: u64,
 }
 
@@ -22,7 +22,7 @@ impl Inode {
 }
 
 /// A path at which an open file can be opened again, even if it has no name any more.
-pub(crate) fn path_of(file: &File) -> PathBuf {
+pub(crate) fn path_of(file: &impl AsRawFd) -> PathBuf {
     format!("/proc/self/fd/{}", file.as_raw_fd()).into()
 }
 

@@ -257,7 +257,7 @@ impl State {
 
     fn write(&mut self, caller: Caller, write: Write, since: Option<Instant>) -> io::Result<Decision> {
         let opened = self.unsynced.look_up(caller.link(write.descriptor))?;
-        let Some(file) = opened.filter(|opened| opened.metadata.is_file()) else { return Ok(CONTINUE) };
+        let Some(file) = opened.filter(|opened| opened.is_file) else { return Ok(CONTINUE) };
         let extent = caller.extent(write)?;
         let access = if extent.is_durable { Access::DurableWrite } else { Access::Write };
         if file.is_data
@@ -336,7 +336,7 @@ impl State {
 
     fn map(&mut self, caller: Caller, descriptor: i32, is_writable: bool) -> io::Result<Decision> {
         let opened = self.unsynced.look_up(caller.link(descriptor))?;
-        let Some(file) = opened.filter(|opened| opened.metadata.is_file()) else { return Ok(CONTINUE) };
+        let Some(file) = opened.filter(|opened| opened.is_file) else { return Ok(CONTINUE) };
         if is_writable {
             self.unsynced.map(&file);
         } else if caller.is_open_for_writing(descriptor)? {
@@ -358,7 +358,7 @@ impl State {
     fn sync(&mut self, caller: Caller, descriptor: i32, since: Option<Instant>) -> io::Result<Decision> {
         let Some(opened) = self.unsynced.look_up(caller.link(descriptor))? else { return Ok(CONTINUE) };
         if opened.is_data
-            && let Some(decision) = self.disturb_sync(&[opened.inode().number], since)
+            && let Some(decision) = self.disturb_sync(&[opened.inode.number], since)
         {
             return Ok(decision);
         }

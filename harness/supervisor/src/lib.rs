@@ -9,6 +9,7 @@
 //! | `watched`, `seccomp` | what is watched, the filter for that, and the exchange with the kernel |
 //! | `call`, `write`, `caller`, `memory`, `mappings` | what a call asks for, and the files and the memory of the thread that makes it |
 //! | `service`, `decision` | the thread, and what it answers |
+//! | `untraced` | the supervisor's own calls that the deterministic engine does not intercept |
 //! | `unsynced` | what a power loss may undo |
 //! | `crash_points` | where between its file operations and sends the node is stopped |
 //! | `clock` | the wall clock of the node |
@@ -36,6 +37,7 @@ mod memory;
 mod seccomp;
 mod service;
 mod unsynced;
+mod untraced;
 mod watched;
 mod write;
 

@@ -1,7 +1,7 @@
 //! The seccomp filter of the guests. A call that it does not name stops its thread.
 
 use nix::libc::{self, BPF_RET, sock_filter};
-use ordalia_supervisor::bpf::{ARCH, NUMBER, argument, load, skip_if, skip_unless, statement};
+use ordalia_supervisor::bpf::{ARCH, NUMBER, UNTRACED, argument, load, skip_if, skip_unless, statement};
 
 /// `AUDIT_ARCH_X86_64`.
 const ARCHITECTURE: u32 = 0xC000_003E;
@@ -68,18 +68,48 @@ pub(super) const FORBIDDEN: &[i64] = {
 pub(super) const WAITING_LOCKS: [i32; 2] = [libc::F_SETLKW, libc::F_OFD_SETLKW];
 
 /// The requests of `ioctl` that pass, because they are frequent and mean the same for every descriptor.
-const PASSING_REQUESTS: [u32; 4] =
-    [libc::FIONBIO as u32, libc::FIOCLEX as u32, libc::FIONCLEX as u32, libc::TCGETS as u32];
+const PASSING_REQUESTS: [u32; 5] = [
+    libc::FIONBIO as u32,
+    libc::FIOCLEX as u32,
+    libc::FIONCLEX as u32,
+    libc::TCGETS as u32,
+    libc::FS_IOC_GETFLAGS as u32,
+];
+
+/// The calls that pass if the supervisor has marked them with [`UNTRACED`].
+const MARKABLE: [i64; 5] =
+    [libc::SYS_read, libc::SYS_write, libc::SYS_pread64, libc::SYS_openat, libc::SYS_newfstatat];
+
+/// The `maxevents`, `timeout` and `sigmask` of the `epoll_pwait` that Go's scheduler makes whenever it looks for work. It is never
+/// a busy wait, so it passes.
+const GO_POLL: [(u32, u32); 3] = [(argument(2), 128), (argument(3), 0), (argument(4), 0)];
+
+const PASS: u32 = libc::SECCOMP_RET_ALLOW;
+const STOP: u32 = libc::SECCOMP_RET_TRACE;
+
+/// Lets a call pass if the words at these offsets have these values, and stops it otherwise.
+fn pass_if(number: i64, conditions: &[(u32, u32)]) -> Vec<sock_filter> {
+    let mut body = Vec::new();
+    for &(offset, value) in conditions {
+        body.extend([load(offset), skip_if(value, 1), statement(BPF_RET, STOP)]);
+    }
+    body.push(statement(BPF_RET, PASS));
+    body.insert(0, skip_unless(number as u32, body.len() as u8));
+    body
+}
 
 pub(super) fn compile() -> Vec<sock_filter> {
-    const PASS: u32 = libc::SECCOMP_RET_ALLOW;
-    const STOP: u32 = libc::SECCOMP_RET_TRACE;
-
     let fail = |errno: i32| libc::SECCOMP_RET_ERRNO | errno as u32;
 
     // The calls of 32-bit programs have other numbers.
     let refuse = statement(BPF_RET, fail(libc::ENOSYS));
     let mut program = vec![load(ARCH), skip_if(ARCHITECTURE, 1), refuse, load(NUMBER)];
+
+    let upper_half = argument(0) + 4;
+    for number in MARKABLE {
+        program.extend(pass_if(number, &[(upper_half, UNTRACED)]));
+    }
+    program.extend(pass_if(libc::SYS_epoll_pwait, &GO_POLL));
 
     let by_argument = [
         (libc::SYS_fcntl, WAITING_LOCKS.map(|command| command as u32).to_vec(), STOP, PASS),

@@ -32,9 +32,12 @@ const STALL_LENGTHS: u64 = 10;
 /// Timeouts end at multiples of this time. Some runtimes poll with sleeps of 20 µs, which would cost most of the stops.
 const TIMER_SLACK_NS: u64 = 250 * MICROSECOND;
 
+/// The [`stall_odds`] of the seeds that explore the most interleavings.
+pub(super) const MOST_STALLS: u64 = 100;
+
 /// One in so many calls stalls in the run of a seed; 0 for none.
 pub(super) fn stall_odds(seed: u64) -> u64 {
-    const CHOICES: [u64; 4] = [0, 10_000, 1_000, 100];
+    const CHOICES: [u64; 4] = [0, 10_000, 1_000, MOST_STALLS];
     CHOICES[mix(&[seed]) as usize % CHOICES.len()]
 }
 
@@ -43,22 +46,28 @@ pub(super) fn stall_odds(seed: u64) -> u64 {
 pub(super) enum Watched {
     /// The twin of a stand-in, which hangs up when the guests have closed the stand-in.
     Twin(Key),
+    /// The twin of a seccomp listener, which is readable when the supervisor has answered. It is watched permanently.
+    Answers(Key),
     /// A file for which this thread waits.
     FileOf(i32),
 }
 
 impl Watched {
     pub fn event(self, flags: EpollFlags) -> EpollEvent {
-        let data = match self {
-            Self::Twin(Key(key)) => key << 1,
-            Self::FileOf(tid) => (tid as u64) << 1 | 1,
-        };
-        EpollEvent::new(flags | EpollFlags::EPOLLONESHOT, data)
+        match self {
+            Self::Twin(Key(key)) => EpollEvent::new(flags | EpollFlags::EPOLLONESHOT, key << 2),
+            Self::Answers(Key(key)) => EpollEvent::new(flags, key << 2 | 1),
+            Self::FileOf(tid) => EpollEvent::new(flags | EpollFlags::EPOLLONESHOT, (tid as u64) << 2 | 2),
+        }
     }
 
     fn of(event: &EpollEvent) -> Self {
         let data = event.data();
-        if data & 1 == 0 { Self::Twin(Key(data >> 1)) } else { Self::FileOf((data >> 1) as i32) }
+        match data & 3 {
+            0 => Self::Twin(Key(data >> 2)),
+            1 => Self::Answers(Key(data >> 2)),
+            _ => Self::FileOf((data >> 2) as i32),
+        }
     }
 }
 
@@ -110,9 +119,11 @@ impl Tracer {
             }
         }
         ready.sort_unstable();
+        ready.dedup();
         for watched in ready {
             match watched {
                 Watched::Twin(key) => self.close_descriptor(key),
+                Watched::Answers(key) => self.take_answer(key),
                 Watched::FileOf(tid) => self.wake(tid),
             }
         }

@@ -67,6 +67,16 @@ pub(super) struct StandIn {
 }
 
 impl StandIn {
+    /// Sends a short message to the guest's end. Only a seccomp listener carries data.
+    pub fn send(&self, message: &[u8]) -> Result<usize, Errno> {
+        socket::send(self.twin.as_ref().ok_or(Errno::EPIPE)?.as_raw_fd(), message, NOW)
+    }
+
+    /// Reads what was written to the guest's end.
+    pub fn receive(&self, buffer: &mut [u8]) -> Result<usize, Errno> {
+        socket::recv(self.twin.as_ref().ok_or(Errno::EPIPE)?.as_raw_fd(), buffer, NOW)
+    }
+
     /// Changes the readiness. Without the guest's end it can only become more ready. That suffices, because only a call of
     /// the guest makes a descriptor less ready.
     pub fn show(

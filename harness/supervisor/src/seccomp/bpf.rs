@@ -12,6 +12,9 @@ pub const ARCH: u32 = 4;
 /// but the deterministic engine skips the other notifications.
 pub const ONLY_FILES: u32 = 2;
 
+/// A mark in the upper half of a descriptor argument: the deterministic engine need not intercept the call.
+pub const UNTRACED: u32 = 0xA5C3_0DA1;
+
 /// The offset of the lower half of an argument in `seccomp_data`. The first has the index 0.
 pub const fn argument(index: u32) -> u32 {
     16 + 8 * index

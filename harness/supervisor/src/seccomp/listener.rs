@@ -1,4 +1,6 @@
 //! The descriptor on which the calls of one incarnation arrive.
+//!
+//! In the deterministic engine it is a socket, which carries the same structures as the kernel's ioctls.
 
 #![expect(unsafe_code, reason = "the ioctls of seccomp: see the SAFETY comments")]
 
@@ -10,6 +12,9 @@ use std::os::unix::net::UnixDatagram;
 use nix::errno::Errno;
 use nix::libc;
 use nix::sys::socket::{ControlMessageOwned, MsgFlags, recvmsg};
+
+use crate::data::path_of;
+use crate::untraced;
 
 /// A system call that waits for its answer.
 #[derive(Clone, Copy, Debug)]
@@ -35,6 +40,7 @@ pub(crate) enum Answer {
 #[derive(Debug)]
 pub(crate) struct Listener {
     descriptor: OwnedFd,
+    is_socket: bool,
     /// The id of the last call. The kernel counts them from a random number on.
     last_id: Cell<Option<u64>>,
 }
@@ -54,21 +60,15 @@ impl Listener {
         // It gets no `SECCOMP_USER_NOTIF_FD_SYNC_WAKE_UP`: with that flag a busy server kept 0.65 of its throughput, and
         // without it 0.77.
         let descriptor = descriptors.first().map(|&descriptor| unsafe { OwnedFd::from_raw_fd(descriptor) });
-        Ok(descriptor.map(|descriptor| Self { descriptor, last_id: Cell::new(None) }))
+        let Some(descriptor) = descriptor else { return Ok(None) };
+        let is_socket = untraced::stat(&path_of(&descriptor))?.file_type == libc::S_IFSOCK;
+        Ok(Some(Self { descriptor, is_socket, last_id: Cell::new(None) }))
     }
 
     /// The call that has made the descriptor readable. `None` if a signal has ended it in the meantime.
     pub(crate) fn receive(&self) -> io::Result<Option<Notification>> {
-        // SAFETY: the kernel demands a structure of zeros, which is valid, and fills it in.
-        let (result, libc::seccomp_notif { id, pid, data, .. }) = unsafe {
-            let mut received: libc::seccomp_notif = std::mem::zeroed();
-            (
-                libc::ioctl(self.descriptor.as_raw_fd(), libc::SECCOMP_IOCTL_NOTIF_RECV, &raw mut received),
-                received,
-            )
-        };
-        match Errno::result(result) {
-            Ok(_) => Ok(Some(Notification {
+        match self.read() {
+            Ok(libc::seccomp_notif { id, pid, data, .. }) => Ok(Some(Notification {
                 id,
                 thread: pid as i32,
                 number: data.nr.into(),
@@ -78,6 +78,33 @@ impl Listener {
             Err(Errno::ENOENT | Errno::EINTR) => Ok(None),
             Err(errno) => Err(errno.into()),
         }
+    }
+
+    fn read(&self) -> Result<libc::seccomp_notif, Errno> {
+        let descriptor = self.descriptor.as_raw_fd();
+        // SAFETY: the structure has only integers. The kernel demands that they are zero.
+        let mut received: libc::seccomp_notif = unsafe { std::mem::zeroed() };
+        if self.is_socket {
+            untraced::receive(descriptor, &mut received)?;
+        } else {
+            // SAFETY: the kernel fills in this structure.
+            Errno::result(unsafe {
+                libc::ioctl(descriptor, libc::SECCOMP_IOCTL_NOTIF_RECV, &raw mut received)
+            })?;
+        }
+        Ok(received)
+    }
+
+    fn write(&self, response: &libc::seccomp_notif_resp) -> Result<(), Errno> {
+        let descriptor = self.descriptor.as_raw_fd();
+        if self.is_socket {
+            return untraced::send(descriptor, response);
+        }
+        // SAFETY: the kernel only reads the response.
+        Errno::result(unsafe {
+            libc::ioctl(descriptor, libc::SECCOMP_IOCTL_NOTIF_SEND, &raw const *response)
+        })
+        .map(drop)
     }
 
     /// Whether a call still waits for its answer.
@@ -98,12 +125,8 @@ impl Listener {
         };
         let response = libc::seccomp_notif_resp { id: call.id, val, error, flags };
         loop {
-            // SAFETY: the kernel only reads the response.
-            let result = unsafe {
-                libc::ioctl(self.descriptor.as_raw_fd(), libc::SECCOMP_IOCTL_NOTIF_SEND, &raw const response)
-            };
-            match Errno::result(result) {
-                Ok(_) | Err(Errno::ENOENT) => return Ok(()),
+            match self.write(&response) {
+                Ok(()) | Err(Errno::ENOENT | Errno::EPIPE) => return Ok(()),
                 Err(Errno::EINTR) => {}
                 Err(errno) => return Err(errno.into()),
             }

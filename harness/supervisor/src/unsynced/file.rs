@@ -2,9 +2,9 @@
 
 use std::fs::{File, Metadata, Permissions};
 use std::hash::{DefaultHasher, Hash, Hasher};
-use std::io;
+use std::io::{self, Seek, SeekFrom};
 use std::ops::Range;
-use std::os::unix::fs::{FileExt, MetadataExt, PermissionsExt};
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::PathBuf;
 
 use super::attributes;
@@ -13,6 +13,7 @@ use super::image::{Image, MAX_COPIED_BYTES};
 use super::synced_parts::SyncedParts;
 use crate::caller::Extent;
 use crate::data::path_of;
+use crate::untraced;
 
 /// The size of the largest pages of any processor. A sync of a part of a file covers whole pages.
 const MAX_PAGE_BYTES: u64 = if cfg!(target_arch = "x86_64") { 4096 } else { 1 << 16 };
@@ -100,6 +101,11 @@ impl UnsyncedFile {
         self.file.metadata()
     }
 
+    /// Unlike a `stat`, a seek is not intercepted in the deterministic engine.
+    fn length(&self) -> io::Result<u64> {
+        (&self.file).seek(SeekFrom::End(0))
+    }
+
     /// A path at which the file can be opened while this log exists.
     pub(super) fn path(&self) -> PathBuf {
         path_of(&self.file)
@@ -150,7 +156,7 @@ impl UnsyncedFile {
 
     /// Keeps what a new length is about to cut off.
     pub(super) fn resize(&mut self, length: u64) -> io::Result<()> {
-        let length_before = self.metadata()?.len();
+        let length_before = self.length()?;
         if length == length_before {
             return Ok(());
         }
@@ -178,7 +184,7 @@ impl UnsyncedFile {
 
     /// Takes the image if there is none. Otherwise it loses what the file has lost by a truncation.
     pub(super) fn map(&mut self) -> io::Result<()> {
-        let length = self.metadata()?.len();
+        let length = self.length()?;
         self.note_length(length);
         self.keep_resizes();
         if self.image.is_none() {
@@ -189,7 +195,7 @@ impl UnsyncedFile {
 
     /// Takes the pages with these offsets as durable.
     pub(super) fn sync(&mut self, offsets: &Range<u64>) -> io::Result<()> {
-        let length = self.metadata()?.len();
+        let length = self.length()?;
         self.note_length(length);
         self.keep_resizes();
         self.has_failed = false;
@@ -225,7 +231,7 @@ impl UnsyncedFile {
         }
         let mut bytes = vec![0; length as usize];
         // Another thread may have truncated the file in the meantime.
-        let found = self.file.read_at(&mut bytes, offsets.start)?;
+        let found = untraced::read_at(&self.file, &mut bytes, offsets.start)?;
         bytes.truncate(found);
         Ok(bytes)
     }

@@ -23,22 +23,23 @@ mod unfollowed;
 mod writer;
 
 use std::collections::{BTreeMap, HashMap};
-use std::fs::{self, File, Metadata};
+use std::fs;
 use std::io;
 use std::ops::Range;
 use std::os::unix::fs::MetadataExt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use file::{Resizes, UnsyncedFile};
 use held::Held;
 use names::Names;
+use nix::libc;
 pub use power_loss::{Loss, Lost};
 use unfollowed::Unfollowed;
 use writer::Writer;
 
-use crate::DataDirectory;
 use crate::caller::{Caller, Extent};
 use crate::data::{Inode, path_of};
+use crate::{DataDirectory, untraced};
 
 /// The most memory for the log of one node. Beyond it, the oldest data counts as written back.
 const MAX_BYTES: usize = 256 << 20;
@@ -56,15 +57,12 @@ const WHOLE_FILE: Range<u64> = 0..u64::MAX;
 pub(crate) struct Opened {
     /// A path at which it can be opened while the call waits.
     link: PathBuf,
-    pub metadata: Metadata,
+    pub inode: Inode,
+    /// False for a directory.
+    pub is_file: bool,
+    length: u64,
     /// Whether it is in the data directory. Otherwise it could be moved there.
     pub is_data: bool,
-}
-
-impl Opened {
-    pub(crate) fn inode(&self) -> Inode {
-        Inode::new(&self.metadata)
-    }
 }
 
 /// A call that makes a part of a file durable, and that may not have been carried out yet.
@@ -79,6 +77,8 @@ pub(crate) struct Unsynced {
     data: DataDirectory,
     /// The file system of the data. No file can be moved there from another one.
     device: Option<u64>,
+    /// The same in the result of an untraced `stat`. `None` if such a call also returns other inode numbers.
+    untraced_device: Option<u64>,
     files: BTreeMap<Inode, UnsyncedFile>,
     /// The memory of their logs.
     bytes: usize,
@@ -100,11 +100,17 @@ pub(crate) struct Unsynced {
     resizes: Resizes,
 }
 
+fn untraced_device(path: &Path) -> Option<u64> {
+    let stat = untraced::stat(path).ok()?;
+    (stat.inode == path.metadata().ok()?.ino()).then_some(stat.device)
+}
+
 impl Unsynced {
     pub(crate) fn new(data: &DataDirectory, with_names: bool) -> Self {
         Self {
             data: data.clone(),
             device: data.path().metadata().ok().map(|metadata| metadata.dev()),
+            untraced_device: untraced_device(data.path()),
             files: BTreeMap::new(),
             bytes: 0,
             unfollowed: Unfollowed::default(),
@@ -122,15 +128,20 @@ impl Unsynced {
 
     /// The file or the directory at a link, if it is in the data directory or could be moved there.
     pub(crate) fn look_up(&self, link: PathBuf) -> io::Result<Option<Opened>> {
-        let metadata = fs::metadata(&link)?;
-        if !metadata.is_file() && !metadata.is_dir() {
+        let stat = untraced::stat(&link)?;
+        let is_file = stat.file_type == libc::S_IFREG;
+        if !is_file && stat.file_type != libc::S_IFDIR {
             return Ok(None);
         }
+        let inode = match self.device {
+            Some(device) if self.untraced_device == Some(stat.device) => Inode { device, number: stat.inode },
+            _ => Inode::new(&fs::metadata(&link)?),
+        };
         // A known file may have been opened through a hard link from elsewhere.
-        let is_known = self.files.get(&Inode::new(&metadata)).is_some_and(|file| file.is_data);
+        let is_known = self.files.get(&inode).is_some_and(|file| file.is_data);
         let is_data = is_known || self.data.holds(&fs::read_link(&link)?);
-        let is_followed = is_data || self.device == Some(metadata.dev());
-        Ok(is_followed.then_some(Opened { link, metadata, is_data }))
+        let is_followed = is_data || self.device == Some(inode.device);
+        Ok(is_followed.then_some(Opened { link, inode, is_file, length: stat.length, is_data }))
     }
 
     /// Whether a mapping belongs to the data. On some file systems a mapping shows another device than its file, so only the
@@ -149,7 +160,7 @@ impl Unsynced {
 
     /// A write is about to be carried out.
     pub(crate) fn write(&mut self, caller: Caller, opened: &Opened, extent: Extent) {
-        let inode = opened.inode();
+        let inode = opened.inode;
         let number = self.writes;
         self.writes += 1;
         self.writes_when_ready += u64::from(self.is_ready && opened.is_data);
@@ -160,7 +171,7 @@ impl Unsynced {
         }
         let has_syncing_threads = self.note_returns_from(inode);
         // One of those writes may have been carried out since the call was inspected.
-        let length = fs::metadata(&opened.link).map_or(opened.metadata.len(), |metadata| metadata.len());
+        let length = untraced::stat(&opened.link).map_or(opened.length, |stat| stat.length);
         if !extent.is_durable {
             self.open(opened, false);
         }
@@ -168,7 +179,7 @@ impl Unsynced {
             let offsets = match extent.offset {
                 Some(offset) if !has_syncing_threads => offset..offset.saturating_add(extent.length),
                 // Other writes can come first, and move this one towards the end.
-                offset => offset.unwrap_or(opened.metadata.len())..u64::MAX,
+                offset => offset.unwrap_or(opened.length)..u64::MAX,
             };
             self.begin_syncing(caller, Syncing { inode, offsets });
         } else {
@@ -178,7 +189,7 @@ impl Unsynced {
 
     /// A part of a file is about to become zeros, as in a hole.
     pub(crate) fn zero(&mut self, caller: Caller, opened: &Opened, offset: u64, length: u64) {
-        if self.files.get(&opened.inode()).is_some_and(UnsyncedFile::is_mapped) {
+        if self.files.get(&opened.inode).is_some_and(UnsyncedFile::is_mapped) {
             self.erase(caller, opened);
         } else {
             self.write(caller, opened, Extent { offset: Some(offset), length, is_durable: false });
@@ -187,19 +198,19 @@ impl Unsynced {
 
     /// A part of a file is about to be erased or moved without a write. That is never undone, and neither is what came before.
     pub(crate) fn erase(&mut self, caller: Caller, opened: &Opened) {
-        self.begin_syncing(caller, Syncing { inode: opened.inode(), offsets: WHOLE_FILE });
+        self.begin_syncing(caller, Syncing { inode: opened.inode, offsets: WHOLE_FILE });
     }
 
     /// A file is about to get a new length.
     pub(crate) fn resize(&mut self, opened: &Opened, length: u64) {
-        if !opened.is_data || !opened.metadata.is_file() {
+        if !opened.is_data || !opened.is_file {
             return;
         }
-        self.note_returns_from(opened.inode());
-        if length != opened.metadata.len() {
+        self.note_returns_from(opened.inode);
+        if length != opened.length {
             self.open(opened, false);
         }
-        self.change(opened.inode(), |file| file.resize(length));
+        self.change(opened.inode, |file| file.resize(length));
     }
 
     /// A file may be about to grow. A truncation can be seen only until then, because it has many ways.
@@ -212,9 +223,9 @@ impl Unsynced {
 
     /// A file is about to be mapped for writing.
     pub(crate) fn map(&mut self, opened: &Opened) {
-        self.note_returns_from(opened.inode());
+        self.note_returns_from(opened.inode);
         self.open(opened, true);
-        self.change(opened.inode(), UnsyncedFile::map);
+        self.change(opened.inode, UnsyncedFile::map);
     }
 
     /// A file that is open for writing is about to be mapped only for reading.
@@ -244,8 +255,8 @@ impl Unsynced {
 
     /// A file or a directory is about to be synced.
     pub(crate) fn sync(&mut self, opened: &Opened) {
-        let inode = opened.inode();
-        if opened.metadata.is_file() {
+        let inode = opened.inode;
+        if opened.is_file {
             self.unfollowed.sync(inode);
             self.sync_file(inode, &WHOLE_FILE);
         } else if let Some(names) = &mut self.names {
@@ -330,13 +341,13 @@ impl Unsynced {
 
     /// Gives a file an empty log if it has none.
     fn open(&mut self, opened: &Opened, is_mapped: bool) {
-        if let Some(file) = self.files.get_mut(&opened.inode()) {
+        if let Some(file) = self.files.get_mut(&opened.inode) {
             file.is_data |= opened.is_data;
             return;
         }
-        match File::open(&opened.link) {
+        match untraced::open(&opened.link) {
             Ok(file) => {
-                self.files.insert(opened.inode(), UnsyncedFile::new(file, opened.is_data));
+                self.files.insert(opened.inode, UnsyncedFile::new(file, opened.is_data));
             }
             Err(error) => self.unfollowed.add(&opened.link, is_mapped, format!("it cannot be read: {error}")),
         }

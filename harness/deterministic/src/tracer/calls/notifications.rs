@@ -3,14 +3,21 @@
 //! A guest can watch the calls of other guests in this way, and so inject faults into their disks and clocks. The kernel's own
 //! mechanism would hide these calls from the engine, and let the caller sleep. So the engine installs the guest's filter with
 //! another action, which stops the caller for the engine, and plays the listener itself.
+//!
+//! The listener is a socket that carries the kernel's structures. The supervisor reads and writes them without being stopped, so a
+//! watched call costs it one intercepted `poll`. The ioctls that receive and answer a notification are not supported.
 
 use nix::errno::Errno;
 use nix::libc;
+use nix::sys::epoll::EpollFlags;
 use ordalia_supervisor::bpf::ONLY_FILES;
 
+use crate::Failure;
+use crate::time::MILLISECOND;
 use crate::tracer::Tracer;
 use crate::tracer::call::{Action, Call, CallError, Handled};
-use crate::tracer::state::{Answer, Key, Kind, Listener, Notification, OpenFile};
+use crate::tracer::schedule::Watched;
+use crate::tracer::state::{Answer, Key, Kind, Listener, Notification};
 use crate::tracer::sys::SharedPage;
 
 /// The size of an instruction of a filter, and that of a `struct sock_fprog`.
@@ -26,7 +33,7 @@ const WATCHED: u32 = 1;
 impl Tracer {
     /// Whether the listener wants to hear of a call. `data` is what the filters have returned with their action.
     pub(in crate::tracer) fn is_watched(&self, call: &Call, data: u32) -> bool {
-        // Most writes go to sockets, and each notification costs about five further calls.
+        // Most writes go to sockets, and each notification costs a switch to the supervisor.
         let is_file =
             || self.open_file(call, call.arguments[0]).is_ok_and(|file| file.file_type() == libc::S_IFREG);
         data & WATCHED != 0 && (data & ONLY_FILES == 0 || is_file())
@@ -68,9 +75,20 @@ impl Tracer {
             [operation, flags & libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW, scratch, 0, 0, 0],
         )?;
         let (number, key) =
-            self.create_descriptor(call, libc::O_CLOEXEC as u64, |_| Kind::Listener(Listener::default()))?;
+            self.create_descriptor(call, (libc::O_CLOEXEC | libc::O_NONBLOCK) as u64, |_| {
+                Kind::Listener(Listener::default())
+            })?;
+        self.watch_for_answers(key).map_err(Failure::internal("watch a listener"))?;
         self.process_of(call.tid)?.1.listener = Some(key);
         Ok(Action::Return(number))
+    }
+
+    fn watch_for_answers(&self, key: Key) -> Result<(), Errno> {
+        let stand_in = &self.descriptors.all.get(&key).ok_or(Errno::EBADF)?.stand_in;
+        // The twin of a new stand-in has one unread byte.
+        stand_in.receive(&mut [0])?;
+        let twin = stand_in.twin.as_ref().ok_or(Errno::EBADF)?;
+        self.poller.modify(twin, &mut Watched::Answers(key).event(EpollFlags::EPOLLIN))
     }
 
     /// Holds a watched call until its listener has answered. Returns `None` if the call is then to be made.
@@ -78,16 +96,7 @@ impl Tracer {
         let key = self.process_of(call.tid)?.1.listener.ok_or(Errno::ENOSYS)?;
         let listener = self.listener(key).ok_or(Errno::ENOSYS)?;
         let Some((&id, known)) = listener.calls.iter().find(|(_, known)| known.tid == call.tid) else {
-            listener.last_id += 1;
-            let new = Notification {
-                tid: call.tid,
-                number: call.number,
-                arguments: call.arguments,
-                is_received: false,
-                answer: None,
-            };
-            listener.calls.insert(listener.last_id, new);
-            self.show(key, None, true)?;
+            self.notify(key, call)?;
             return Ok(Some(Action::Block));
         };
 
@@ -100,36 +109,44 @@ impl Tracer {
         })
     }
 
+    fn notify(&mut self, key: Key, call: &mut Call) -> Result<(), Errno> {
+        let descriptor = self.descriptors.all.get_mut(&key).ok_or(Errno::ENOSYS)?;
+        let Kind::Listener(listener) = &mut descriptor.kind else { return Err(Errno::ENOSYS) };
+        let id = listener.last_id + 1;
+        if descriptor.stand_in.send(&encode(id, call)).is_ok() {
+            listener.last_id = id;
+            listener.calls.insert(id, Notification { tid: call.tid, answer: None });
+        } else {
+            // The socket is full.
+            call.retry_ns = Some(self.after(MILLISECOND));
+        }
+        Ok(())
+    }
+
+    /// Takes one answer from a listener that has become readable, or notices that it was closed.
+    pub(in crate::tracer) fn take_answer(&mut self, key: Key) {
+        let Some(descriptor) = self.descriptors.all.get(&key) else { return };
+        let mut response = [[0; 8]; 3];
+        if descriptor.stand_in.receive(response.as_flattened_mut()) != Ok(size_of_val(&response)) {
+            return self.close_descriptor(key);
+        }
+        let (id, answer) = decode(response);
+        if let Some(notification) = self.listener(key).and_then(|listener| listener.calls.get_mut(&id)) {
+            notification.answer = Some(answer);
+            let tid = notification.tid;
+            self.wake(tid);
+        }
+    }
+
     /// An `ioctl` on a stand-in that is no socket.
-    pub(super) fn use_listener(&mut self, call: &Call, key: Key, file: &OpenFile) -> Handled {
+    pub(super) fn use_listener(&mut self, call: &Call, key: Key) -> Handled {
         let [_, request, address, ..] = call.arguments;
         let listener = self.listener(key).ok_or(Errno::ENOTTY)?;
-        match u64::from(request as u32) {
-            libc::SECCOMP_IOCTL_NOTIF_RECV => {
-                let received = receive(listener, call, address);
-                self.show_file(file)?;
-                received?;
-            }
-            libc::SECCOMP_IOCTL_NOTIF_SEND => {
-                // A `struct seccomp_notif_resp` has the id, the value, the negative error, and the flags.
-                let [id, value, error_and_flags] = call.memory.read_words(address)?;
-                let notification = listener.calls.get_mut(&id).ok_or(Errno::ENOENT)?;
-                notification.answer = Some(match error_and_flags as i32 {
-                    _ if error_and_flags >> 32 & libc::SECCOMP_USER_NOTIF_FLAG_CONTINUE != 0 => {
-                        Answer::Continue
-                    }
-                    0 => Answer::Return(value as i64),
-                    error => Answer::Return(error.into()),
-                });
-                let tid = notification.tid;
-                self.wake(tid);
-            }
-            libc::SECCOMP_IOCTL_NOTIF_ID_VALID => {
-                let [id] = call.memory.read_words(address)?;
-                listener.calls.get(&id).filter(|known| known.answer.is_none()).ok_or(Errno::ENOENT)?;
-            }
-            _ => return Err(self.unsupported(call, "this request to a seccomp listener")),
+        if u64::from(request as u32) != libc::SECCOMP_IOCTL_NOTIF_ID_VALID {
+            return Err(self.unsupported(call, "a seccomp listener"));
         }
+        let [id] = call.memory.read_words(address)?;
+        listener.calls.get(&id).filter(|known| known.answer.is_none()).ok_or(Errno::ENOENT)?;
         Ok(Action::Return(0))
     }
 
@@ -158,11 +175,20 @@ impl Tracer {
     }
 }
 
-/// Writes the oldest call that was not received yet as a `struct seccomp_notif`.
-fn receive(listener: &mut Listener, call: &Call, address: u64) -> Result<(), Errno> {
-    let (id, next) = listener.calls.iter_mut().find(|(_, next)| !next.is_received).ok_or(Errno::ENOENT)?;
-    next.is_received = true;
+/// A call as a `struct seccomp_notif`.
+fn encode(id: u64, call: &Call) -> Vec<u8> {
     // The id, the thread, the call with its architecture, and the address of the instruction, which is left out.
-    let header = [*id, next.tid as u64, ARCHITECTURE << 32 | next.number as u64, 0];
-    call.memory.write_words(address, &[&header[..], &next.arguments].concat())
+    let header = [id, call.tid as u64, ARCHITECTURE << 32 | call.number as u64, 0];
+    header.into_iter().chain(call.arguments).flat_map(u64::to_ne_bytes).collect()
+}
+
+/// The id and the answer in a `struct seccomp_notif_resp`.
+fn decode(response: [[u8; 8]; 3]) -> (u64, Answer) {
+    let [id, value, error_and_flags] = response.map(u64::from_ne_bytes);
+    let answer = match error_and_flags as i32 {
+        _ if error_and_flags >> 32 & libc::SECCOMP_USER_NOTIF_FLAG_CONTINUE != 0 => Answer::Continue,
+        0 => Answer::Return(value as i64),
+        error => Answer::Return(error.into()),
+    };
+    (id, answer)
 }

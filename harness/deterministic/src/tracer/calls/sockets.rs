@@ -174,7 +174,7 @@ impl Tracer {
         let file = self.open_file(call, descriptor)?;
         let Some(id) = self.descriptors.socket(&file) else {
             return match file.key {
-                Some(key) if call.number == libc::SYS_ioctl => self.use_listener(call, key, &file),
+                Some(key) if call.number == libc::SYS_ioctl => self.use_listener(call, key),
                 Some(_) => Err(Errno::ENOTSOCK.into()),
                 None if call.number == libc::SYS_ioctl
                     && second == libc::FS_IOC_SETFLAGS

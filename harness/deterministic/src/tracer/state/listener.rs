@@ -17,9 +17,6 @@ pub(in crate::tracer) struct Listener {
 #[derive(Debug)]
 pub(in crate::tracer) struct Notification {
     pub tid: i32,
-    pub number: i64,
-    pub arguments: [u64; 6],
-    pub is_received: bool,
     pub answer: Option<Answer>,
 }
 
@@ -31,8 +28,8 @@ pub(in crate::tracer) enum Answer {
 
 impl Listener {
     pub fn readiness(&self) -> Readiness {
-        let is_readable = self.calls.values().any(|call| !call.is_received);
-        Readiness { is_readable, is_writable: true, has_ended: false, is_broken: self.is_deserted }
+        // The notifications themselves make the stand-in readable.
+        Readiness { is_writable: true, is_broken: self.is_deserted, ..Readiness::default() }
     }
 
     pub fn callers(&self) -> Vec<i32> {

@@ -1,0 +1,94 @@
+//! The system calls that the supervisor makes for each watched write, marked so that the deterministic engine lets them pass.
+//!
+//! In the engine the supervisor is a guest, and intercepting these calls would cost more than running the node. None of them
+//! blocks, and their results are the same in each run, except for [`Stat::device`]. Outside of the engine the mark has no effect.
+
+#![expect(unsafe_code, reason = "the wrappers of the C library drop the mark: see the SAFETY comments")]
+
+use std::ffi::CString;
+use std::fs::File;
+use std::io;
+use std::os::fd::{AsRawFd, FromRawFd, RawFd};
+use std::os::unix::ffi::OsStrExt;
+use std::path::Path;
+
+use nix::errno::Errno;
+use nix::libc;
+
+use crate::bpf::UNTRACED;
+
+/// The result of [`stat`].
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Stat {
+    /// In the engine, this differs from the device that an ordinary `stat` returns.
+    pub device: u64,
+    pub inode: u64,
+    /// Such as `S_IFREG`.
+    pub file_type: u32,
+    pub length: u64,
+}
+
+/// The kernel ignores the upper half of a descriptor argument, but a seccomp filter sees it.
+fn marked(descriptor: RawFd) -> u64 {
+    u64::from(UNTRACED) << 32 | u64::from(descriptor.cast_unsigned())
+}
+
+/// Like [`File::open`].
+pub(crate) fn open(path: &Path) -> io::Result<File> {
+    let path = CString::new(path.as_os_str().as_bytes())?;
+    let flags = libc::O_RDONLY | libc::O_CLOEXEC;
+    // SAFETY: the path ends with a null byte, and nothing else owns the new descriptor.
+    unsafe {
+        let result = libc::syscall(libc::SYS_openat, marked(libc::AT_FDCWD), path.as_ptr(), flags);
+        Ok(File::from_raw_fd(Errno::result(result)? as RawFd))
+    }
+}
+
+/// Like [`std::fs::metadata`].
+pub(crate) fn stat(path: &Path) -> io::Result<Stat> {
+    let path = CString::new(path.as_os_str().as_bytes())?;
+    // SAFETY: the path ends with a null byte. The structure has only integers, and the kernel's layout.
+    let stat = unsafe {
+        let mut stat: libc::stat = std::mem::zeroed();
+        Errno::result(libc::syscall(
+            libc::SYS_newfstatat,
+            marked(libc::AT_FDCWD),
+            path.as_ptr(),
+            &raw mut stat,
+            0,
+        ))?;
+        stat
+    };
+    Ok(Stat {
+        device: stat.st_dev,
+        inode: stat.st_ino,
+        file_type: stat.st_mode & libc::S_IFMT,
+        length: stat.st_size.cast_unsigned(),
+    })
+}
+
+/// Like `pread(2)`.
+pub(crate) fn read_at(file: &File, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
+    // SAFETY: the kernel writes at most the length of the buffer.
+    let result = unsafe {
+        libc::syscall(libc::SYS_pread64, marked(file.as_raw_fd()), buffer.as_mut_ptr(), buffer.len(), offset)
+    };
+    Ok(Errno::result(result)? as usize)
+}
+
+/// Reads a structure from a non-blocking socket. Fails with `ENOENT` if none is there.
+pub(crate) fn receive(socket: RawFd, notification: &mut libc::seccomp_notif) -> Result<(), Errno> {
+    let length = size_of_val(notification);
+    // SAFETY: the kernel writes at most the size of the structure, which has only integers.
+    let result = unsafe { libc::syscall(libc::SYS_read, marked(socket), &raw mut *notification, length) };
+    if result as usize == length { Ok(()) } else { Err(Errno::ENOENT) }
+}
+
+/// Writes a structure to a non-blocking socket.
+pub(crate) fn send(socket: RawFd, response: &libc::seccomp_notif_resp) -> Result<(), Errno> {
+    // SAFETY: the kernel only reads the structure.
+    let result = unsafe {
+        libc::syscall(libc::SYS_write, marked(socket), &raw const *response, size_of_val(response))
+    };
+    Errno::result(result).map(drop)
+}
