@@ -69,6 +69,7 @@ impl Tracer {
 
     fn block(&mut self, mut call: Box<Call>) {
         let tid = call.tid;
+        self.alert_sysmon(&call);
         self.schedule(tid, call.deadline_ns.unwrap_or(NEVER).min(call.retry_ns.take().unwrap_or(NEVER)));
         let Some(thread) = self.threads.get_mut(&tid) else { return };
         // A thread that only yields does not wait for anything.

@@ -88,6 +88,7 @@ impl Tracer {
         }
         let time_ns = call.memory.read_time(time_address, 1)?;
         let timeout_ns = if is_absolute { self.time_until(clock, time_ns) } else { time_ns };
+        self.stretch_sleep(call, time_ns);
         if self.has_timed_out(call, timeout_ns) {
             return Ok(Action::Return(0));
         }

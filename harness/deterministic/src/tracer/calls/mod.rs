@@ -21,6 +21,7 @@ mod read;
 mod signals;
 mod sockets;
 mod stat;
+mod sysmon;
 mod timers;
 mod transfer;
 mod write;

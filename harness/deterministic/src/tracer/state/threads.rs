@@ -68,6 +68,10 @@ pub(in crate::tracer) struct Process {
     pub next_timer: i32,
     /// The thread that waits in `vfork` until this process executes a program or ends.
     pub vfork_parent: Option<i32>,
+    /// Go's monitor thread, while its sleep is stretched.
+    pub sysmon: Option<i32>,
+    /// When a thread last blocked in a call for which the monitor thread is needed.
+    pub blocked_ns: u64,
 }
 
 impl Thread {
@@ -93,6 +97,8 @@ impl Process {
             signal_descriptors: Vec::new(),
             next_timer: 0,
             vfork_parent: None,
+            sysmon: None,
+            blocked_ns: 0,
         })
     }
 }
