@@ -5,7 +5,7 @@
 use std::fs;
 use std::path::Path;
 
-use ordalia_tiers::needs;
+use ordalia_tiers::{needs, nightly};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -44,7 +44,7 @@ fn a_finding_is_proven_and_its_repeat_has_the_same_history_and_logs() {
     let first = records();
     let merged = latest(here, "report/merged.log");
     assert!([" n1 ", " c0 ", " fault "].iter().all(|source| merged.contains(source)), "{merged}");
-    assert!(latest(here, "trace.jsonl").contains("\"received\""), "the traffic through the proxies is drawn");
+    assert!(latest(here, "trace.jsonl").contains("\"received\""), "the trace has the traffic between nodes");
     assert!(latest(here, "report/index.html").contains("repeated exactly"));
 
     expect_in(here, "run --repeat results/latest --plain", 1, "repeated exactly");
@@ -120,6 +120,16 @@ fn a_node_that_fails_after_a_refused_call_names_the_call_and_the_engine() {
     prepend(directory.path(), "import ctypes; exit(ctypes.CDLL(None).unshare(0))");
     let command = "run log-kv.toml --faults none -t 1s --seed 1 --deterministic";
     expect_in(directory.path(), command, 255, "in the deterministic engine, which refused unshare");
+}
+
+#[needs("python3 namespaces")]
+#[nightly]
+#[test]
+fn a_search_stops_a_test_that_outlasts_its_budget() {
+    let directory = log_kv();
+    prepend(directory.path(), "import time\nwhile True: sum(range(10**6)); time.sleep(0)");
+    let command = "search log-kv.toml --failover-time none --budget 1s --jobs 1 --deterministic";
+    expect_in(directory.path(), command, 2, "the budget is used up");
 }
 
 #[needs("python3 namespaces")]

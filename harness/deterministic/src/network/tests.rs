@@ -46,6 +46,22 @@ impl Test {
         client
     }
 
+    /// Two hosts that share a network, with the sockets of a connection through a relay.
+    fn relayed() -> (Self, SocketId, SocketId) {
+        let mut test = Self(Network::new(1));
+        let listener = test.0.open(SERVER, Protocol::Tcp);
+        let upstream = (Ipv4Addr::LOCALHOST, 80).into();
+        test.0.bind(listener, upstream).unwrap();
+        test.0.listen(listener, 1).unwrap();
+        let address =
+            test.0.add_relay(Relay { from: CLIENT, to: SERVER, upstream, has_lines: true }).unwrap();
+        let client = test.0.open(CLIENT, Protocol::Tcp);
+        assert_eq!(test.0.connect(client, address), Err(Errno::EINPROGRESS));
+        test.wait(MILLISECOND);
+        let (server, _) = test.0.next_connection(listener).unwrap();
+        (test, client, server)
+    }
+
     /// The sockets of the client and of the server.
     fn connect(&mut self) -> (SocketId, SocketId) {
         let listener = self.listen();
@@ -218,4 +234,57 @@ fn a_slow_link_splits_some_messages() {
     }
     assert!(reads.len() > 50);
     assert_eq!(reads.concat(), b"message".repeat(50));
+}
+
+#[test]
+fn a_cut_relay_holds_responses_back_and_delivers_them_when_it_heals() {
+    let (mut test, client, server) = Test::relayed();
+    test.0.set_link(CLIENT, SERVER, compose(&[LinkChange::Cut(CutMode::Drop)]));
+    test.0.send(server, b"late", None).unwrap();
+    test.wait(2 * SECOND);
+    assert_eq!(test.read(client), Err(Errno::EAGAIN));
+    test.disturb(&[]);
+    test.wait(MILLISECOND);
+    assert_eq!(test.read(client).unwrap(), b"late");
+}
+
+#[test]
+fn a_cut_of_the_opposite_link_does_not_affect_a_relay() {
+    let (mut test, client, server) = Test::relayed();
+    test.0.set_link(SERVER, CLIENT, compose(&[LinkChange::Cut(CutMode::Drop)]));
+    test.0.send(server, b"now", None).unwrap();
+    test.wait(MILLISECOND);
+    assert_eq!(test.read(client).unwrap(), b"now");
+}
+
+#[test]
+fn a_relay_that_rejects_resets_both_ends() {
+    let (mut test, client, server) = Test::relayed();
+    test.disturb(&[LinkChange::Cut(CutMode::Reject)]);
+    test.0.send(client, b"lost", None).unwrap();
+    test.wait(MILLISECOND);
+    assert_eq!([test.read(client), test.read(server)], [Err(Errno::ECONNRESET), Err(Errno::ECONNRESET)]);
+}
+
+#[test]
+fn a_relay_records_a_retransmitted_line_once() {
+    let (mut test, client, _) = Test::relayed();
+    test.disturb(&[LinkChange::Delay { delay_ms: 900, jitter_ms: 0 }]);
+    test.0.send(client, b"one\ntwo\n", None).unwrap();
+    test.wait(5 * SECOND);
+    let lines = Vec::from_iter(test.0.take_transmissions().into_iter().flat_map(|sent| sent.lines));
+    assert_eq!(lines, ["one", "two"]);
+}
+
+#[test]
+fn a_power_loss_leaves_a_relayed_connection_half_open() {
+    let (mut test, client, server) = Test::relayed();
+    test.0.mute(SERVER);
+    test.0.close(server);
+    test.0.destroy_orphans(SERVER);
+    test.wait(60 * SECOND);
+    assert_eq!(test.read(client), Err(Errno::EAGAIN));
+    test.0.send(client, b"anyone?", None).unwrap();
+    test.wait(MILLISECOND);
+    assert_eq!(test.read(client), Err(Errno::ECONNRESET));
 }

@@ -77,3 +77,10 @@ fn an_atomic_initialization_survives_those_crashes() {
 fn a_node_that_can_be_initialized_only_once_keeps_its_data() {
     run(ANYWHERE, "--update registered", 0, "first start were not tested");
 }
+
+#[cfg(target_arch = "x86_64")]
+#[needs("python3 namespaces")]
+#[test]
+fn the_first_start_is_also_crashed_in_the_deterministic_engine() {
+    run(ANYWHERE, "--update in-place --deterministic", 1, "n1 was killed during its first start");
+}

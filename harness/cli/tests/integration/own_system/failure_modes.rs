@@ -24,6 +24,14 @@ fn a_peer_without_a_timeout_never_notices_a_power_loss() {
     expect_finding("no-timeout", "power-loss:store", "kind-not-recovered");
 }
 
+#[cfg(target_arch = "x86_64")]
+#[needs("namespaces python3")]
+#[nightly]
+#[test]
+fn the_deterministic_engine_also_leaves_connections_half_open() {
+    expect_finding("no-timeout", "power-loss:store --deterministic", "kind-not-recovered");
+}
+
 #[needs("namespaces python3 iptables-nft")]
 #[nightly]
 #[test]
