@@ -9,48 +9,47 @@ import time
 
 from probe import *
 
-FUTEX = 202
 WAIT, WAKE, CMP_REQUEUE, WAKE_OP, WAIT_BITSET, WAKE_BITSET = 0, 1, 4, 5, 9, 10
 
 
 def wake_one(*arguments):
     """Repeats a call until it wakes a thread, which shows that the thread has been waiting."""
-    while (woken := call(FUTEX, *arguments)) == 0:
+    while (woken := raw.futex(*arguments)) == 0:
         time.sleep(0.001)
     return woken
 
 
 def waiter(*arguments):
-    thread = threading.Thread(target=lambda: call(FUTEX, *arguments))
+    thread = threading.Thread(target=lambda: raw.futex(*arguments))
     thread.start()
     return thread
 
 
 word = words(7)
-show("another value", call(FUTEX, word, WAIT, 8))
-show_wait("timeout", 0.02, lambda: call(FUTEX, word, WAIT, 7, words(0, 20_000_000)))
-show("a deadline in the past", call(FUTEX, word, WAIT_BITSET, 7, words(1, 0), 0, -1))
-show("nobody waits", call(FUTEX, word, WAKE, 1))
+show("another value", raw.futex(word, WAIT, 8))
+show_wait("timeout", 0.02, lambda: raw.futex(word, WAIT, 7, words(0, 20_000_000)))
+show("a deadline in the past", raw.futex(word, WAIT_BITSET, 7, words(1, 0), 0, -1))
+show("nobody waits", raw.futex(word, WAKE, 1))
 
 thread = waiter(word, WAIT_BITSET, 7, 0, 0, 0b01)
 time.sleep(0.02)
-show("other bits", call(FUTEX, word, WAKE_BITSET, 1, 0, 0, 0b10))
+show("other bits", raw.futex(word, WAKE_BITSET, 1, 0, 0, 0b10))
 show("the same bits", wake_one(word, WAKE_BITSET, 1, 0, 0, 0b11))
 thread.join()
 
 other = words(0)
-show("requeue with another value", call(FUTEX, word, CMP_REQUEUE, 1, 1, other, 8))
+show("requeue with another value", raw.futex(word, CMP_REQUEUE, 1, 1, other, 8))
 thread = waiter(word, WAIT, 7)
 show("requeue", wake_one(word, CMP_REQUEUE, 1, 1, other, 7))
 thread.join()
 add_five = 1 << 28 | 5 << 12
-show("wake with an operation", call(FUTEX, word, WAKE_OP, 1, 1, other, add_five), read_words(other))
+show("wake with an operation", raw.futex(word, WAKE_OP, 1, 1, other, add_five), read_words(other))
 
 with tempfile.TemporaryFile() as file:
     file.truncate(8192)
     maps = [mmap.mmap(file.fileno(), 8192) for _ in range(2)]
     first, second = [ctypes.addressof(ctypes.c_char.from_buffer(memory)) for memory in maps]
-    child = in_child(lambda: call(FUTEX, first + 64, WAIT, 0))
+    child = in_child(lambda: raw.futex(first + 64, WAIT, 0))
     time.sleep(0.02)
-    show("another page of the file", call(FUTEX, second + 4096 + 64, WAKE, 1))
+    show("another page of the file", raw.futex(second + 4096 + 64, WAKE, 1))
     show("the same word at another address", wake_one(second + 64, WAKE, 1), os.waitpid(child, 0)[1])

@@ -16,11 +16,11 @@ entry = words(reader | select.POLLIN << 32)
 events = words(0, 0)
 waits = {
     "poll": lambda seconds: len(poll.poll(seconds * 1000)),
-    "ppoll": lambda seconds: call(271, entry, 1, words(int(seconds), int(seconds % 1 * 1e9))),
-    "select": lambda seconds: call(23, reader + 1, words(1 << reader), 0, 0, words(int(seconds), int(seconds % 1 * 1e6))),
+    "ppoll": lambda seconds: raw.ppoll(entry, 1, words(int(seconds), int(seconds % 1 * 1e9))),
+    "select": lambda seconds: raw.select(reader + 1, words(1 << reader), 0, 0, words(int(seconds), int(seconds % 1 * 1e6))),
     "pselect": lambda seconds: len(select.select([reader], [], [], seconds)[0]),
     "epoll_wait": lambda seconds: len(epoll.poll(seconds)),
-    "epoll_pwait": lambda seconds: call(281, epoll.fileno(), events, 1, int(seconds * 1000), words(0), 8),
+    "epoll_pwait": lambda seconds: raw.epoll_pwait(epoll.fileno(), events, 1, int(seconds * 1000), words(0), 8),
 }
 for name, wait in waits.items():
     show_wait(f"{name} times out", 0.02, lambda: wait(0.02))

@@ -11,11 +11,39 @@ libc = ctypes.CDLL(None, use_errno=True)
 libc.syscall.restype = ctypes.c_long
 
 
-def call(number, *arguments):
-    """Makes a raw system call. Returns its result, or the name of its error."""
-    words = [ctypes.c_long(argument) if isinstance(argument, int) else argument for argument in arguments]
-    result = libc.syscall(ctypes.c_long(number), *words, *[ctypes.c_long(0)] * (6 - len(words)))
-    return errno.errorcode[ctypes.get_errno()] if result == -1 else result
+class SystemCall:
+    """Makes a call without the wrapper of the C library. Returns its result, or the name of its error."""
+
+    def __init__(self, name, number):
+        self.name = name
+        self.number = number
+
+    def __call__(self, *arguments):
+        padded = [self.number, *arguments] + [0] * (6 - len(arguments))
+        result = libc.syscall(*map(to_register, padded))
+        return errno.errorcode[ctypes.get_errno()] if result == -1 else result
+
+
+def to_register(argument):
+    """A file or a socket stands for its descriptor."""
+    if hasattr(argument, "fileno"):
+        argument = argument.fileno()
+    return ctypes.c_long(argument) if isinstance(argument, int) else argument
+
+
+class SystemCalls:
+    """Has each call as an attribute. The numbers come from the kernel's header, so they do not depend on the engine."""
+
+    def __init__(self):
+        multiarch = "/usr/include/x86_64-linux-gnu/asm/unistd_64.h"
+        with open(multiarch if os.path.exists(multiarch) else "/usr/include/asm/unistd_64.h") as header:
+            for line in header:
+                if line.startswith("#define __NR_"):
+                    name, number = line.removeprefix("#define __NR_").split()
+                    setattr(self, name, SystemCall(name, int(number)))
+
+
+raw = SystemCalls()
 
 
 def words(*values):

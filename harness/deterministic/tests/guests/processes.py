@@ -28,7 +28,7 @@ def exec_from_thread():
 
 def outlive_main_thread():
     soon(lambda: os._exit(6))
-    call(60, 0)
+    raw.exit(0)
 
 
 def crash_with_threads():
