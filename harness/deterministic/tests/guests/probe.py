@@ -1,11 +1,22 @@
 """What the test programs share. Each prints only what is the same on every Linux machine, however busy it is."""
 
+import contextlib
 import ctypes
 import errno
 import os
+import signal
 import struct
 import threading
 import time
+
+MS = 1_000_000
+
+# Arguments that are wrong in every call. The descriptor is within the smallest table, beyond which `select` does not look.
+UNMAPPED = 8
+CLOSED = 63
+NO_PROCESS = 2**22 + 1
+UNKNOWN = 99
+UNKNOWN_FLAG = 1 << 28
 
 libc = ctypes.CDLL(None, use_errno=True)
 libc.syscall.restype = ctypes.c_long
@@ -55,6 +66,30 @@ def read_words(buffer):
     return struct.unpack(f"{len(buffer) // 8}q", buffer.raw)
 
 
+def filled(content):
+    """A buffer with these bytes, or with so many zeros."""
+    content = bytes(content)
+    return ctypes.create_string_buffer(content, len(content))
+
+
+def pointing(*values):
+    """Like `words`, but a buffer stands for its address, and is kept alive."""
+    buffer = words(*[value if isinstance(value, int) else ctypes.addressof(value) for value in values])
+    buffer.targets = values
+    return buffer
+
+
+def written(count, function):
+    """Calls a function with a buffer of so many words. Returns these words, or the name of the error."""
+    buffer = filled(8 * count)
+    result = function(buffer)
+    return result if isinstance(result, str) else read_words(buffer)
+
+
+def signal_set(number):
+    return words(1 << number - 1)
+
+
 def attempt(function, *arguments):
     """Returns the result of a function, or the name of its error."""
     try:
@@ -79,6 +114,16 @@ def soon(function):
     thread = threading.Timer(0.02, function)
     thread.start()
     return thread
+
+
+@contextlib.contextmanager
+def interruptions(restart=False):
+    """Interrupts each call that blocks. The timer repeats, so a signal comes during the call, however late the call begins."""
+    signal.signal(signal.SIGALRM, lambda *_: None)
+    signal.siginterrupt(signal.SIGALRM, not restart)
+    signal.setitimer(signal.ITIMER_REAL, 0.005, 0.005)
+    yield
+    signal.setitimer(signal.ITIMER_REAL, 0)
 
 
 def in_child(function):
