@@ -73,6 +73,21 @@ pub(super) enum CallError {
 
 pub(super) type Handled = Result<Action, CallError>;
 
+/// Fails with `EINVAL` unless the arguments of a call are valid.
+pub(super) fn require(is_valid: bool) -> Result<(), Errno> {
+    if is_valid { Ok(()) } else { Err(Errno::EINVAL) }
+}
+
+/// Fails with `EINVAL` if an argument has other flags than these.
+pub(super) fn check_flags(argument: u64, known: i32) -> Result<(), Errno> {
+    require(argument as i32 & !known == 0)
+}
+
+/// Checks an address that is not optional.
+pub(super) fn non_null(address: u64) -> Result<u64, Errno> {
+    if address == 0 { Err(Errno::EFAULT) } else { Ok(address) }
+}
+
 impl From<Errno> for CallError {
     fn from(errno: Errno) -> Self {
         Self::Guest(errno)

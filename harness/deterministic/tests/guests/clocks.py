@@ -1,12 +1,8 @@
-"""Clocks, sleeps and the calls that describe the machine."""
+"""Clocks and sleeps."""
 
-import os
-import resource
 import time
 
 from probe import *
-
-MS = 1_000_000
 
 show_wait("nanosleep", 0.02, lambda: raw.nanosleep(words(0, 20 * MS)))
 show("nanosleep with too many nanoseconds", raw.nanosleep(words(0, 10**9)))
@@ -39,11 +35,17 @@ while time.process_time() == start:
     pass
 show("loops that watch a clock end", raw.sched_yield())
 
-show("getrandom", len(os.getrandom(1000)), os.getrandom(16) != os.getrandom(16))
-with open("/dev/urandom", "rb", buffering=0) as device:
-    show("urandom", len(device.read(1000)), device.read(16) != device.read(16))
-show("processors", len(os.sched_getaffinity(0)) >= 1, libc.sched_getcpu() >= 0, raw.getcpu(words(0), words(0)))
-show("usage", resource.getrusage(resource.RUSAGE_SELF).ru_maxrss > 0, os.times().elapsed > 0)
-show("sysinfo", os.sysconf("SC_PHYS_PAGES") > 0, os.statvfs("/").f_blocks > 0)
-show("policy", attempt(os.sched_setscheduler, 0, os.SCHED_OTHER, os.sched_param(0)))
-show("priority", -20 <= os.getpriority(os.PRIO_PROCESS, 0) < 20, os.setpriority(os.PRIO_PROCESS, 0, 19))
+CLOCK_REALTIME_COARSE, CLOCK_MONOTONIC_COARSE, CLOCK_SGI_CYCLE = 5, 6, 10
+TIMER_ABSTIME = 1
+show("a clock that was removed", raw.clock_gettime(CLOCK_SGI_CYCLE, buffer))
+show("no room for the time", raw.clock_gettime(time.CLOCK_MONOTONIC, 0), raw.clock_gettime(time.CLOCK_MONOTONIC, UNMAPPED))
+show("unmapped results", raw.time(UNMAPPED), raw.gettimeofday(UNMAPPED), raw.gettimeofday(buffer, UNMAPPED))
+show("optional results", raw.gettimeofday(0, 0), raw.time(buffer) == read_words(buffer)[0])
+show("bad sleeps", raw.nanosleep(words(-1, 0)), raw.nanosleep(words(0, -1)), raw.nanosleep(UNMAPPED))
+show("sleeps that are over", raw.nanosleep(words(0, 0)), raw.clock_nanosleep(time.CLOCK_REALTIME, TIMER_ABSTIME, words(1, 0)))
+for clock in (time.CLOCK_MONOTONIC_RAW, CLOCK_REALTIME_COARSE, CLOCK_MONOTONIC_COARSE, UNKNOWN):
+    show("a clock without timers", raw.clock_gettime(clock, buffer), raw.clock_nanosleep(clock, 0, words(0, 1)))
+with interruptions(restart=True):
+    longest = words(2**63 - 1, 10**9 - 1)
+    show("the longest sleep", raw.nanosleep(longest), raw.nanosleep(longest, UNMAPPED))
+    show("a deadline has no rest", raw.clock_nanosleep(time.CLOCK_REALTIME, TIMER_ABSTIME, longest, UNMAPPED))

@@ -5,7 +5,7 @@ use nix::libc;
 
 use crate::time::{MICROSECOND, NEVER, SECOND};
 use crate::tracer::Tracer;
-use crate::tracer::call::{Action, Call, Handled};
+use crate::tracer::call::{Action, Call, Handled, non_null, require};
 
 /// The CPU time that a process is said to have used for each of its calls.
 const CPU_NS_PER_CALL: u64 = 20 * MICROSECOND;
@@ -26,8 +26,18 @@ pub(super) fn is_cpu_clock(clock: i32) -> bool {
     clock < 0 || clock == libc::CLOCK_PROCESS_CPUTIME_ID || clock == libc::CLOCK_THREAD_CPUTIME_ID
 }
 
+fn check_readable_clock(clock: i32) -> Result<(), Errno> {
+    require(clock <= libc::CLOCK_BOOTTIME_ALARM || clock == libc::CLOCK_TAI)
+}
+
+/// Checks the clock of a sleep or a timer.
 pub(super) fn check_clock(clock: i32) -> Result<(), Errno> {
-    if clock > libc::CLOCK_TAI { Err(Errno::EINVAL) } else { Ok(()) }
+    match clock {
+        libc::CLOCK_MONOTONIC_RAW | libc::CLOCK_REALTIME_COARSE | libc::CLOCK_MONOTONIC_COARSE => {
+            Err(Errno::EOPNOTSUPP)
+        }
+        _ => check_readable_clock(clock),
+    }
 }
 
 impl Tracer {
@@ -47,13 +57,13 @@ impl Tracer {
             }
             _ => {
                 let clock = first as i32;
-                check_clock(clock)?;
+                check_readable_clock(clock)?;
                 let time_ns = match clock {
                     _ if is_cpu_clock(clock) => self.cpu_time_ns(call.pid),
                     _ if is_wall_clock(clock) => wall_ns,
                     _ => monotonic_ns,
                 };
-                call.memory.write_time(second, time_ns, 1)?;
+                call.memory.write_time(non_null(second)?, time_ns, 1)?;
             }
         }
         Ok(Action::Return(0))

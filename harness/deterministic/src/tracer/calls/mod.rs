@@ -30,7 +30,7 @@ use nix::errno::Errno;
 use nix::libc::{self, AT_FDCWD};
 
 use self::transfer::Transfer;
-use super::call::{Action, Call, CallError, Handled};
+use super::call::{Action, Call, CallError, Handled, non_null};
 use super::names::call_name;
 use super::sys::SharedPage;
 use super::{Tracer, filter};
@@ -76,7 +76,7 @@ impl Tracer {
             libc::SYS_clock_gettime | libc::SYS_gettimeofday | libc::SYS_time => self.read_clock(call),
             libc::SYS_alarm => self.alarm(call),
             libc::SYS_setitimer => self.interval_timer(call, b, c),
-            libc::SYS_getitimer => self.interval_timer(call, 0, b),
+            libc::SYS_getitimer => self.interval_timer(call, 0, non_null(b)?),
             libc::SYS_timer_create => self.create_timer(call),
             libc::SYS_timer_settime
             | libc::SYS_timer_gettime

@@ -6,7 +6,7 @@ use nix::libc;
 use super::clocks::{check_clock, is_cpu_clock, is_wall_clock};
 use crate::time::{MICROSECOND, NEVER, SECOND};
 use crate::tracer::Tracer;
-use crate::tracer::call::{Action, Call, Handled};
+use crate::tracer::call::{Action, Call, Handled, check_flags, non_null, require};
 use crate::tracer::state::{Key, Kind};
 use crate::tracer::state::{Timer, TimerId, TimerSignal};
 
@@ -24,11 +24,12 @@ struct Exchange {
 
 impl Exchange {
     /// The arguments of `timer_settime` and `timerfd_settime`, or of the calls that only read.
-    fn of(call: &Call, sets: bool) -> Self {
+    fn of(call: &Call, sets: bool) -> Result<Self, Errno> {
         let [_, second, third, fourth, ..] = call.arguments;
         let is_absolute = sets && second as i32 & libc::TIMER_ABSTIME != 0;
-        let (new_address, old_address) = if sets { (third, fourth) } else { (0, second) };
-        Self { new_address, old_address, unit_ns: 1, is_absolute }
+        let (new_address, old_address) =
+            if sets { (non_null(third)?, fourth) } else { (0, non_null(second)?) };
+        Ok(Self { new_address, old_address, unit_ns: 1, is_absolute })
     }
 }
 
@@ -58,11 +59,17 @@ impl Tracer {
         }
         let id = TimerId::Interval(call.pid, which);
         self.timers.entry(id).or_insert(interval_timer(which));
-        self.exchange(
+        let action = self.exchange(
             call,
             id,
             Exchange { new_address, old_address, unit_ns: MICROSECOND, is_absolute: false },
-        )
+        )?;
+        // A missing setting stops the timer, and a stopped timer has no interval.
+        let is_stopped = self.timers.get(&id).is_some_and(|timer| timer.due_ns == NEVER);
+        if call.number == libc::SYS_setitimer && (new_address == 0 || is_stopped) {
+            self.timers.remove(&id);
+        }
+        Ok(action)
     }
 
     pub(super) fn create_timer(&mut self, call: &Call) -> Handled {
@@ -80,8 +87,12 @@ impl Tracer {
             signal = match (signal_and_way >> 32) as i32 {
                 libc::SIGEV_NONE => None,
                 _ if !(1..=64).contains(&for_process.number) => return Err(Errno::EINVAL.into()),
-                libc::SIGEV_THREAD_ID => Some(TimerSignal { tid: Some(tid as i32), ..for_process }),
-                _ => Some(for_process),
+                libc::SIGEV_THREAD_ID => {
+                    require(self.threads_of(call.pid).contains(&(tid as i32)))?;
+                    Some(TimerSignal { tid: Some(tid as i32), ..for_process })
+                }
+                libc::SIGEV_SIGNAL | libc::SIGEV_THREAD => Some(for_process),
+                _ => return Err(Errno::EINVAL.into()),
             };
         }
         call.memory.write_u32(id_address, number as u32)?;
@@ -98,7 +109,8 @@ impl Tracer {
                 self.timers.remove(&id);
                 Ok(Action::Return(0))
             }
-            number => self.exchange(call, id, Exchange::of(call, number == libc::SYS_timer_settime)),
+            libc::SYS_timer_settime if call.arguments[2] == 0 => Err(Errno::EINVAL.into()),
+            number => self.exchange(call, id, Exchange::of(call, number == libc::SYS_timer_settime)?),
         }
     }
 
@@ -107,6 +119,7 @@ impl Tracer {
         if ![libc::CLOCK_REALTIME, libc::CLOCK_MONOTONIC, libc::CLOCK_BOOTTIME].contains(&(clock as i32)) {
             return Err(Errno::EINVAL.into());
         }
+        check_flags(flags, libc::TFD_NONBLOCK | libc::TFD_CLOEXEC)?;
         let (number, key) = self.create_descriptor(call, flags, |_| Kind::Timer)?;
         self.timers.insert(TimerId::Descriptor(key), Timer::new(clock as i32, None));
         Ok(Action::Return(number))
@@ -115,7 +128,11 @@ impl Tracer {
     pub(super) fn use_timer_descriptor(&mut self, call: &Call) -> Handled {
         let file = self.open_file(call, call.arguments[0])?;
         let id = TimerId::Descriptor(file.key.ok_or(Errno::EINVAL)?);
-        let action = self.exchange(call, id, Exchange::of(call, call.number == libc::SYS_timerfd_settime))?;
+        let sets = call.number == libc::SYS_timerfd_settime;
+        if sets {
+            check_flags(call.arguments[1], libc::TFD_TIMER_ABSTIME | libc::TFD_TIMER_CANCEL_ON_SET)?;
+        }
+        let action = self.exchange(call, id, Exchange::of(call, sets)?)?;
         self.show_file(&file)?;
         Ok(action)
     }
