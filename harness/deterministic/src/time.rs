@@ -9,6 +9,9 @@ pub(crate) const SECOND: u64 = 1_000_000_000;
 /// A time that is never reached.
 pub(crate) const NEVER: u64 = u64::MAX;
 
+/// As in Linux, later timeouts never end. So the clock stays far from an overflow.
+pub(crate) const END_NS: u64 = i64::MAX as u64;
+
 /// The time at which the first guest starts. It is not zero, because programs subtract from the monotonic clock.
 pub(crate) const START_NS: u64 = 1_000 * SECOND;
 

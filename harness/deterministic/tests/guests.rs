@@ -114,6 +114,13 @@ fn a_day_of_sleep_takes_no_time() {
 
 #[needs("namespaces")]
 #[test]
+fn a_sleep_of_centuries_does_not_overflow_the_clock() {
+    let failure = Run::new(&["sh", "-c", "sleep 18000000000; mkdir /tmp/stamped"]).failure();
+    assert!(matches!(failure, Failure::Deadlock { .. }), "{failure}");
+}
+
+#[needs("namespaces")]
+#[test]
 fn a_changed_input_is_named_with_the_first_call_that_differs() {
     let inputs = tempfile::tempdir().unwrap();
     let input = inputs.path().join("input");

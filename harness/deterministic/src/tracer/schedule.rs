@@ -14,7 +14,7 @@ use super::Tracer;
 use super::names::call_name;
 use super::state::Key;
 use crate::random::mix;
-use crate::time::{MICROSECOND, NEVER};
+use crate::time::{END_NS, MICROSECOND, NEVER};
 use crate::{Ending, Failure, Host};
 
 /// The least time from a wake-up until the thread runs. The most is twice as much.
@@ -85,7 +85,7 @@ impl Tracer {
                 self.write_cores()?;
                 return Ok(Ending::Stopped);
             }
-            if next_ns == NEVER {
+            if next_ns >= END_NS {
                 let number = self.threads.get(&self.first_pid).map_or(-1, |thread| thread.last_number);
                 return Err(Failure::Deadlock { guest: self.guest(self.first_pid), call: call_name(number) });
             }
