@@ -92,7 +92,7 @@ macro_rules! conforming {
     };
 }
 
-conforming!(aio, clocks, files, futexes, ipv6, polling, ports, processes, signals, tcp, timers, udp);
+conforming!(aio, clocks, files, futexes, ipv6, machine, polling, ports, processes, signals, tcp, timers, udp);
 
 #[needs("python3 namespaces")]
 #[test]

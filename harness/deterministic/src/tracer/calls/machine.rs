@@ -3,9 +3,10 @@
 use nix::errno::Errno;
 use nix::libc;
 
+use super::HandledIfKnown;
 use crate::time::{MICROSECOND, MILLISECOND, SECOND};
 use crate::tracer::Tracer;
-use crate::tracer::call::{Action, Call, Handled};
+use crate::tracer::call::{Action, Call, Handled, check_flags, require};
 
 pub(super) const MEMORY_BYTES: u64 = 4 << 30;
 pub(super) const FREE_BYTES: u64 = 2 << 30;
@@ -21,6 +22,9 @@ pub(super) const USAGE_WORDS: usize = 18;
 /// The unit of `times`.
 const CLOCK_TICK_NS: u64 = 10 * MILLISECOND;
 
+/// No kernel has a larger set of processors.
+const MAX_SET_BYTES: u32 = 1024;
+
 /// `statfs` and `fstatfs`.
 pub(super) fn file_system(call: &mut Call) -> Handled {
     const BLOCKS_OFFSET: u64 = 16;
@@ -32,55 +36,97 @@ pub(super) fn file_system(call: &mut Call) -> Handled {
 }
 
 impl Tracer {
-    /// `None` if the call is not of this kind.
-    pub(super) fn describe_machine(&mut self, call: &Call) -> Option<Handled> {
+    pub(super) fn describe_machine(&mut self, call: &mut Call) -> HandledIfKnown {
         let [first, second, third, ..] = call.arguments;
         let memory = call.memory;
-        let cpu_ns = self.cpu_time_ns(call.pid);
         let result = match call.number {
             libc::SYS_getrandom => {
+                check_flags(third, (libc::GRND_NONBLOCK | libc::GRND_RANDOM | libc::GRND_INSECURE) as i32)?;
                 let bytes = self.random_bytes(call.host, (second as usize).min(MAX_RANDOM_BYTES));
                 memory.write(first, &bytes).map(|()| bytes.len() as i64)
             }
-            // The set has only the first processor, and is eight bytes long.
-            libc::SYS_sched_getaffinity => memory.write_words(third, &[1]).map(|()| 8),
+            libc::SYS_sched_getaffinity => self.affinity(call),
+            libc::SYS_sched_setaffinity => self.check_affinity(call).map(|()| 0),
             libc::SYS_getcpu => {
                 let mut results = [first, second].into_iter().filter(|address| *address != 0);
                 results.try_for_each(|address| memory.write_u32(address, 0)).map(|()| 0)
             }
             libc::SYS_getrusage => {
-                let mut usage = [0; USAGE_WORDS];
-                usage[..5].copy_from_slice(&[
-                    cpu_ns / SECOND,
-                    cpu_ns % SECOND / MICROSECOND,
-                    0,
-                    0,
-                    RESIDENT_BYTES / 1024,
-                ]);
-                memory.write_words(second, &usage).map(|()| 0)
+                memory.write_words(second, &self.usage(call.pid, first as i32)?).map(|()| 0)
             }
             libc::SYS_times => memory
-                .write_optional(first, &[cpu_ns / CLOCK_TICK_NS, 0, 0, 0])
+                .write_optional(first, &[self.cpu_time_ns(call.pid) / CLOCK_TICK_NS, 0, 0, 0])
                 .map(|()| (self.now_ns / CLOCK_TICK_NS) as i64),
             libc::SYS_sysinfo => {
                 // The uptime, three loads, the memory, four other sizes, the processes, two more sizes, and the unit of the sizes.
                 let info = [self.now_ns / SECOND, 0, 0, 0, MEMORY_BYTES, FREE_BYTES, 0, 0, 0, 0, 1, 0, 0, 1];
                 memory.write_words(first, &info).map(|()| 0)
             }
-            // Priorities mean nothing to the scheduler of the engine. The kernel returns 20 for the niceness 0.
-            libc::SYS_getpriority => Ok(20),
-            libc::SYS_setpriority
-            | libc::SYS_sched_setaffinity
-            | libc::SYS_sched_setparam
-            | libc::SYS_ioprio_set
-            | libc::SYS_ioprio_get => Ok(0),
-            // An ordinary user may choose any policy but those for real time.
-            libc::SYS_sched_setscheduler => match second as i32 & !libc::SCHED_RESET_ON_FORK {
-                libc::SCHED_OTHER | libc::SCHED_BATCH | libc::SCHED_IDLE => Ok(0),
-                _ => Err(Errno::EPERM),
-            },
-            _ => return None,
+            // Priorities mean nothing to the scheduler of the engine, so the kernel only checks whose priority is meant. It would
+            // return 20 for the niceness 0.
+            libc::SYS_getpriority | libc::SYS_setpriority => {
+                call.perform_ok(libc::SYS_getpriority, call.arguments)?;
+                Ok(if call.number == libc::SYS_getpriority { 20 } else { 0 })
+            }
+            libc::SYS_ioprio_get | libc::SYS_ioprio_set => {
+                call.perform_ok(libc::SYS_ioprio_get, call.arguments)?;
+                Ok(0)
+            }
+            libc::SYS_sched_setparam => self.check_policy(call, libc::SCHED_OTHER, second).map(|()| 0),
+            libc::SYS_sched_setscheduler => self.check_policy(call, second as i32, third).map(|()| 0),
+            _ => return Ok(None),
         };
-        Some(result.map(Action::Return).map_err(Into::into))
+        Ok(Some(Action::Return(result?)))
+    }
+
+    /// A `struct rusage`. Children are said to have used nothing.
+    fn usage(&self, pid: i32, who: i32) -> Result<[u64; USAGE_WORDS], Errno> {
+        require([libc::RUSAGE_SELF, libc::RUSAGE_THREAD, libc::RUSAGE_CHILDREN].contains(&who))?;
+        let mut usage = [0; USAGE_WORDS];
+        if who != libc::RUSAGE_CHILDREN {
+            let cpu_ns = self.cpu_time_ns(pid);
+            usage[..5].copy_from_slice(&[
+                cpu_ns / SECOND,
+                cpu_ns % SECOND / MICROSECOND,
+                0,
+                0,
+                RESIDENT_BYTES / 1024,
+            ]);
+        }
+        Ok(usage)
+    }
+
+    /// The set has only the first processor, and is eight bytes long.
+    fn affinity(&self, call: &Call) -> Result<i64, Errno> {
+        let [tid, length, address, ..] = call.arguments;
+        require(length as u32 > 0 && length % 8 == 0)?;
+        self.check_thread(tid as i32)?;
+        call.memory.write_words(address, &[1]).map(|()| 8)
+    }
+
+    /// Any processor is accepted, because the configuration of a program may name those of the real machine.
+    fn check_affinity(&self, call: &Call) -> Result<(), Errno> {
+        let [tid, length, address, ..] = call.arguments;
+        let set = call.memory.read(address, (length as u32).min(MAX_SET_BYTES) as usize)?;
+        self.check_thread(tid as i32)?;
+        require(set.iter().any(|byte| *byte != 0))
+    }
+
+    /// An ordinary user may choose any policy but those for real time.
+    fn check_policy(&self, call: &Call, policy: i32, priority_address: u64) -> Result<(), Errno> {
+        let tid = call.arguments[0] as i32;
+        require(tid >= 0 && priority_address != 0)?;
+        let priority = call.memory.read_u32(priority_address)?;
+        self.check_thread(tid)?;
+        match (policy & !libc::SCHED_RESET_ON_FORK, priority) {
+            (libc::SCHED_OTHER | libc::SCHED_BATCH | libc::SCHED_IDLE, 0) => Ok(()),
+            (libc::SCHED_FIFO | libc::SCHED_RR, 1..=99) => Err(Errno::EPERM),
+            _ => Err(Errno::EINVAL),
+        }
+    }
+
+    /// 0 stands for the caller, and 1 is the engine.
+    fn check_thread(&self, tid: i32) -> Result<(), Errno> {
+        if matches!(tid, 0 | 1) || self.threads.contains_key(&tid) { Ok(()) } else { Err(Errno::ESRCH) }
     }
 }

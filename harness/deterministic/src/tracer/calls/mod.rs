@@ -55,13 +55,14 @@ impl Tracer {
             Self::handle_time,
             Self::handle_files,
             Self::handle_processes,
+            Self::describe_machine,
         ];
         for handle_topic in topics {
             if let Some(action) = handle_topic(self, call)? {
                 return Ok(action);
             }
         }
-        self.describe_machine(call).unwrap_or_else(|| self.handle_other(call))
+        self.handle_other(call)
     }
 
     /// Sleeps, clocks and timers.

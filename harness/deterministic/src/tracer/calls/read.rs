@@ -47,7 +47,9 @@ impl Tracer {
 
     fn read_real(&mut self, call: &mut Call, transfer: &Transfer, file: OpenFile) -> Handled {
         match file.file_type() {
-            libc::S_IFCHR if RANDOM_DEVICES.contains(&file.stat.st_rdev) => {
+            libc::S_IFCHR
+                if RANDOM_DEVICES.contains(&file.stat.st_rdev) && file.is_open_for(libc::O_RDONLY) =>
+            {
                 let bytes = self.random_bytes(call.host, transfer.buffers.len().min(MAX_RANDOM_BYTES));
                 return transfer.done(call, call.memory.scatter(&transfer.buffers, &bytes)?);
             }

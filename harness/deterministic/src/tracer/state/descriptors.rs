@@ -88,8 +88,8 @@ impl OpenFile {
 
     /// Whether it may be read (`O_RDONLY`) or written (`O_WRONLY`). If not, the kernel fails the call at once.
     pub fn is_open_for(&self, access: i32) -> bool {
-        // Only the ends of pipes are commonly open in one direction, and could be waited for in vain.
-        self.file_type() != libc::S_IFIFO
+        // Of the files whose transfers the engine handles, only pipes and devices can be open in one direction.
+        ![libc::S_IFIFO, libc::S_IFCHR].contains(&self.file_type())
             || fcntl(&self.copy, FcntlArg::F_GETFL)
                 .is_ok_and(|status| [access, libc::O_RDWR].contains(&(status & libc::O_ACCMODE)))
     }
