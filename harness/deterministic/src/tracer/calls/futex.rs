@@ -6,7 +6,7 @@ use ordalia_supervisor::Memory;
 
 use crate::time::NEVER;
 use crate::tracer::Tracer;
-use crate::tracer::call::{Action, Call, CallError, Handled};
+use crate::tracer::call::{Action, Call, CallError, Handled, require};
 use crate::tracer::state::{Futex, Waiter};
 
 const ALL_BITS: u32 = u32::MAX;
@@ -17,9 +17,7 @@ impl Tracer {
         let operation = operation as i32;
         let futex = Futex { pid: call.pid, address, is_shared: operation & libc::FUTEX_PRIVATE_FLAG == 0 };
         let second = Futex { address: second_address, ..futex };
-        if address % 4 != 0 {
-            return Err(Errno::EINVAL.into());
-        }
+        check_arguments(call)?;
 
         let woken = match operation & libc::FUTEX_CMD_MASK {
             libc::FUTEX_WAIT => return self.wait_on_futex(call, futex, ALL_BITS, None),
@@ -45,7 +43,14 @@ impl Tracer {
             // The C library makes this call to find out whether the kernel has priority inheritance. It then reports that such
             // mutexes are not supported.
             libc::FUTEX_UNLOCK_PI => return Err(Errno::ENOSYS.into()),
-            _ => return Err(self.unsupported(call, "a futex with priority inheritance")),
+            libc::FUTEX_LOCK_PI
+            | libc::FUTEX_LOCK_PI2
+            | libc::FUTEX_TRYLOCK_PI
+            | libc::FUTEX_WAIT_REQUEUE_PI
+            | libc::FUTEX_CMP_REQUEUE_PI => {
+                return Err(self.unsupported(call, "a futex with priority inheritance"));
+            }
+            _ => return Err(Errno::ENOSYS.into()),
         };
         Ok(Action::Return(woken))
     }
@@ -103,6 +108,20 @@ impl Tracer {
         for waiter in Vec::from_iter(self.waiters.extract_if(.., has_changed)) {
             self.wake(waiter.tid);
         }
+    }
+}
+
+fn check_arguments(call: &Call) -> Result<(), Errno> {
+    let [address, operation, count, second_count, second_address, bits] = call.arguments;
+    require(address % 4 == 0)?;
+    match operation as i32 & libc::FUTEX_CMD_MASK {
+        libc::FUTEX_WAKE if operation as i32 & libc::FUTEX_CLOCK_REALTIME != 0 => Err(Errno::ENOSYS),
+        libc::FUTEX_WAIT_BITSET | libc::FUTEX_WAKE_BITSET => require(bits as u32 != 0),
+        libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE => {
+            require(second_address % 4 == 0 && count as i32 >= 0 && second_count as i32 >= 0)
+        }
+        libc::FUTEX_WAKE_OP => require(second_address % 4 == 0),
+        _ => Ok(()),
     }
 }
 

@@ -24,8 +24,8 @@ pub(in crate::tracer) struct Futex {
 
 impl Futex {
     pub fn is_same_as(self, other: Self) -> bool {
-        if self.pid == other.pid {
-            return self.address == other.address;
+        if self.pid == other.pid && self.address == other.address {
+            return true;
         }
         // Reading the mappings is slow, so the cheap conditions come first.
         let may_be =
@@ -33,7 +33,7 @@ impl Futex {
         may_be && self.place_in_file().is_some_and(|place| Some(place) == other.place_in_file())
     }
 
-    /// The device, the inode and the offset of a futex in shared memory. Two processes may map it at different addresses.
+    /// The device, the inode and the offset of a futex in shared memory. It may be mapped at different addresses.
     fn place_in_file(self) -> Option<(String, u64, u64)> {
         let mappings = Mapping::of_process(self.pid).ok()?;
         let mapping = mappings
