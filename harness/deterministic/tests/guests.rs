@@ -92,7 +92,9 @@ macro_rules! conforming {
     };
 }
 
-conforming!(aio, clocks, files, futexes, ipv6, machine, polling, ports, processes, signals, tcp, timers, udp);
+conforming!(
+    aio, clocks, files, futexes, ipv6, machine, polling, ports, processes, signals, tcp, timers, udp, waits
+);
 
 #[needs("python3 namespaces")]
 #[test]

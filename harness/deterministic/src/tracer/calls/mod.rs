@@ -30,9 +30,9 @@ use nix::errno::Errno;
 use nix::libc::{self, AT_FDCWD};
 
 use self::transfer::Transfer;
-use super::call::{Action, Call, CallError, Handled, non_null};
+use super::call::{Action, Call, CallError, Handled, non_null, require};
 use super::names::call_name;
-use super::sys::SharedPage;
+use super::sys::{SIGNAL_SET_BYTES, SharedPage};
 use super::{Tracer, filter};
 use crate::time::{MICROSECOND, MILLISECOND, NEVER};
 use crate::{Failure, Host};
@@ -97,14 +97,15 @@ impl Tracer {
         let handled = match call.number {
             libc::SYS_futex => self.futex(call),
             libc::SYS_epoll_wait => self.epoll_wait(call, milliseconds(d), 0),
-            libc::SYS_epoll_pwait => self.epoll_wait(call, milliseconds(d), e),
-            libc::SYS_epoll_pwait2 => self.epoll_wait(call, memory.read_time(d, 1)?, e),
+            libc::SYS_epoll_pwait => self.epoll_wait(call, milliseconds(d), mask(e, f)?),
+            libc::SYS_epoll_pwait2 => self.epoll_wait(call, memory.read_time(d, 1)?, mask(e, f)?),
             libc::SYS_poll => self.poll_files(call, milliseconds(c), 0),
-            libc::SYS_ppoll => self.poll_files(call, memory.read_time(c, 1)?, d),
+            libc::SYS_ppoll => self.poll_files(call, memory.read_time(c, 1)?, mask(d, e)?),
             libc::SYS_select => self.select(call, MICROSECOND, 0),
             // The last argument points to the address and the size of the mask.
             libc::SYS_pselect6 => {
-                self.select(call, 1, if f == 0 { 0 } else { memory.read_words::<1>(f)?[0] })
+                let [address, size] = if f == 0 { [0, 0] } else { memory.read_words(f)? };
+                self.select(call, 1, mask(address, size)?)
             }
             _ => return Ok(None),
         };
@@ -219,8 +220,9 @@ impl Tracer {
             libc::SYS_rt_sigtimedwait => self.wait_for_signal(call),
             libc::SYS_signalfd => self.signal_descriptor(call, 0),
             libc::SYS_signalfd4 => self.signal_descriptor(call, d),
-            // The kernel asks for this after it has interrupted a call for a signal that is ignored.
-            libc::SYS_restart_syscall => Err(Errno::EINTR.into()),
+            // The kernel asks for this after it has interrupted a call for a signal that is ignored. It only gets calls that
+            // do not wait, so their restarts do not wait either.
+            libc::SYS_restart_syscall => Ok(Action::Kernel),
             _ => return Ok(None),
         };
         handled.map(Some)
@@ -260,6 +262,11 @@ impl Tracer {
     fn scratch(&self, call: &Call) -> u64 {
         SharedPage::scratch(self.processes.get(&call.pid).map_or(0, |process| process.page))
     }
+}
+
+/// The address of a set of signals, after a check of its size. It may be null.
+fn mask(address: u64, size: u64) -> Result<u64, Errno> {
+    require(address == 0 || size == SIGNAL_SET_BYTES).map(|()| address)
 }
 
 /// A timeout in nanoseconds from one in milliseconds, which is negative for none.

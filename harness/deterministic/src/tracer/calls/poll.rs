@@ -1,11 +1,13 @@
 //! `poll`, `select` and `epoll_wait`. The engine polls its own copies of the descriptors, and blocks the thread while none is ready.
 
+use std::fs;
 use std::os::fd::{AsFd, OwnedFd};
 
 use nix::errno::Errno;
 use nix::libc::{self, POLLERR, POLLHUP, POLLIN, POLLNVAL, POLLOUT, POLLPRI};
 
-use crate::tracer::call::{Action, Call, CallError, Handled};
+use crate::time::{MICROSECOND, SECOND};
+use crate::tracer::call::{Action, Call, CallError, Handled, require};
 use crate::tracer::{Tracer, sys};
 
 /// The size of a `struct pollfd`, and the offset of its result.
@@ -63,22 +65,26 @@ impl Tracer {
         }
 
         let has_timed_out = self.has_timed_out(call, timeout_ns);
-        if ready == 0 && !has_timed_out {
-            return self.wait_for_any(call, waiting, mask_address);
+        let handled = if ready == 0 && !has_timed_out {
+            self.wait_for_any(call, waiting, mask_address)
+        } else {
+            Ok(Action::Return(ready))
+        };
+        if !matches!(handled, Ok(Action::Block)) {
+            call.memory.write(address, &entries)?;
         }
-        call.memory.write(address, &entries)?;
-        if call.number == libc::SYS_ppoll {
-            // The kernel ignores a timeout that cannot be written.
-            let _ = call.memory.write_time(call.arguments[2], self.time_left_ns(call).min(timeout_ns), 1);
-        }
-        Ok(Action::Return(ready))
+        self.report_time_left(call, timeout_ns, handled)
     }
 
     /// `unit_ns` is that of the fraction in the timeout.
     pub(super) fn select(&mut self, call: &mut Call, unit_ns: u64, mask_address: u64) -> Handled {
         let [count, reading, writing, exceptional, timeout_address, _] = call.arguments;
-        let count = u64::try_from(count as i32).map_err(|_| Errno::EINVAL)?.min(MAX_DESCRIPTORS) as usize;
-        let timeout_ns = call.memory.read_time(timeout_address, unit_ns)?;
+        let mut count = usize::try_from(count as i32).map_err(|_| Errno::EINVAL)?;
+        if count > libc::FD_SETSIZE {
+            // Some programs pass their limit of descriptors with smaller sets. Linux does not read beyond its table.
+            count = count.min(table_size(call.tid).unwrap_or(libc::FD_SETSIZE));
+        }
+        let timeout_ns = read_timeout(call, timeout_address, unit_ns)?;
         if timeout_ns == 0 {
             return Ok(Action::Kernel);
         }
@@ -108,13 +114,32 @@ impl Tracer {
 
         let has_timed_out = self.has_timed_out(call, timeout_ns);
         if ready == 0 && !has_timed_out {
-            return self.wait_for_any(call, waiting, mask_address);
+            let handled = self.wait_for_any(call, waiting, mask_address);
+            return self.report_time_left(call, timeout_ns, handled);
         }
         for (address, result) in results {
             call.memory.write(address, &result)?;
         }
-        let _ = call.memory.write_time(timeout_address, self.time_left_ns(call).min(timeout_ns), unit_ns);
-        Ok(Action::Return(ready))
+        self.report_time_left(call, timeout_ns, Ok(Action::Return(ready)))
+    }
+
+    /// Updates the timeout of a call that ends. A loop that repeats the call after each signal relies on that.
+    fn report_time_left(&self, call: &mut Call, timeout_ns: u64, handled: Handled) -> Handled {
+        let (address, unit_ns) = match call.number {
+            libc::SYS_ppoll => (call.arguments[2], 1),
+            libc::SYS_pselect6 => (call.arguments[4], 1),
+            libc::SYS_select => (call.arguments[4], MICROSECOND),
+            _ => return handled,
+        };
+        let handled = match handled {
+            Ok(Action::Block) => return handled,
+            // The kernel subtracts real time, so its value must be replaced.
+            Ok(Action::Kernel) => Ok(Action::Return(call.perform(call.number, call.arguments)?)),
+            _ => handled,
+        };
+        // The kernel ignores a timeout that cannot be written.
+        let _ = call.memory.write_time(address, self.time_left_ns(call).min(timeout_ns), unit_ns);
+        handled
     }
 
     /// Returns the events of a descriptor. If it has none, its copy is added to `waiting`.
@@ -150,4 +175,22 @@ impl Tracer {
         }
         Ok(Action::Block)
     }
+}
+
+/// Unlike other calls, `select` accepts a million microseconds or more.
+fn read_timeout(call: &Call, address: u64, unit_ns: u64) -> Result<u64, Errno> {
+    if address == 0 || unit_ns != MICROSECOND {
+        return call.memory.read_time(address, unit_ns);
+    }
+    let [seconds, microseconds] = call.memory.read_words(address)?;
+    require(seconds as i64 >= 0 && microseconds as i64 >= 0)?;
+    Ok(seconds.saturating_mul(SECOND).saturating_add(microseconds.saturating_mul(MICROSECOND)))
+}
+
+/// The number of descriptors for which the table of a thread has room.
+fn table_size(tid: i32) -> Option<usize> {
+    let status = fs::read(format!("/proc/{tid}/status")).ok()?;
+    String::from_utf8_lossy(&status)
+        .lines()
+        .find_map(|line| line.strip_prefix("FDSize:")?.trim().parse().ok())
 }
