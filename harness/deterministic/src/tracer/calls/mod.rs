@@ -207,16 +207,19 @@ impl Tracer {
             libc::SYS_wait4 | libc::SYS_waitid => self.wait_for_child(call),
             libc::SYS_seccomp => self.install_filter(call),
 
+            // Only `kill` can address a group.
+            libc::SYS_rt_sigqueueinfo if a as i32 <= 0 => Ok(Action::Kernel),
             libc::SYS_kill | libc::SYS_rt_sigqueueinfo => self.kill(call, a as i32, None, b as i32),
             libc::SYS_tgkill | libc::SYS_rt_tgsigqueueinfo => {
                 self.kill(call, a as i32, Some(b as i32), c as i32)
             }
             libc::SYS_tkill => {
+                require(a as i32 > 0)?;
                 let pid = self.threads.get(&(a as i32)).ok_or(Errno::ESRCH)?.pid;
                 self.kill(call, pid, Some(a as i32), b as i32)
             }
             libc::SYS_pause => self.suspend(call, 0),
-            libc::SYS_rt_sigsuspend => self.suspend(call, a),
+            libc::SYS_rt_sigsuspend => self.suspend(call, mask(non_null(a)?, b)?),
             libc::SYS_rt_sigtimedwait => self.wait_for_signal(call),
             libc::SYS_signalfd => self.signal_descriptor(call, 0),
             libc::SYS_signalfd4 => self.signal_descriptor(call, d),

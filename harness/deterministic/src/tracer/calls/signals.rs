@@ -7,7 +7,7 @@ use nix::unistd::{Pid, getpgid};
 use crate::Failure;
 use crate::time::NEVER;
 use crate::tracer::Tracer;
-use crate::tracer::call::{Action, Call, Handled};
+use crate::tracer::call::{Action, Call, Handled, check_flags, require};
 use crate::tracer::state::Kind;
 use crate::tracer::sys::SIGNAL_SET_BYTES;
 
@@ -78,7 +78,8 @@ impl Tracer {
     }
 
     pub(super) fn wait_for_signal(&mut self, call: &mut Call) -> Handled {
-        let [set_address, _, timeout_address, ..] = call.arguments;
+        let [set_address, _, timeout_address, size, ..] = call.arguments;
+        require(size == SIGNAL_SET_BYTES)?;
         let [set] = call.memory.read_words(set_address)?;
         let timeout_ns = call.memory.read_time(timeout_address, 1)?;
         let masks = self.masks(call.tid);
@@ -95,7 +96,9 @@ impl Tracer {
 
     /// `signalfd`. The kernel's own cannot be polled by the engine, because it looks at the signals of whoever polls it.
     pub(super) fn signal_descriptor(&mut self, call: &mut Call, flags: u64) -> Handled {
-        let [descriptor, mask_address, ..] = call.arguments;
+        let [descriptor, mask_address, size, ..] = call.arguments;
+        require(size == SIGNAL_SET_BYTES)?;
+        check_flags(flags, libc::SFD_NONBLOCK | libc::SFD_CLOEXEC)?;
         let [mask] = call.memory.read_words(mask_address)?;
         let signals = Kind::Signals { pid: call.pid, mask };
         if descriptor as i32 == -1 {
