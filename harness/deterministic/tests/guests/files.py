@@ -2,6 +2,7 @@
 
 import fcntl
 import os
+import struct
 import tempfile
 import time
 
@@ -60,3 +61,26 @@ show("pipes", os.fstat(reader).st_ino == os.fstat(writer).st_ino != os.fstat(os.
 
 # In a directory with the sticky bit, only the owner of a device may open it with O_CREAT, as a shell does.
 show("devices", os.stat("/dev").st_mode & 0o1000, os.write(os.open("/dev/null", os.O_WRONLY | os.O_CREAT), b"x"))
+
+
+def whole_file(kind):
+    """A `struct flock`."""
+    return filled(struct.pack("h30x", kind))
+
+
+holder, contender = open(path, "w"), open(path, "w")
+exclusive = whole_file(fcntl.F_WRLCK)
+show("free locks", raw.flock(holder, fcntl.LOCK_EX), raw.fcntl(holder, fcntl.F_OFD_SETLKW, exclusive))
+show("errors of flock", raw.flock(CLOSED, fcntl.LOCK_EX), raw.flock(holder, 0))
+for command in (fcntl.F_SETLKW, fcntl.F_OFD_SETLKW):
+    show("errors of fcntl", raw.fcntl(CLOSED, command, exclusive), raw.fcntl(holder, command, UNMAPPED))
+    show("an unknown lock", raw.fcntl(holder, command, whole_file(UNKNOWN)))
+with interruptions():
+    show("interrupted", raw.flock(contender, fcntl.LOCK_SH), raw.fcntl(contender, fcntl.F_OFD_SETLKW, exclusive))
+with interruptions(restart=True):
+    soon(holder.close)
+    show("restarted", raw.fcntl(contender, fcntl.F_OFD_SETLKW, exclusive), raw.flock(contender, fcntl.LOCK_SH))
+
+in_memory = os.memfd_create("file")
+for call in (raw.fsync, raw.fdatasync, raw.syncfs):
+    show(call.name, call(in_memory), call(reader), call(CLOSED))

@@ -126,6 +126,9 @@ impl Tracer {
         if !self.has_taken(call, self.vary(call.tid, SYNC_NS)) {
             return Ok(Action::Block);
         }
+        if call.number == libc::SYS_syncfs {
+            self.open_file(call, call.arguments[0])?;
+        }
         // The kernel checks the descriptor. But it would really sync the disks of the machine.
         let is_of_all_files = call.number == libc::SYS_sync || call.number == libc::SYS_syncfs;
         Ok(if is_of_all_files { Action::Return(0) } else { Action::Kernel })
