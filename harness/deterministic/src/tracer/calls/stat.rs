@@ -67,9 +67,8 @@ impl Tracer {
         let mut stat = call.memory.read_words::<WORDS>(result_address)?;
         let identity = (stat[DEVICE], stat[INODE]);
         let file_type = stat[MODE] as u32 & libc::S_IFMT;
-        let time_at = |index: usize| stat[index].wrapping_mul(SECOND).wrapping_add(stat[index + 1]);
-        let mut accessed_ns = time_at(ACCESSED);
-        let mut modified_ns = time_at(MODIFIED);
+        let mut accessed_ns = time_at(&stat, ACCESSED);
+        let mut modified_ns = time_at(&stat, MODIFIED);
 
         let identities = &mut self.identities;
         if identities.own_devices.contains(&stat[DEVICE]) {
@@ -113,11 +112,18 @@ impl Tracer {
 
         stat[DEVICE] = identities.device_number(stat[DEVICE]);
         for (index, time_ns) in [(ACCESSED, accessed_ns), (MODIFIED, modified_ns), (CHANGED, modified_ns)] {
-            [stat[index], stat[index + 1]] = [time_ns / SECOND, time_ns % SECOND];
+            // A time that stays is not converted back, because it may be before 1970.
+            if time_ns != time_at(&stat, index) {
+                [stat[index], stat[index + 1]] = [time_ns / SECOND, time_ns % SECOND];
+            }
         }
         call.memory.write_words(result_address, &stat)?;
         Ok(Action::Return(0))
     }
+}
+
+fn time_at(stat: &[u64; WORDS], index: usize) -> u64 {
+    stat[index].wrapping_mul(SECOND).wrapping_add(stat[index + 1])
 }
 
 /// Sets the time of modification of the file with this device and inode. If that fails, the next look stamps it again.
