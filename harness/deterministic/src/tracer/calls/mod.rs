@@ -29,7 +29,6 @@ mod write;
 use nix::errno::Errno;
 use nix::libc::{self, AT_FDCWD};
 
-use self::transfer::Transfer;
 use super::call::{Action, Call, CallError, Handled, non_null, require};
 use super::names::call_name;
 use super::sys::{SIGNAL_SET_BYTES, SharedPage};
@@ -123,7 +122,7 @@ impl Tracer {
             | libc::SYS_preadv2
             | libc::SYS_recvfrom
             | libc::SYS_recvmsg
-            | libc::SYS_recvmmsg => self.read(call, &Transfer::new(call)?),
+            | libc::SYS_recvmmsg => self.transfer(call, Self::read),
             libc::SYS_write
             | libc::SYS_writev
             | libc::SYS_pwrite64
@@ -131,7 +130,7 @@ impl Tracer {
             | libc::SYS_pwritev2
             | libc::SYS_sendto
             | libc::SYS_sendmsg
-            | libc::SYS_sendmmsg => self.write(call, &Transfer::new(call)?),
+            | libc::SYS_sendmmsg => self.transfer(call, Self::write),
             libc::SYS_io_submit => self.submit_requests(call),
             libc::SYS_io_getevents => self.wait_for_completions(call),
             libc::SYS_sendfile => self.send_file(call),

@@ -9,7 +9,7 @@ use nix::unistd;
 
 use super::machine::MAX_RANDOM_BYTES;
 use super::poll::events_of;
-use super::transfer::Transfer;
+use super::transfer::{Transfer, has_offset, needs_socket};
 use crate::network::{Protocol, SocketId};
 use crate::time::MILLISECOND;
 use crate::tracer::Tracer;
@@ -23,11 +23,12 @@ const RANDOM_DEVICES: [u64; 2] = [libc::makedev(1, 8), libc::makedev(1, 9)];
 const MAX_PART_BYTES: usize = 1 << 20;
 
 impl Tracer {
-    pub(super) fn read(&mut self, call: &mut Call, transfer: &Transfer) -> Handled {
-        let file = self.file_of(call, transfer.descriptor)?;
-        let has_offset = call.number == libc::SYS_pread64 || call.number == libc::SYS_preadv;
-        if has_offset && file.file_type() != libc::S_IFCHR {
+    pub(super) fn read(&mut self, call: &mut Call, transfer: &Transfer, file: OpenFile) -> Handled {
+        if has_offset(call) && file.file_type() != libc::S_IFCHR {
             return Ok(Action::Kernel);
+        }
+        if transfer.buffers.is_empty() && !needs_socket(call) && self.descriptors.is_socket(&file) {
+            return Ok(Action::Return(0));
         }
         let Some(key) = file.key else { return self.read_real(call, transfer, file) };
         let length = transfer.buffers.len();
@@ -54,6 +55,8 @@ impl Tracer {
                 return transfer.done(call, call.memory.scatter(&transfer.buffers, &bytes)?);
             }
             libc::S_IFREG | libc::S_IFDIR | libc::S_IFCHR => return Ok(Action::Kernel),
+            // Descriptors such as those of `eventfd` have no type, and no shorter records.
+            0 if transfer.buffers.len() < 8 => return Err(Errno::EINVAL.into()),
             _ if transfer.buffers.is_empty() && file.file_type() == libc::S_IFIFO => {
                 return Ok(Action::Kernel);
             }

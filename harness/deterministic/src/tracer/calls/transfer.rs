@@ -8,7 +8,7 @@ use ordalia_supervisor::Buffers;
 use crate::Failure;
 use crate::time::{MICROSECOND, NEVER, SECOND};
 use crate::tracer::Tracer;
-use crate::tracer::call::{Action, Call, Handled};
+use crate::tracer::call::{Action, Call, Handled, require};
 use crate::tracer::state::OpenFile;
 
 /// Offsets in a `struct msghdr`, and that of the length which follows it in a `struct mmsghdr`.
@@ -19,7 +19,6 @@ const MESSAGE_LENGTH_OFFSET: u64 = 56;
 /// The arguments of a read or a write. Of a call with several messages, only the first is transferred, as the kernel may do too.
 #[derive(Debug)]
 pub(super) struct Transfer {
-    pub descriptor: u64,
     pub buffers: Buffers,
     /// The flags of `send` and `recv`.
     pub flags: i32,
@@ -32,33 +31,61 @@ pub(super) struct Transfer {
     pub has_control_messages: bool,
 }
 
+/// Whether a call is only for sockets.
+pub(super) fn needs_socket(call: &Call) -> bool {
+    is_batch(call)
+        || matches!(
+            call.number,
+            libc::SYS_recvfrom | libc::SYS_sendto | libc::SYS_recvmsg | libc::SYS_sendmsg
+        )
+}
+
+/// Whether a call has a position of its own in the file.
+pub(super) fn has_offset(call: &Call) -> bool {
+    match call.number {
+        libc::SYS_pread64 | libc::SYS_preadv | libc::SYS_pwrite64 | libc::SYS_pwritev => true,
+        libc::SYS_preadv2 | libc::SYS_pwritev2 => call.arguments[3] as i64 != -1,
+        _ => false,
+    }
+}
+
+fn is_batch(call: &Call) -> bool {
+    matches!(call.number, libc::SYS_recvmmsg | libc::SYS_sendmmsg)
+}
+
+fn read_vectors(call: &Call, address: u64, count: u64) -> Result<Buffers, Errno> {
+    let buffers = call.memory.read_buffers(address, count)?;
+    require(isize::try_from(buffers.len()).is_ok()).map(|()| buffers)
+}
+
 impl Transfer {
-    pub fn new(call: &Call) -> Result<Self, Errno> {
-        let [descriptor, address, count, fourth, name, name_length] = call.arguments;
+    fn new(call: &Call) -> Result<Self, Errno> {
+        let [_, address, count, fourth, name, name_length] = call.arguments;
         let buffers = Buffers::single(address, count);
-        let plain = Self {
-            descriptor,
-            buffers,
-            flags: 0,
-            name: 0,
-            name_length: 0,
-            header: 0,
-            has_control_messages: false,
-        };
+        let plain =
+            Self { buffers, flags: 0, name: 0, name_length: 0, header: 0, has_control_messages: false };
         let flags = match call.number {
             libc::SYS_read | libc::SYS_pread64 | libc::SYS_write | libc::SYS_pwrite64 => return Ok(plain),
             libc::SYS_recvfrom | libc::SYS_sendto => {
                 return Ok(Self { flags: fourth as i32, name, name_length, ..plain });
             }
             libc::SYS_recvmsg | libc::SYS_sendmsg => count,
-            libc::SYS_recvmmsg | libc::SYS_sendmmsg if count == 0 => return Err(Errno::EINVAL),
             libc::SYS_recvmmsg | libc::SYS_sendmmsg => fourth,
-            _ => return Ok(Self { buffers: call.memory.read_buffers(address, count)?, ..plain }),
+            libc::SYS_preadv2 | libc::SYS_pwritev2 if call.arguments[5] as i32 & libc::RWF_NOWAIT != 0 => {
+                return Ok(Self {
+                    buffers: read_vectors(call, address, count)?,
+                    flags: libc::MSG_DONTWAIT,
+                    ..plain
+                });
+            }
+            _ => return Ok(Self { buffers: read_vectors(call, address, count)?, ..plain }),
         };
         let [name, _, vectors, vector_count, _, control_length] = call.memory.read_words(address)?;
+        if vector_count > libc::UIO_MAXIOV as u64 {
+            return Err(Errno::EMSGSIZE);
+        }
         Ok(Self {
-            descriptor,
-            buffers: call.memory.read_buffers(vectors, vector_count)?,
+            buffers: read_vectors(call, vectors, vector_count)?,
             flags: flags as i32,
             name,
             name_length: address + NAME_LENGTH_OFFSET,
@@ -72,7 +99,7 @@ impl Transfer {
         let mut arguments = call.arguments;
         let has_header_only = call.number == libc::SYS_recvmsg || call.number == libc::SYS_sendmsg;
         arguments[if has_header_only { 2 } else { 3 }] |= libc::MSG_DONTWAIT as u64;
-        if call.number == libc::SYS_recvmmsg || call.number == libc::SYS_sendmmsg {
+        if is_batch(call) {
             arguments[2] = 1;
         }
         arguments
@@ -98,7 +125,7 @@ impl Transfer {
 
     /// The result of the call after so many bytes.
     pub fn done(&self, call: &Call, bytes: usize) -> Handled {
-        if call.number == libc::SYS_recvmmsg || call.number == libc::SYS_sendmmsg {
+        if is_batch(call) {
             call.memory.write_u32(self.header + MESSAGE_LENGTH_OFFSET, bytes as u32)?;
             return Ok(Action::Return(1));
         }
@@ -107,6 +134,23 @@ impl Transfer {
 }
 
 impl Tracer {
+    /// Checks the descriptor and then the other arguments, as Linux does, and passes them to a handler.
+    pub(super) fn transfer(
+        &mut self,
+        call: &mut Call,
+        handle: fn(&mut Self, &mut Call, &Transfer, OpenFile) -> Handled,
+    ) -> Handled {
+        let [descriptor, _, count, ..] = call.arguments;
+        let file = self.file_of(call, descriptor)?;
+        if needs_socket(call) && !self.descriptors.is_socket(&file) {
+            return Err(Errno::ENOTSOCK.into());
+        }
+        if is_batch(call) && count as u32 == 0 {
+            return Ok(Action::Return(0));
+        }
+        handle(self, call, &Transfer::new(call)?, file)
+    }
+
     /// Blocks until a file has an event, `POLLIN` or `POLLOUT`. A signal or the timeout of a socket ends the call, and then the
     /// bytes that it has transferred so far are its result.
     pub(super) fn wait_until_ready(

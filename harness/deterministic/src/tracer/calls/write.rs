@@ -6,7 +6,7 @@ use nix::sys::uio::pread;
 use nix::unistd::{self, Whence, lseek};
 
 use super::poll::events_of;
-use super::transfer::Transfer;
+use super::transfer::{Transfer, has_offset};
 use crate::network::{Protocol, SocketId};
 use crate::time::MILLISECOND;
 use crate::tracer::call::{Action, Call, CallError, Handled};
@@ -25,12 +25,11 @@ const MAX_CHUNK_BYTES: usize = 1 << 20;
 const MAX_RECORDED_BYTES: usize = 1 << 16;
 
 impl Tracer {
-    pub(super) fn write(&mut self, call: &mut Call, transfer: &Transfer) -> Handled {
-        let file = self.file_of(call, transfer.descriptor)?;
+    pub(super) fn write(&mut self, call: &mut Call, transfer: &Transfer, file: OpenFile) -> Handled {
         if file.file_type() == libc::S_IFREG {
             return self.write_regular(call, transfer, &file);
         }
-        if call.number == libc::SYS_pwrite64 || call.number == libc::SYS_pwritev {
+        if has_offset(call) {
             return Ok(Action::Kernel);
         }
         let Some(key) = file.key else { return self.write_real(call, transfer, file) };

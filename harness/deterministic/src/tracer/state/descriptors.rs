@@ -117,6 +117,11 @@ impl Descriptors {
         self.all.get_mut(&key).map(|descriptor| &mut descriptor.kind)
     }
 
+    /// Whether a guest takes a file for a socket. The stand-in of a timer, for example, is one only for the kernel.
+    pub fn is_socket(&self, file: &OpenFile) -> bool {
+        file.file_type() == libc::S_IFSOCK && (file.key.is_none() || self.socket(file).is_some())
+    }
+
     /// The socket for which a file stands in.
     pub fn socket(&self, file: &OpenFile) -> Option<SocketId> {
         match self.all.get(&file.key?)?.kind {
