@@ -9,7 +9,7 @@ use super::poll::events_of;
 use super::transfer::{Transfer, has_offset};
 use crate::network::{Protocol, SocketId};
 use crate::time::MILLISECOND;
-use crate::tracer::call::{Action, Call, CallError, Handled};
+use crate::tracer::call::{Action, Call, CallError, Handled, require};
 use crate::tracer::interface::is_netlink;
 use crate::tracer::state::{Kind, OpenFile};
 use crate::tracer::{Tracer, sys};
@@ -185,11 +185,10 @@ impl Tracer {
             self.identities.note_write(&target.stat, self.now_ns);
             return Ok(Action::Kernel);
         }
+        let is_socket = self.descriptors.is_socket(&target);
         // After this error, programs read and write the file themselves.
-        if source.file_type() != libc::S_IFREG {
-            return Err(Errno::EINVAL.into());
-        }
-        let id = self.descriptors.socket(&target).ok_or(Errno::EINVAL)?;
+        require(source.file_type() == libc::S_IFREG && (is_socket || target.file_type() == libc::S_IFIFO))?;
+        require(count as i64 >= 0)?;
 
         let offset = match offset_address {
             0 => lseek(&source.copy, 0, Whence::SeekCur)?,
@@ -197,7 +196,11 @@ impl Tracer {
         };
         let mut bytes = vec![0; (count as usize - call.progress).min(MAX_CHUNK_BYTES)];
         let length = pread(&source.copy, &mut bytes, offset)?;
-        let sent = if length == 0 { Ok(0) } else { self.network.send(id, &bytes[..length], None) };
+        let sent = match self.descriptors.socket(&target) {
+            _ if length == 0 => Ok(0),
+            Some(id) => self.network.send(id, &bytes[..length], None),
+            None => target.without_blocking(|copy| unistd::write(copy, &bytes[..length])),
+        };
         self.show_file(&target)?;
         let sent = match sent {
             Ok(sent) => sent as i64,
@@ -209,8 +212,9 @@ impl Tracer {
             0 => _ = lseek(&source.copy, sent, Whence::SeekCur)?,
             address => call.memory.write_words(address, &[(offset + sent) as u64])?,
         }
+        call.checksum ^= crc32fast::hash(&bytes[..sent as usize]);
         call.progress += sent as usize;
-        if sent > 0 && call.progress < count as usize && target.is_blocking(0) {
+        if is_socket && sent > 0 && call.progress < count as usize && target.is_blocking(0) {
             return self.wait_until_ready(call, target, POLLOUT, 0);
         }
         Ok(Action::Return(call.progress as i64))
