@@ -119,5 +119,22 @@ os.dup2(other_server.fileno(), server.fileno())
 client.send(b"own")
 reading.join()
 
+
+def reset_after_input(sock):
+    events(sock, select.POLLIN)
+    sock.close()
+
+
+client, server = pair()
+server.send(b"ab")
+events(client, select.POLLIN)
+client.send(b"x")
+soon(lambda: reset_after_input(server))
+show("a reset after a part of a read", client.recv(4, MSG_WAITALL), attempt(client.recv, 1))
+client, server = pair()
+client.setsockopt(SOL_SOCKET, SO_SNDBUF, 10_000)
+soon(lambda: reset_after_input(server))
+show("a reset after a part of a write", 0 < client.send(data) < len(data), attempt(client.send, b"x"))
+
 soon(lambda: listener.shutdown(SHUT_RDWR))
 show("a listener is shut down", attempt(listener.accept))

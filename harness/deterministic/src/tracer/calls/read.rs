@@ -138,6 +138,10 @@ impl Tracer {
         }
 
         let readiness = self.network.readiness(id);
+        if call.progress > 0 && readiness.is_broken && !readiness.is_readable {
+            // The error is left for the next call.
+            return transfer.done(call, call.progress);
+        }
         let peeks_at_all = is_stream && transfer.flags & (MSG_WAITALL | MSG_PEEK) == MSG_WAITALL | MSG_PEEK;
         let may_get_more = readiness.is_readable && !readiness.has_ended && !readiness.is_broken;
         if peeks_at_all

@@ -136,6 +136,10 @@ impl Tracer {
         if transfer.flags & (libc::MSG_OOB | libc::MSG_FASTOPEN) != 0 {
             return Err(self.unsupported(call, "urgent data or Fast Open of TCP"));
         }
+        if call.progress > 0 && self.network.readiness(id).is_broken {
+            // The error is left for the next call.
+            return transfer.done(call, call.progress);
+        }
         let mut receiver = None;
         if transfer.name != 0 && self.network.protocol(id) == Protocol::Udp {
             receiver = Some(self.read_address(call, id, transfer.name, transfer.receiver_length(call)?)?);
