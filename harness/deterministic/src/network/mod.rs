@@ -189,6 +189,7 @@ impl Network {
             // As in Linux, this wakes a reader even if the call fails.
             Role::Datagrams(udp) => {
                 udp.is_closed |= reading;
+                udp.has_stopped_sending |= writing;
                 udp.peer.ok_or(Errno::ENOTCONN)?;
             }
             Role::Idle | Role::Stopped | Role::Stream(_) => return Err(Errno::ENOTCONN),

@@ -74,6 +74,8 @@ pub(super) struct Datagrams {
     pub error: Option<Errno>,
     /// Whether the program has shut down reading.
     pub is_closed: bool,
+    /// Whether the program has shut down writing.
+    pub has_stopped_sending: bool,
 }
 
 impl Role {

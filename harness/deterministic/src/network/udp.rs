@@ -56,12 +56,18 @@ impl Network {
         to: Option<SocketAddr>,
     ) -> Result<usize, Errno> {
         let udp = self.datagrams(id)?;
+        if to.is_some_and(|to| to.port() == 0) {
+            return Err(Errno::EINVAL);
+        }
         let to = to.or(udp.peer).ok_or(Errno::EDESTADDRREQ)?;
         if bytes.len() > MAX_DATAGRAM_BYTES {
             return Err(Errno::EMSGSIZE);
         }
         if let Some(error) = udp.error.take() {
             return Err(error);
+        }
+        if udp.has_stopped_sending {
+            return Err(Errno::EPIPE);
         }
 
         let way = self.way(id, to)?;

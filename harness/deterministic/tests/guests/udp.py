@@ -1,6 +1,7 @@
 """UDP within one machine."""
 
 import ctypes
+import select
 from socket import *
 
 from probe import *
@@ -30,3 +31,13 @@ show("recvmmsg", raw.recvmmsg(server.fileno(), message, 1), buffer.raw)
 
 server.close()
 show("refused", client.send(b"x"), attempt(client.recv, 1))
+
+server = bound()
+client.connect(server.getsockname())
+client.send(b"kept")
+select.select([server], [], [])
+show("an empty read takes nothing", raw.read(server, buffer, 0), raw.recvfrom(server, buffer, 1, MSG_TRUNC | MSG_DONTWAIT))
+show("bad receivers", attempt(client.sendto, b"x", ("127.0.0.1", 0)), raw.sendto(client, b"x", 1, 0, UNMAPPED, 16))
+show("no queued errors", attempt(client.recv, 1, MSG_ERRQUEUE))
+show("shut down", client.shutdown(SHUT_RDWR), attempt(client.send, b"x"), client.recv(1))
+show("disconnected", raw.connect(client, words(AF_UNSPEC, 0), 16), attempt(client.getpeername))

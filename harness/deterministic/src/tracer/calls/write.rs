@@ -164,6 +164,7 @@ impl Tracer {
         self.show_file(&file)?;
         match sent {
             Err(Errno::EAGAIN) => self.wait_until_ready(call, file, POLLOUT, transfer.flags),
+            Err(error) if self.network.protocol(id) == Protocol::Udp => Err(error.into()),
             Err(error) if call.progress == 0 => Err(self.fail_write(call, error, transfer.flags)),
             _ => transfer.done(call, call.progress),
         }
