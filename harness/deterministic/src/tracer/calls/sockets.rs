@@ -14,6 +14,7 @@ use super::open::{is_read_only, path_for_engine};
 use super::poll::events_of;
 use crate::Host;
 use crate::network::{Protocol, SocketId};
+use crate::time::MILLISECOND;
 use crate::tracer::call::{Action, Call, CallError, Handled};
 use crate::tracer::state::{Kind, OpenFile};
 use crate::tracer::{Tracer, sys};
@@ -73,7 +74,7 @@ impl Tracer {
         let file = self.file_of(call, descriptor)?;
         let Some(id) = self.descriptors.socket(&file) else {
             self.check_unix_address(call, address, length)?;
-            return self.use_unix_address(call, &file);
+            return self.connect_in_kernel(call, file);
         };
 
         let result = if std::mem::replace(&mut call.has_begun, true) {
@@ -99,6 +100,20 @@ impl Tracer {
         }
     }
 
+    /// The kernel would wait while the queue of a Unix listener is full, and no event shows when it has room again.
+    fn connect_in_kernel(&mut self, call: &mut Call, file: OpenFile) -> Handled {
+        if file.is_closed {
+            return Err(Errno::EBADF.into());
+        }
+        match file.without_blocking(|_| Ok(self.use_unix_address(call, &file)))? {
+            Err(CallError::Guest(Errno::EAGAIN)) => {
+                call.retry_ns = Some(self.after(MILLISECOND));
+                self.wait_until_ready(call, file, POLLOUT, 0)
+            }
+            handled => handled,
+        }
+    }
+
     /// Makes a `bind` or a `connect` of a socket in the kernel.
     ///
     /// Abstract Unix addresses belong to a network namespace, which all guests share. So a host with a network of its own gets a
@@ -112,7 +127,7 @@ impl Tracer {
             || !name.starts_with(&ABSTRACT)
             || getsockopt(&file.copy, sockopt::SockType) != Ok(SockType::Stream)
         {
-            return Ok(Action::Kernel);
+            return call.perform_ok(call.number, call.arguments).map(Action::Return);
         }
 
         // Some programs pad the name to its maximum length.
