@@ -8,7 +8,8 @@ use std::path::Path;
 
 use nix::errno::Errno;
 use nix::libc::{self, POLLIN, POLLOUT, SOL_SOCKET};
-use nix::sys::socket::{SockType, getsockopt, sockopt};
+use nix::sys::socket::{SockType, getsockopt, setsockopt, sockopt};
+use nix::sys::time::TimeVal;
 
 use super::open::{is_read_only, path_for_engine};
 use super::poll::events_of;
@@ -179,8 +180,21 @@ impl Tracer {
         let (number, _) =
             self.create_descriptor(call, flags, |_| Kind::Socket { id: connection, is_connecting: false })?;
         self.network.accept(id);
+        self.inherit_timeouts(call, &file, number as i32)?;
         self.show_file(&file)?;
         Ok(Action::Return(number))
+    }
+
+    /// The network passes on the other options of a listener, but these are kept by the stand-ins.
+    fn inherit_timeouts(&self, call: &Call, listener: &OpenFile, accepted: i32) -> Result<(), CallError> {
+        let receiving = getsockopt(&listener.copy, sockopt::ReceiveTimeout)?;
+        let sending = getsockopt(&listener.copy, sockopt::SendTimeout)?;
+        if [receiving, sending] != [TimeVal::new(0, 0); 2] {
+            let accepted = self.copy_descriptor(call, accepted)?;
+            setsockopt(&accepted, sockopt::ReceiveTimeout, &receiving)?;
+            setsockopt(&accepted, sockopt::SendTimeout, &sending)?;
+        }
+        Ok(())
     }
 
     /// The other calls on a socket, and `ioctl`. They never block.
