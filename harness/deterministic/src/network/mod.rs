@@ -246,6 +246,7 @@ impl Network {
 
     pub fn set_option(&mut self, id: SocketId, name: OptionName, value: Vec<u8>) -> Result<(), Errno> {
         let socket = self.socket_mut(id)?;
+        options::check(name, &value)?;
         socket.options.set(name, value);
         if let Role::Stream(stream) = &mut socket.role {
             stream.tuning = socket.options.tuning();

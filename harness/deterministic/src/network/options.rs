@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use nix::errno::Errno;
 use nix::libc::{self, IPPROTO_IP, IPPROTO_TCP, SOL_SOCKET};
 
 use crate::time::{MILLISECOND, SECOND};
@@ -46,6 +47,26 @@ pub(super) struct KeepAlive {
     pub idle_ns: u64,
     pub interval_ns: u64,
     pub probes: u32,
+}
+
+/// Fails if Linux would refuse to set an option to this value.
+pub(super) fn check(name: OptionName, value: &[u8]) -> Result<(), Errno> {
+    let number = value.first_chunk().map(|bytes| i32::from_ne_bytes(*bytes));
+    let is_valid = match name {
+        (
+            SOL_SOCKET,
+            libc::SO_TYPE | libc::SO_ERROR | libc::SO_ACCEPTCONN | libc::SO_DOMAIN | libc::SO_PROTOCOL,
+        ) => return Err(Errno::ENOPROTOOPT),
+        (SOL_SOCKET, libc::SO_LINGER) => value.len() >= size_of::<libc::linger>(),
+        (IPPROTO_TCP, libc::TCP_KEEPIDLE | libc::TCP_KEEPINTVL) => matches!(number, Some(1..=32_767)),
+        (IPPROTO_TCP, libc::TCP_KEEPCNT) => matches!(number, Some(1..=127)),
+        (IPPROTO_TCP, libc::TCP_USER_TIMEOUT) => matches!(number, Some(0..)),
+        // These are names.
+        (SOL_SOCKET, libc::SO_BINDTODEVICE) | (IPPROTO_TCP, libc::TCP_CONGESTION) => true,
+        (SOL_SOCKET | IPPROTO_TCP, _) => number.is_some(),
+        _ => true,
+    };
+    if is_valid { Ok(()) } else { Err(Errno::EINVAL) }
 }
 
 impl Options {

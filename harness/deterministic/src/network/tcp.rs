@@ -33,9 +33,17 @@ impl Network {
         Ok(())
     }
 
+    pub fn is_listening(&self, id: SocketId) -> bool {
+        self.socket(id).is_ok_and(Socket::is_listening)
+    }
+
     /// The connection that the next [`accept`](Self::accept) takes, and the address of its peer.
     pub fn next_connection(&self, id: SocketId) -> Result<(SocketId, SocketAddr), Errno> {
-        let Role::Listener(listener) = &self.socket(id)?.role else { return Err(Errno::EINVAL) };
+        let listener = match &self.socket(id)?.role {
+            Role::Listener(listener) => listener,
+            Role::Datagrams(_) => return Err(Errno::EOPNOTSUPP),
+            _ => return Err(Errno::EINVAL),
+        };
         let connection = *listener.queue.front().ok_or(Errno::EAGAIN)?;
         match &self.socket(connection)?.role {
             Role::Stream(stream) => Ok((connection, stream.route.peer)),

@@ -11,23 +11,22 @@ use nix::libc::{self, POLLIN, POLLOUT, SOL_SOCKET};
 use nix::sys::socket::{SockType, getsockopt, setsockopt, sockopt};
 use nix::sys::time::TimeVal;
 
+use super::addresses::{MAX_ADDRESS_BYTES, read_room};
 use super::open::{is_read_only, path_for_engine};
 use super::poll::events_of;
 use crate::Host;
 use crate::network::{Protocol, SocketId};
 use crate::time::MILLISECOND;
-use crate::tracer::call::{Action, Call, CallError, Handled};
+use crate::tracer::call::{Action, Call, CallError, Handled, check_flags, non_null, require};
 use crate::tracer::state::{Kind, OpenFile};
 use crate::tracer::{Tracer, sys};
-
-/// The size of the largest address.
-const MAX_ADDRESS_BYTES: u64 = 128;
 
 /// No option has a longer value.
 const MAX_OPTION_BYTES: u64 = 1024;
 
 /// The bits of the type of a socket that are not flags.
 const TYPE_MASK: i32 = 0xf;
+const TYPE_FLAGS: i32 = libc::SOCK_NONBLOCK | libc::SOCK_CLOEXEC;
 
 /// The options that join a multicast group.
 const MULTICAST_OPTIONS: [(i32, i32); 5] = [
@@ -44,6 +43,7 @@ const SYNC_ATTRIBUTES: u32 = 0x1_0008;
 impl Tracer {
     pub(super) fn socket(&mut self, call: &mut Call) -> Handled {
         let [family, kind, protocol, ..] = call.arguments;
+        check_flags(kind, TYPE_MASK | TYPE_FLAGS)?;
         let protocol = match (family as i32, kind as i32 & TYPE_MASK, protocol as i32) {
             // The kernel does not know the guests' sockets. After this error, `ss` reads `/proc/net` instead.
             (libc::AF_NETLINK, _, libc::NETLINK_SOCK_DIAG) => return Err(Errno::EPROTONOSUPPORT.into()),
@@ -70,9 +70,14 @@ impl Tracer {
         Ok(Action::Return(self.create_descriptor(call, kind, open)?.0))
     }
 
+    fn socket_of(&self, call: &mut Call, descriptor: u64) -> Result<OpenFile, CallError> {
+        let file = self.file_of(call, descriptor)?;
+        if self.descriptors.is_socket(&file) { Ok(file) } else { Err(Errno::ENOTSOCK.into()) }
+    }
+
     pub(super) fn connect(&mut self, call: &mut Call) -> Handled {
         let [descriptor, address, length, ..] = call.arguments;
-        let file = self.file_of(call, descriptor)?;
+        let file = self.socket_of(call, descriptor)?;
         let Some(id) = self.descriptors.socket(&file) else {
             self.check_unix_address(call, address, length)?;
             return self.connect_in_kernel(call, file);
@@ -160,7 +165,8 @@ impl Tracer {
 
     pub(super) fn accept(&mut self, call: &mut Call, flags: u64) -> Handled {
         let [descriptor, address, length_address, ..] = call.arguments;
-        let file = self.file_of(call, descriptor)?;
+        check_flags(flags, TYPE_FLAGS)?;
+        let file = self.socket_of(call, descriptor)?;
         let Some(id) = self.descriptors.socket(&file) else {
             let is_listening = getsockopt(&file.copy, sockopt::AcceptConn) == Ok(true);
             if is_listening && events_of(&file.copy, POLLIN) == 0 {
@@ -220,10 +226,10 @@ impl Tracer {
             libc::SYS_bind => self.network.bind(id, self.read_address(call, id, second, third)?)?,
             libc::SYS_listen => self.network.listen(id, second as u32 as usize)?,
             libc::SYS_getsockname => {
-                self.write_address(call, id, (second, third), self.network.local_address(id)?)?
+                self.write_address(call, id, (non_null(second)?, third), self.network.local_address(id)?)?
             }
             libc::SYS_getpeername => {
-                self.write_address(call, id, (second, third), self.network.peer_address(id)?)?
+                self.write_address(call, id, (non_null(second)?, third), self.network.peer_address(id)?)?
             }
             libc::SYS_shutdown => return self.shut_down(&file, id, second as i32),
             libc::SYS_ioctl => return self.socket_ioctl(call, id),
@@ -258,15 +264,20 @@ impl Tracer {
         if MULTICAST_OPTIONS.contains(&name) {
             return Err(self.unsupported(call, "multicast"));
         }
-        if name.0 == libc::IPPROTO_IPV6 && !self.network.is_ipv6(id) {
-            return Err(Errno::ENOPROTOOPT.into());
+        let sets = call.number == libc::SYS_setsockopt;
+        let is_ipv6 = self.network.is_ipv6(id);
+        if name.0 == libc::IPPROTO_IPV6 && !is_ipv6
+            || name.0 == libc::IPPROTO_TCP && self.network.protocol(id) != Protocol::Tcp
+        {
+            return Err(if sets || is_ipv6 { Errno::ENOPROTOOPT } else { Errno::EOPNOTSUPP }.into());
         }
-        if call.number == libc::SYS_setsockopt {
+        if sets {
+            require(length as i32 >= 0)?;
             let value = call.memory.read(address, u64::from(length as u32).min(MAX_OPTION_BYTES) as usize)?;
             self.network.set_option(id, name, value)?;
         } else {
             let mut value = self.network.option(id, name)?;
-            value.truncate(call.memory.read_u32(length)? as usize);
+            value.truncate(read_room(call, length)?);
             call.memory.write(address, &value)?;
             call.memory.write_u32(length, value.len() as u32)?;
         }
@@ -284,6 +295,9 @@ impl Tracer {
         let (unread, unacknowledged) = self.network.queued_bytes(id);
         self.show_own_address(call.host)?;
         match request {
+            libc::FIONREAD | libc::TIOCOUTQ if self.network.is_listening(id) => {
+                return Err(Errno::EINVAL.into());
+            }
             libc::FIONREAD => call.memory.write_u32(address, unread as u32)?,
             libc::TIOCOUTQ => call.memory.write_u32(address, unacknowledged as u32)?,
             // The stand-in is no socket of IPv4, so it cannot answer these.

@@ -5,6 +5,7 @@ use nix::libc;
 use nix::sys::socket::{getsockopt, sockopt};
 use ordalia_supervisor::Buffers;
 
+use super::addresses::{MAX_ADDRESS_BYTES, read_room};
 use crate::Failure;
 use crate::time::{MICROSECOND, NEVER, SECOND};
 use crate::tracer::Tracer;
@@ -110,7 +111,8 @@ impl Transfer {
         if self.header == 0 {
             Ok(self.name_length)
         } else {
-            call.memory.read_u32(self.name_length).map(u64::from)
+            // Linux shortens a name in a header, and refuses it elsewhere.
+            Ok((read_room(call, self.name_length)? as u64).min(MAX_ADDRESS_BYTES))
         }
     }
 
