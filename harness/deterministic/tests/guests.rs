@@ -93,8 +93,8 @@ macro_rules! conforming {
 }
 
 conforming!(
-    aio, clocks, files, futexes, ipv6, machine, paths, polling, ports, processes, signals, sockets, tcp,
-    timers, transfers, udp, waits
+    aio, clocks, files, futexes, ipv6, machine, paths, polling, ports, processes, seccomp, signals, sockets,
+    tcp, timers, transfers, udp, waits
 );
 
 #[needs("python3 namespaces")]

@@ -15,7 +15,7 @@ use ordalia_supervisor::bpf::ONLY_FILES;
 use crate::Failure;
 use crate::time::MILLISECOND;
 use crate::tracer::Tracer;
-use crate::tracer::call::{Action, Call, CallError, Handled};
+use crate::tracer::call::{Action, Call, CallError, Handled, require};
 use crate::tracer::schedule::Watched;
 use crate::tracer::state::{Answer, Key, Kind, Listener, Notification};
 use crate::tracer::sys::SharedPage;
@@ -52,6 +52,7 @@ impl Tracer {
 
         let [count, instructions_address] = call.memory.read_words(program_address)?;
         let count = count as u16;
+        require(i32::from(count) <= libc::BPF_MAXINSNS)?;
         let mut instructions =
             call.memory.read(instructions_address, usize::from(count) * INSTRUCTION_BYTES)?;
         if PROGRAM_BYTES + instructions.len() > SharedPage::SCRATCH_BYTES {
