@@ -3,6 +3,10 @@
 #![cfg(target_arch = "x86_64")]
 #![allow(clippy::unwrap_used)]
 
+#[path = "../src/tracer/names.rs"]
+mod names;
+
+use std::collections::BTreeSet;
 use std::net::TcpListener;
 use std::os::unix::net::UnixListener;
 use std::path::{Path, PathBuf};
@@ -52,6 +56,14 @@ impl Run {
         }
     }
 
+    /// The calls that have reached a handler.
+    fn traced_calls(&self) -> BTreeSet<String> {
+        let trace = fs::read(Records(self.records.path()).trace()).unwrap();
+        let entries = trace.as_chunks::<8>().0.iter();
+        let numbers = BTreeSet::from_iter(entries.map(|entry| i64::from_le_bytes(*entry) >> 48));
+        numbers.into_iter().map(names::call_name).collect()
+    }
+
     fn failure(&self) -> Failure {
         match self.finish() {
             (Summary { ending: Ending::Failed(failure), .. }, _) => failure,
@@ -64,21 +76,52 @@ fn guests() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/guests")
 }
 
+/// The names that follow a prefix in a source file.
+fn names_after(prefix: &str, source: &str) -> BTreeSet<String> {
+    let mut names = BTreeSet::new();
+    for rest in source.split(prefix).skip(1) {
+        names.insert(rest.chars().take_while(|letter| letter.is_alphanumeric() || *letter == '_').collect());
+    }
+    names
+}
+
+/// The calls that the handlers name.
+fn handled_calls() -> BTreeSet<String> {
+    let mut calls = BTreeSet::new();
+    for file in fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/src/tracer/calls")).unwrap() {
+        calls.extend(names_after("SYS_", &fs::read_to_string(file.unwrap().path()).unwrap()));
+    }
+    calls
+}
+
+/// The handled calls that a program makes on purpose, as `raw.NAME`. Those that Python makes on its own are no cases.
+fn cases_of(program: &str) -> BTreeSet<String> {
+    &names_after("raw.", &fs::read_to_string(guests().join(program)).unwrap()) & &handled_calls()
+}
+
 fn assert_conforms(program: &str) {
     let native = Command::new("python3").args(["-B", program]).current_dir(guests()).output().unwrap();
     assert!(native.status.success(), "{}", String::from_utf8_lossy(&native.stderr));
+    let expected = String::from_utf8_lossy(&native.stdout);
     // These seeds have no stalls, and the most.
     for seed in [1, 3] {
         let mut run = Run::new(&["python3", program]);
         run.settings.seed = seed;
         let (summary, output) = run.finish();
-        assert_eq!(output, String::from_utf8_lossy(&native.stdout), "{:?}", summary.ending);
+        for (found, expected) in output.lines().zip(expected.lines()) {
+            assert_eq!(found, expected, "the engine (left) differs from the kernel; its output:\n{output}");
+        }
+        assert_eq!(output, expected, "{:?}", summary.ending);
         assert_eq!(summary.ending, Ending::Exited(0));
+        let unreached = &cases_of(program) - &run.traced_calls();
+        assert!(unreached.is_empty(), "these cases have not reached their handlers: {unreached:?}");
     }
 }
 
 macro_rules! conforming {
     ($($name:ident),+) => {
+        const CONFORMING: &[&str] = &[$(concat!(stringify!($name), ".py")),+];
+
         mod is_the_same_as_in_the_kernel {
             use super::*;
             $(
@@ -96,6 +139,28 @@ conforming!(
     aio, clocks, files, futexes, ipv6, machine, paths, polling, ports, processes, seccomp, signals, sockets,
     tcp, timers, transfers, udp, waits
 );
+
+#[test]
+fn each_handled_call_has_a_case() {
+    let mut untested = handled_calls();
+    for program in CONFORMING {
+        untested = &untested - &cases_of(program);
+    }
+    // Natively, this call would wait for all disks of the machine. The next test has its case.
+    assert_eq!(
+        Vec::from_iter(untested),
+        ["sync"],
+        "expected `raw.NAME` for each call, in a program of tests/guests"
+    );
+}
+
+#[needs("python3 namespaces")]
+#[test]
+fn calls_that_would_reach_the_machine_are_skipped_or_refused() {
+    let script = "from probe import *; CLONE_NEWUSER = 0x1000_0000
+print(raw.sync(), raw.clone(CLONE_NEWUSER), raw.unshare(0), raw.io_uring_setup())";
+    assert_eq!(Run::new(&["python3", "-c", script]).finish().1, "0 EPERM EPERM ENOSYS\n");
+}
 
 #[needs("python3 namespaces")]
 #[test]
