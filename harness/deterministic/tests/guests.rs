@@ -14,7 +14,7 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 use std::{env, fs};
 
-use ordalia_deterministic::{Ending, Engine, Event, Failure, GUEST_OUTPUT, Records, Settings, Summary};
+use ordalia_deterministic::{Ending, Engine, Event, Failure, GUEST_OUTPUT, Host, Records, Settings, Summary};
 use ordalia_tiers::needs;
 use tempfile::TempDir;
 
@@ -107,6 +107,10 @@ fn assert_conforms(program: &str) {
     for seed in [1, 3] {
         let mut run = Run::new(&["python3", program]);
         run.settings.seed = seed;
+        // The threads of the first host never stall.
+        run.settings.environment.extend([(Host::VARIABLE.to_owned(), "1".to_owned())]);
+        // A case that polls in vain would otherwise never end.
+        run.settings.stop_at_ns = Some(1_060_000_000_000);
         let (summary, output) = run.finish();
         for (found, expected) in output.lines().zip(expected.lines()) {
             assert_eq!(found, expected, "the engine (left) differs from the kernel; its output:\n{output}");
