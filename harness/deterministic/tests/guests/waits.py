@@ -27,6 +27,7 @@ for call, long in [(raw.poll, 600_000), (raw.ppoll, words(600, 0))]:
     show(call.name, call(entries, 4, long), results(entries))
     show("its errors", call(UNMAPPED, 1, long), call(entries, -1, long))
     with interruptions(restart=True):
+        show("the count has 32 bits", call(0, 1 << 32, long))
         entries = words(entry(reader, select.POLLIN))
         show("interrupted", call(entries, 1, long), results(entries))
 

@@ -47,6 +47,7 @@ impl Tracer {
 
     pub(super) fn poll_files(&mut self, call: &mut Call, timeout_ns: u64, mask_address: u64) -> Handled {
         let [address, count, ..] = call.arguments;
+        let count = u64::from(count as u32);
         if timeout_ns == 0 || count > MAX_DESCRIPTORS {
             return Ok(Action::Kernel);
         }
