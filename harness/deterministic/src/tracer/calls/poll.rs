@@ -138,8 +138,10 @@ impl Tracer {
             Ok(Action::Kernel) => Ok(Action::Return(call.perform(call.number, call.arguments)?)),
             _ => handled,
         };
+        // Some time has always passed, although the deadline was rounded up.
+        let left_ns = self.time_left_ns(call).min(timeout_ns.saturating_sub(1));
         // The kernel ignores a timeout that cannot be written.
-        let _ = call.memory.write_time(address, self.time_left_ns(call).min(timeout_ns), unit_ns);
+        let _ = call.memory.write_time(address, left_ns, unit_ns);
         handled
     }
 
