@@ -11,7 +11,6 @@ from probe import *
 USR1 = signal.SIGUSR1
 mask = signal_set(USR1)
 reader, writer = os.pipe()
-show("nothing to restart", raw.restart_syscall())
 
 child = in_child(lambda: len(os.read(reader, 1)))
 with interruptions():
@@ -33,6 +32,7 @@ signal.signal(USR1, lambda *_: show("the handler runs"))
 signal.pthread_sigmask(signal.SIG_BLOCK, [USR1])
 soon(lambda: os.kill(os.getpid(), USR1))
 show("sigsuspend", raw.rt_sigsuspend(words(0), 8))
+show("nothing to restart after a handler", raw.restart_syscall())
 soon(lambda: signal.pthread_kill(threading.main_thread().ident, USR1))
 show("ppoll with a mask", raw.ppoll(0, 0, 0, words(0), 8))
 show_wait("sigtimedwait times out", 0.02, lambda: signal.sigtimedwait([USR1], 0.02))
