@@ -69,8 +69,11 @@ impl Tracer {
         if is_thread {
             self.add_thread(tid, parent_pid);
         } else {
-            let process =
-                Process { vfork_parent: is_vfork.then_some(parent_tid), ..Process::new(tid, Some(parent))? };
+            let process = Process {
+                parent_pid,
+                vfork_parent: is_vfork.then_some(parent_tid),
+                ..Process::new(tid, Some(parent))?
+            };
             self.processes.insert(tid, process);
             self.add_thread(tid, tid);
             self.threads.entry(parent_tid).and_modify(|parent| parent.has_forked = true);
@@ -94,9 +97,8 @@ impl Tracer {
         let ends_alone = thread.last_number == libc::SYS_exit && !thread.has_forked && tid != pid;
         self.bury(tid, status);
         if ends_alone {
-            // The kernel has cleared the word for which `pthread_join` waits. The main thread may wait to be the last one.
+            // The kernel has cleared the word for which `pthread_join` waits.
             self.wake_changed_futexes(Some(pid));
-            self.wake(pid);
             return Ok(());
         }
         self.settle()
@@ -129,13 +131,6 @@ impl Tracer {
         for pid in Vec::from_iter(self.processes.keys().copied()) {
             self.notice_signals(pid, None)?;
         }
-        let is_waiting = |thread: &Thread| {
-            [libc::SYS_wait4, libc::SYS_waitid, libc::SYS_exit].contains(&thread.last_number)
-        };
-        let waiting = self.threads.iter().filter(|(_, thread)| is_waiting(thread)).map(|(tid, _)| *tid);
-        for tid in Vec::from_iter(waiting) {
-            self.wake(tid);
-        }
         Ok(())
     }
 
@@ -145,8 +140,16 @@ impl Tracer {
             self.first_status = Some(sandbox::exit_status(status));
         }
         let Some(pid) = self.remove_thread(tid) else { return };
-        if self.processes.get(&pid).is_some_and(|process| process.threads > 0) {
-            return;
+        let Some(process) = self.processes.get(&pid) else { return };
+        if process.threads > 0 {
+            // The main thread may wait to be the last one.
+            return self.wake(pid);
+        }
+        // A parent that ignores SIGCHLD is not woken by it.
+        for thread in self.threads_of(process.parent_pid) {
+            if [libc::SYS_wait4, libc::SYS_waitid].contains(&self.threads[&thread].last_number) {
+                self.wake(thread);
+            }
         }
         self.release_vfork_parent(pid);
         self.timers.retain(|id, _| !id.belongs_to(pid));

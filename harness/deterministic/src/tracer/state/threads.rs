@@ -48,6 +48,8 @@ pub(in crate::tracer) struct Thread {
 #[derive(Debug)]
 pub(in crate::tracer) struct Process {
     pub handle: OwnedFd,
+    /// The process that has started it; 0 for the first guest.
+    pub parent_pid: i32,
     pub host: Host,
     pub program: String,
     pub threads: usize,
@@ -85,6 +87,7 @@ impl Process {
     pub fn new(pid: i32, parent: Option<&Self>) -> Result<Self, Failure> {
         Ok(Self {
             handle: sys::open_process(pid).map_err(Failure::unavailable("open a pidfd"))?,
+            parent_pid: 0,
             host: parent.map_or(Host::FIRST, |parent| parent.host),
             program: parent.map(|parent| parent.program.clone()).unwrap_or_default(),
             threads: 0,
