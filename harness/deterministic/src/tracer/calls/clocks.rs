@@ -13,8 +13,8 @@ const CPU_NS_PER_CALL: u64 = 20 * MICROSECOND;
 /// The least time of a sync. The most is twice as much.
 const SYNC_NS: u64 = 400 * MICROSECOND;
 
-/// A thread that yields again and again sleeps twice as long each time, up to about a millisecond.
-const MAX_YIELD_DOUBLINGS: u32 = 10;
+/// A thread that yields again and again sleeps four times as long each time, up to about a millisecond.
+const MAX_YIELD_STEPS: u32 = 5;
 
 pub(super) fn is_wall_clock(clock: i32) -> bool {
     [libc::CLOCK_REALTIME, libc::CLOCK_REALTIME_COARSE, libc::CLOCK_REALTIME_ALARM, libc::CLOCK_TAI]
@@ -117,7 +117,7 @@ impl Tracer {
 
     pub(super) fn yield_processor(&mut self, call: &mut Call) -> Handled {
         let yields = self.threads.get(&call.tid).map_or(0, |thread| thread.yields);
-        let is_over = self.has_taken(call, MICROSECOND << yields.min(MAX_YIELD_DOUBLINGS));
+        let is_over = self.has_taken(call, MICROSECOND << (2 * yields.min(MAX_YIELD_STEPS)));
         Ok(if is_over { Action::Return(0) } else { Action::Block })
     }
 
