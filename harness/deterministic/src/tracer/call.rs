@@ -1,12 +1,14 @@
 //! A system call at which a thread is stopped, and what a handler can do with it.
 
+use std::collections::BTreeMap;
+
 use nix::errno::Errno;
 use nix::libc::{self, user_regs_struct};
 use nix::sys::ptrace;
 use nix::unistd::Pid;
 use ordalia_supervisor::Memory;
 
-use super::state::OpenFile;
+use super::state::{Key, OpenFile};
 use super::{sys, watchdog};
 use crate::{Failure, Host};
 
@@ -34,6 +36,8 @@ pub(super) struct Call {
     pub retry_ns: Option<u64>,
     /// The file for which the call waits. As in Linux, the call keeps it even if another thread closes the descriptor.
     pub file: Option<OpenFile>,
+    /// The stand-ins among the descriptors that the call polls, by their numbers.
+    pub polled: BTreeMap<i32, Option<Key>>,
     /// Whether the first step of a call with several steps is done.
     pub has_begun: bool,
     /// The bytes that were transferred so far.
@@ -121,6 +125,7 @@ impl Call {
             deadline_ns: None,
             retry_ns: None,
             file: None,
+            polled: BTreeMap::new(),
             has_begun: false,
             progress: 0,
             has_returned: false,

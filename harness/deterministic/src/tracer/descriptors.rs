@@ -1,5 +1,6 @@
 //! The descriptors whose state is in the engine, and access to the descriptors of guests.
 
+use std::collections::BTreeSet;
 use std::os::fd::OwnedFd;
 
 use nix::errno::Errno;
@@ -28,8 +29,7 @@ impl Tracer {
     pub(super) fn open_file(&self, call: &Call, descriptor: u64) -> Result<OpenFile, CallError> {
         let copy = self.copy_descriptor(call, descriptor as i32)?;
         let stat = fstat(&copy)?;
-        let is_socket = stat.st_mode & libc::S_IFMT == libc::S_IFSOCK;
-        let key = if is_socket { self.descriptors.by_inode.get(&stat.st_ino).copied() } else { None };
+        let key = self.descriptors.key_of(&stat);
         Ok(OpenFile { copy, stat, key, is_closed: false })
     }
 
@@ -68,7 +68,9 @@ impl Tracer {
             self.descriptors.by_socket.insert(id, key);
         }
         self.descriptors.by_inode.insert(file.stat.st_ino, key);
-        self.descriptors.all.insert(key, Descriptor { kind, stand_in, inode: file.stat.st_ino });
+        self.descriptors
+            .all
+            .insert(key, Descriptor { kind, stand_in, inode: file.stat.st_ino, pollers: BTreeSet::new() });
         self.show(key, Some(&file.copy), false)?;
         Ok((number, key))
     }
@@ -106,7 +108,13 @@ impl Tracer {
         descriptor
             .stand_in
             .show(readiness, guest_end, has_new_input)
-            .map_err(Failure::internal("change a stand-in"))
+            .map_err(Failure::internal("change a stand-in"))?;
+        if !descriptor.stand_in.is_idle() {
+            for tid in std::mem::take(&mut descriptor.pollers) {
+                self.wake(tid);
+            }
+        }
+        Ok(())
     }
 
     /// Like [`show`](Self::show), after a call on a file that may be a stand-in.

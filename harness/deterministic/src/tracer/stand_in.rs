@@ -67,6 +67,11 @@ pub(super) struct StandIn {
 }
 
 impl StandIn {
+    /// Whether a poll would report nothing but room to write.
+    pub fn is_idle(&self) -> bool {
+        self.twin.is_some() && self.tokens == 0 && !self.shown.has_ended
+    }
+
     /// Sends a short message to the guest's end. Only a seccomp listener carries data.
     pub fn send(&self, message: &[u8]) -> Result<usize, Errno> {
         socket::send(self.twin.as_ref().ok_or(Errno::EPIPE)?.as_raw_fd(), message, NOW)

@@ -59,3 +59,15 @@ show("eventfd", os.eventfd_read(counter))
 os.close(copy)
 soon(lambda: os.close(writer))
 show("the end of a pipe", os.read(reader, 1))
+
+# The engine watches the idle sockets of a large set in another way.
+with socket.create_server(("127.0.0.1", 0)) as server:
+    pairs = [(socket.create_connection(server.getsockname()), server.accept()[0]) for _ in range(12)]
+clients, accepted = zip(*pairs)
+many = select.poll()
+for connection in accepted:
+    many.register(connection, select.POLLIN)
+soon(lambda: clients[7].send(b"x"))
+show("one of many has input", many.poll() == [(accepted[7].fileno(), select.POLLIN)], accepted[7].recv(1))
+soon(clients[9].close)
+show("one of many has ended", select.select(accepted, [], [])[0] == [accepted[9]])

@@ -7,15 +7,14 @@ use std::path::Path;
 use std::sync::Mutex;
 use std::time::Duration;
 
-use futures_util::future::join_all;
 use ordalia_nemesis::ClusterView;
 use ordalia_node::{NodeId, Status};
 use ordalia_store::plan::{Failover, TestPlan};
 use ordalia_store::record::{LogMark, RunDirectory, StatusSample};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 
-use crate::target::{NodeReport, StatusPoller};
 use crate::world::World;
+use crate::world::reports::ask_all;
 use crate::{Recorder, lock};
 
 /// The usual time between two polls of a node.
@@ -41,8 +40,6 @@ pub(crate) struct Monitor<'a> {
     world: &'a World<'a>,
     view: &'a SharedView,
     recorder: &'a Recorder,
-    /// In the order of the nodes.
-    pollers: Vec<Option<Box<dyn StatusPoller + 'a>>>,
     file: BufWriter<File>,
     /// The time between two polls.
     period: Duration,
@@ -57,15 +54,7 @@ impl<'a> Monitor<'a> {
         plan: &TestPlan,
         path: &Path,
     ) -> io::Result<Self> {
-        let pollers = world.addresses.values().map(|address| world.target.status_poller(*address)).collect();
-        Ok(Self {
-            world,
-            view,
-            recorder,
-            pollers,
-            file: BufWriter::new(File::create(path)?),
-            period: period(plan),
-        })
+        Ok(Self { world, view, recorder, file: BufWriter::new(File::create(path)?), period: period(plan) })
     }
 
     /// Polls until the future is dropped. Returns only if the file cannot be written.
@@ -85,25 +74,13 @@ impl<'a> Monitor<'a> {
         }
     }
 
-    async fn request_reports(&mut self) -> Vec<(NodeId, Option<NodeReport>)> {
-        let mut requests = Vec::new();
-        for ((&node, &address), poller) in self.world.addresses.iter().zip(&mut self.pollers) {
-            let request = match poller {
-                Some(poller) => poller.poll(STATUS_TIMEOUT),
-                None => self.world.target.status(address, STATUS_TIMEOUT),
-            };
-            requests.push(async move { (node, request.await.ok()) });
-        }
-        join_all(requests).await
-    }
-
     /// Polls each node once.
     pub(crate) async fn poll(&mut self) -> io::Result<()> {
         let world = self.world;
         // The nodes of a system that was already running have 0 in place of an id.
         let pid_of = |node| world.placement.pid(node).filter(|pid| *pid > 0);
         let before = Vec::from_iter(world.addresses.keys().map(|node| pid_of(*node)));
-        let reports = self.request_reports().await;
+        let reports = ask_all(world.target, &world.addresses, STATUS_TIMEOUT).await;
         for ((node, report), before) in reports.into_iter().zip(before) {
             if let Some(report) = &report {
                 world.disks.note(node, report);

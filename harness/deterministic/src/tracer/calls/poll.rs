@@ -5,14 +5,19 @@ use std::os::fd::{AsFd, OwnedFd};
 
 use nix::errno::Errno;
 use nix::libc::{self, POLLERR, POLLHUP, POLLIN, POLLNVAL, POLLOUT, POLLPRI};
+use nix::sys::stat::stat;
 
 use crate::time::{MICROSECOND, SECOND};
 use crate::tracer::call::{Action, Call, CallError, Handled, require};
+use crate::tracer::state::Kind;
 use crate::tracer::{Tracer, sys};
 
 /// The size of a `struct pollfd`, and the offset of its result.
 const ENTRY_BYTES: usize = 8;
 const RESULT_OFFSET: usize = 6;
+
+/// In a `poll` with more entries than this, or a `select` up to a higher descriptor, most sockets are probably idle.
+const FEW_DESCRIPTORS: u64 = 8;
 
 /// No guest has more descriptors.
 const MAX_DESCRIPTORS: u64 = 1 << 20;
@@ -145,14 +150,14 @@ impl Tracer {
         handled
     }
 
-    /// Returns the events of a descriptor. If it has none, its copy is added to `waiting`.
+    /// Returns the events of a descriptor. If it has none, its copy is added to `waiting`, unless it is an idle socket.
     fn look_at(
-        &self,
-        call: &Call,
+        &mut self,
+        call: &mut Call,
         (descriptor, asked): Wanted,
         waiting: &mut Vec<(OwnedFd, i16)>,
     ) -> Result<i16, CallError> {
-        if descriptor < 0 {
+        if descriptor < 0 || self.watch_idle_socket(call, (descriptor, asked)) {
             return Ok(0);
         }
         let copy = match self.copy_descriptor(call, descriptor) {
@@ -164,6 +169,26 @@ impl Tracer {
             waiting.push((copy, asked));
         }
         Ok(events)
+    }
+
+    /// If a descriptor is an emulated socket without input, lets its next input wake the caller. That takes one system call, whereas
+    /// polling and watching a copy takes eight.
+    fn watch_idle_socket(&mut self, call: &mut Call, (number, asked): Wanted) -> bool {
+        let is_poll = matches!(call.number, libc::SYS_poll | libc::SYS_ppoll);
+        let count = if is_poll { call.arguments[1] } else { call.arguments[0] };
+        if count <= FEW_DESCRIPTORS || asked & (POLLOUT | libc::POLLWRNORM) != 0 {
+            return false;
+        }
+        let key = *call.polled.entry(number).or_insert_with(|| {
+            let stat = stat(format!("/proc/{}/fd/{number}", call.tid).as_str()).ok()?;
+            self.descriptors.key_of(&stat)
+        });
+        let Some(descriptor) = key.and_then(|key| self.descriptors.all.get_mut(&key)) else { return false };
+        let is_idle = matches!(descriptor.kind, Kind::Socket { .. }) && descriptor.stand_in.is_idle();
+        if is_idle {
+            descriptor.pollers.insert(call.tid);
+        }
+        is_idle
     }
 
     /// Blocks until a file is ready, unless a signal interrupts the call. The call may have a mask of signals of its own.

@@ -1,6 +1,6 @@
 //! The emulated descriptors, and the engine's copies of the descriptors of guests.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::io;
 use std::os::fd::OwnedFd;
 
@@ -40,6 +40,8 @@ pub(in crate::tracer) struct Descriptor {
     pub kind: Kind,
     pub stand_in: StandIn,
     pub inode: u64,
+    /// The threads that are woken when the stand-in is no longer idle.
+    pub pollers: BTreeSet<i32>,
 }
 
 #[derive(Debug)]
@@ -111,6 +113,12 @@ impl Descriptors {
             by_socket: BTreeMap::new(),
             last_key: 0,
         })
+    }
+
+    /// The key of a file that is a stand-in.
+    pub fn key_of(&self, stat: &FileStat) -> Option<Key> {
+        let is_socket = stat.st_mode & libc::S_IFMT == libc::S_IFSOCK;
+        if is_socket { self.by_inode.get(&stat.st_ino).copied() } else { None }
     }
 
     pub fn kind(&mut self, key: Key) -> Option<&mut Kind> {
