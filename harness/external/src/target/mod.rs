@@ -18,8 +18,8 @@ use ordalia_nemesis::{FaultKind, Version};
 use ordalia_node::{FaultModel, Group, NodeId};
 use ordalia_runner::placement::{LaunchSpec, Local, Pipes, Placement, Site};
 use ordalia_runner::target::{
-    Administrator, Async, Client, ClientKind, Companion, CustomFaults, DataInfo, Inspector, Layout,
-    NodePlace, NodeReport, Ports, Probes, Proof, Setup, StatusPoller, Target, TargetInfo, Timing, Wiring,
+    Administrator, Async, Client, ClientKind, Companion, CustomFaults, DataInfo, Inspector, KeptConnection,
+    Layout, NodePlace, NodeReport, Ports, Probes, Proof, Setup, Target, TargetInfo, Timing, Wiring,
 };
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{CLIENT_LOG, Finding, StateHash, TargetSettings, Traffic};
@@ -57,6 +57,7 @@ pub(crate) struct External {
     spellings: Arc<Spellings>,
     /// Whether a leader has given its term. From then on, the description is taken to be right.
     has_seen_term: AtomicBool,
+    is_deterministic: bool,
     /// The `{directory}` of a built-in file that has files beside it. It is removed with the target.
     _unpacked: Option<TempDir>,
 }
@@ -152,6 +153,7 @@ impl External {
             hub: OnceLock::new(),
             spellings: Arc::default(),
             has_seen_term: AtomicBool::new(false),
+            is_deterministic: plan.deterministic,
             _unpacked: unpacked,
         })
     }
@@ -458,15 +460,20 @@ impl Target for External {
     }
 
     fn status(&self, address: SocketAddr, within: Duration) -> Async<'_, Result<NodeReport, String>> {
+        Box::pin(async move { self.poll_status(&mut KeptConnection::default(), address, within).await })
+    }
+
+    fn poll_status<'a>(
+        &'a self,
+        kept: &'a mut KeptConnection,
+        address: SocketAddr,
+        within: Duration,
+    ) -> Async<'a, Result<NodeReport, String>> {
         Box::pin(async move {
             let member = self.deployment().members.values().find(|member| member.place.listen == address);
             let member = member.ok_or_else(|| format!("no node is at {address}"))?;
-            Ok(NodeReport { pid: None, fsyncs: None, status: self.status_of(member, within).await? })
+            Ok(NodeReport { pid: None, fsyncs: None, status: self.poll(kept, member, within).await? })
         })
-    }
-
-    fn status_poller(&self, address: SocketAddr) -> Option<Box<dyn StatusPoller + '_>> {
-        self.poller_of(self.deployment().members.values().find(|member| member.place.listen == address)?)
     }
 
     fn client(&self, node: NodeId, address: SocketAddr, name: &str) -> Box<dyn Client> {

@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use ordalia_node::{Group, Status};
-use ordalia_runner::target::{Async, NodeReport, StatusPoller};
+use ordalia_runner::target::KeptConnection;
 use ordalia_store::record::StateHash;
 
 use super::{External, PROBE_TIMEOUT};
@@ -15,6 +15,10 @@ use crate::excerpt;
 use crate::file::{Probe, Protocol};
 use crate::probe::Probed;
 
+/// The time that a probe command is given in the deterministic engine. Computing takes no time there, so the harness would
+/// otherwise start many times as many commands as it does natively.
+const VIRTUAL_COMMAND_TIME: Duration = Duration::from_millis(150);
+
 /// The connections that one status request leaves for the next.
 #[derive(Default)]
 struct Connections {
@@ -22,30 +26,26 @@ struct Connections {
     probe: Option<Http>,
 }
 
-struct Poller<'a> {
-    target: &'a External,
-    member: &'a Member,
-    kept: Connections,
-}
-
-impl StatusPoller for Poller<'_> {
-    fn poll(&mut self, timeout: Duration) -> Async<'_, Result<NodeReport, String>> {
-        Box::pin(async move {
-            let status = self.target.status_over(&mut self.kept, self.member, timeout).await?;
-            Ok(NodeReport { pid: None, fsyncs: None, status })
-        })
-    }
-}
-
 impl External {
-    /// `None` unless clients keep HTTP connections to the same port. Elsewhere, an idle connection could block a server that
-    /// handles one at a time.
-    pub(super) fn poller_of<'a>(&'a self, member: &'a Member) -> Option<Box<dyn StatusPoller + 'a>> {
-        let has_other_port = self.file.leader_probe(&member.role).is_some_and(|probe| probe.tcp.is_some());
-        if has_other_port || !matches!(self.file.client.protocol, Protocol::Http | Protocol::Etcd) {
-            return None;
+    /// Keeps its connections if clients keep HTTP connections to the same port. Elsewhere, an idle connection could block a server
+    /// that handles one at a time.
+    pub(super) async fn poll(
+        &self,
+        kept: &mut KeptConnection,
+        member: &Member,
+        within: Duration,
+    ) -> Result<Status, String> {
+        let probe = self.file.leader_probe(&member.role);
+        if self.is_deterministic && probe.is_some_and(|probe| probe.command.is_some()) {
+            tokio::time::sleep(VIRTUAL_COMMAND_TIME).await;
         }
-        Some(Box::new(Poller { target: self, member, kept: Connections::default() }))
+        let mut connections = kept.take().unwrap_or_default();
+        let status = self.status_over(&mut connections, member, within).await?;
+        let has_other_port = probe.is_some_and(|probe| probe.tcp.is_some());
+        if !has_other_port && matches!(self.file.client.protocol, Protocol::Http | Protocol::Etcd) {
+            kept.put(connections);
+        }
+        Ok(status)
     }
 
     pub(super) async fn status_of(&self, member: &Member, within: Duration) -> Result<Status, String> {

@@ -17,7 +17,6 @@ use tokio::sync::{Mutex, mpsc, oneshot, watch};
 
 use crate::NodeState;
 use crate::world::monitor::STATUS_TIMEOUT;
-use crate::world::reports::ask_all;
 
 /// A request to a running test.
 #[derive(Clone, Debug)]
@@ -117,7 +116,7 @@ impl Orders {
             Order::Call(node, op) => calls.call(node, &op).await.map(Done::Completed),
             Order::Inspect(node) => calls.inspect(node).await.map(Done::Inspected),
             Order::Status => {
-                let reports = ask_all(driver.world.target, &driver.world.addresses, STATUS_TIMEOUT).await;
+                let reports = driver.world.reports(&driver.world.addresses, STATUS_TIMEOUT).await;
                 let statuses =
                     reports.into_iter().map(|(node, report)| (node, report.map(|report| report.status)));
                 let (labels, injections) = driver.in_force();

@@ -15,7 +15,7 @@ use ordalia_store::record::{Reported, TargetSettings};
 
 use crate::placement::{HostsPlan, LaunchSpec, Site, Upload};
 use crate::target::{
-    Async, Backing, Client, Layout, NodePlace, NodeReport, OwnTransport, Setup, StatusPoller, Target,
+    Async, Backing, Client, KeptConnection, Layout, NodePlace, NodeReport, OwnTransport, Setup, Target,
     TargetInfo, Transport, Wiring,
 };
 
@@ -217,11 +217,23 @@ impl Target for BuiltIn {
     }
 
     fn status(&self, address: SocketAddr, timeout: Duration) -> Async<'_, Result<NodeReport, String>> {
-        Box::pin(async move { Poller { address, connection: None }.poll(timeout).await })
+        Box::pin(async move { self.poll_status(&mut KeptConnection::default(), address, timeout).await })
     }
 
-    fn status_poller(&self, address: SocketAddr) -> Option<Box<dyn StatusPoller + '_>> {
-        Some(Box::new(Poller { address, connection: None }))
+    fn poll_status<'a>(
+        &'a self,
+        kept: &'a mut KeptConnection,
+        address: SocketAddr,
+        timeout: Duration,
+    ) -> Async<'a, Result<NodeReport, String>> {
+        Box::pin(async move {
+            let mut report = request_status(kept, address, timeout).await;
+            // A kept connection may lead to an earlier process of the node.
+            if matches!(report, Err(ClientError::Closed | ClientError::Io(_))) {
+                report = request_status(kept, address, timeout).await;
+            }
+            report.map_err(|error| error.to_string())
+        })
     }
 
     fn client(&self, node: NodeId, address: SocketAddr, name: &str) -> Box<dyn Client> {
@@ -232,34 +244,18 @@ impl Target for BuiltIn {
     }
 }
 
-struct Poller {
+async fn request_status(
+    kept: &mut KeptConnection,
     address: SocketAddr,
-    connection: Option<WireClient>,
-}
-
-impl Poller {
-    async fn try_poll(&mut self, timeout: Duration) -> Result<NodeReport, ClientError> {
-        let mut connection = match self.connection.take() {
-            Some(connection) => connection,
-            None => WireClient::to_any_node(self.address, timeout).await?,
-        };
-        let body = connection.status(timeout).await?;
-        self.connection = Some(connection);
-        Ok(NodeReport { pid: Some(body.pid), status: body.status, fsyncs: body.fsyncs })
-    }
-}
-
-impl StatusPoller for Poller {
-    fn poll(&mut self, timeout: Duration) -> Async<'_, Result<NodeReport, String>> {
-        Box::pin(async move {
-            let was_connected = self.connection.is_some();
-            let mut report = self.try_poll(timeout).await;
-            if was_connected && matches!(report, Err(ClientError::Closed | ClientError::Io(_))) {
-                report = self.try_poll(timeout).await;
-            }
-            report.map_err(|error| error.to_string())
-        })
-    }
+    timeout: Duration,
+) -> Result<NodeReport, ClientError> {
+    let mut connection = match kept.take() {
+        Some(connection) => connection,
+        None => WireClient::to_any_node(address, timeout).await?,
+    };
+    let body = connection.status(timeout).await?;
+    kept.put(connection);
+    Ok(NodeReport { pid: Some(body.pid), status: body.status, fsyncs: body.fsyncs })
 }
 
 /// A client that connects with the first call, and again after every failure.

@@ -140,10 +140,20 @@ pub struct NodeReport {
     pub status: Status,
 }
 
-/// Polls the status of one node, and keeps its connection between polls.
-pub trait StatusPoller: Send {
-    /// Like [`Target::status`]. It reconnects if the node has restarted.
-    fn poll(&mut self, timeout: Duration) -> Async<'_, Result<NodeReport, String>>;
+/// What one [status poll](Target::poll_status) leaves for the next. Only the target knows its type.
+#[derive(Debug, Default)]
+pub struct KeptConnection(Option<Box<dyn Any + Send>>);
+
+impl KeptConnection {
+    /// Removes the connection. `None` unless there is one of this type.
+    pub fn take<C: Any>(&mut self) -> Option<C> {
+        Some(*self.0.take()?.downcast().ok()?)
+    }
+
+    /// Keeps a connection that has no request in flight.
+    pub fn put<C: Any + Send>(&mut self, connection: C) {
+        self.0 = Some(Box::new(connection));
+    }
 }
 
 /// Something that runs until it is dropped.
@@ -164,9 +174,15 @@ pub trait Target: Send + Sync {
     /// Requests the status of a node. The error is a text for the user.
     fn status(&self, address: SocketAddr, timeout: Duration) -> Async<'_, Result<NodeReport, String>>;
 
-    /// Requests the status of one node repeatedly, over one connection. `None` if each poll calls [`status`](Self::status).
-    fn status_poller(&self, _address: SocketAddr) -> Option<Box<dyn StatusPoller + '_>> {
-        None
+    /// Like [`status`](Self::status), for frequent polls. It may use the connection that an earlier poll of this node has left in
+    /// `kept`, and leave one there. The node may have restarted since.
+    fn poll_status<'a>(
+        &'a self,
+        _kept: &'a mut KeptConnection,
+        address: SocketAddr,
+        timeout: Duration,
+    ) -> Async<'a, Result<NodeReport, String>> {
+        self.status(address, timeout)
     }
 
     /// A client for one node. It connects when it is first called.

@@ -9,7 +9,7 @@ pub(crate) mod heal;
 pub(crate) mod holds;
 pub(crate) mod live;
 pub(crate) mod monitor;
-pub(crate) mod reports;
+mod reports;
 pub(crate) mod stability;
 mod start_limit;
 mod states;
@@ -34,13 +34,12 @@ use tokio::time::sleep;
 use crate::blame::stopped::Stopped;
 use crate::network::Network;
 use crate::placement::{Amendment, LaunchSpec, Order, Placement, PlacementError, StartEvidence};
-use crate::target::{ClientKind, Companion, NodePlace, Target, TargetInfo};
+use crate::target::{ClientKind, Companion, KeptConnection, NodePlace, Target, TargetInfo};
 use crate::world::damages::Damages;
 use crate::world::deaths::Deaths;
 use crate::world::disks::DiskCounts;
 use crate::world::followers::Followers;
 use crate::world::holds::Holds;
-use crate::world::reports::ask_all;
 use crate::world::wires::Wires;
 use crate::{NotReady, RunError, TestSettings, lock};
 
@@ -84,6 +83,7 @@ pub(crate) struct World<'t> {
     is_direct: bool,
     /// Whether this process is the first guest of the deterministic engine.
     is_guest: bool,
+    status_connections: Mutex<BTreeMap<NodeId, KeptConnection>>,
     /// The absolute path of each node's directory on its machine.
     pub(crate) directories: BTreeMap<NodeId, PathBuf>,
     /// What the next launch of each node depends on.
@@ -156,6 +156,7 @@ impl<'t> World<'t> {
             new_version_works: AtomicBool::new(false),
             seed: settings.seed(),
             is_direct: settings.plan.direct,
+            status_connections: Mutex::default(),
             is_guest: settings.plan.deterministic,
             directories: places.iter().map(|place| (place.node, place.log.with_file_name(""))).collect(),
             launches,
@@ -277,6 +278,7 @@ impl<'t> World<'t> {
         self.join_network(node, &mut launch);
         let (evidence, pipes) = self.placement.start(node, &launch).await?;
         self.deaths.note_start(node);
+        lock(&self.status_connections).remove(&node);
         // A node that has ended again has no network that could need its faults.
         if let Err(error) = self.network.follow_start(node).await
             && !self.dies_soon(node).await
@@ -379,7 +381,7 @@ impl<'t> World<'t> {
         for node in electing {
             view.update(node, None);
         }
-        for (node, report) in ask_all(self.target, &addresses, timeout).await {
+        for (node, report) in self.reports(&addresses, timeout).await {
             view.update(node, report.map(|report| report.status));
         }
         view
@@ -461,7 +463,7 @@ impl<'t> World<'t> {
     /// The number of fsync calls of each node; empty if no node reports it. Polls the nodes once more, so they must
     /// still run.
     pub(crate) async fn disk_totals(&self) -> Vec<DiskTotals> {
-        let last = ask_all(self.target, &self.addresses, STATUS_TIMEOUT).await;
+        let last = self.reports(&self.addresses, STATUS_TIMEOUT).await;
         for (node, report) in &last {
             if let Some(report) = report {
                 self.disks.note(*node, report);

@@ -14,7 +14,6 @@ use ordalia_store::record::{LogMark, RunDirectory, StatusSample};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 
 use crate::world::World;
-use crate::world::reports::ask_all;
 use crate::{Recorder, lock};
 
 /// The usual time between two polls of a node.
@@ -80,7 +79,7 @@ impl<'a> Monitor<'a> {
         // The nodes of a system that was already running have 0 in place of an id.
         let pid_of = |node| world.placement.pid(node).filter(|pid| *pid > 0);
         let before = Vec::from_iter(world.addresses.keys().map(|node| pid_of(*node)));
-        let reports = ask_all(world.target, &world.addresses, STATUS_TIMEOUT).await;
+        let reports = world.reports(&world.addresses, STATUS_TIMEOUT).await;
         for ((node, report), before) in reports.into_iter().zip(before) {
             if let Some(report) = &report {
                 world.disks.note(node, report);

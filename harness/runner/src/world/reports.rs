@@ -7,17 +7,23 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use ordalia_node::NodeId;
 
-use crate::target::{NodeReport, Target};
+use super::World;
+use crate::lock;
+use crate::target::NodeReport;
 
-/// Requests the status of all nodes at once, with this timeout for each.
-pub(crate) async fn ask_all(
-    target: &dyn Target,
-    addresses: &BTreeMap<NodeId, SocketAddr>,
-    timeout: Duration,
-) -> Vec<(NodeId, Option<NodeReport>)> {
-    let requests = addresses.iter().map(|(node, address)| {
-        let request = target.status(*address, timeout);
-        async move { (*node, request.await.ok()) }
-    });
-    join_all(requests).await
+impl World<'_> {
+    /// Requests the status of these nodes at once, with this timeout for each.
+    pub(crate) async fn reports(
+        &self,
+        addresses: &BTreeMap<NodeId, SocketAddr>,
+        timeout: Duration,
+    ) -> Vec<(NodeId, Option<NodeReport>)> {
+        let requests = addresses.iter().map(|(&node, &address)| async move {
+            let mut kept = lock(&self.status_connections).remove(&node).unwrap_or_default();
+            let report = self.target.poll_status(&mut kept, address, timeout).await;
+            lock(&self.status_connections).insert(node, kept);
+            (node, report.ok())
+        });
+        join_all(requests).await
+    }
 }
