@@ -173,6 +173,7 @@ fn stop(
         let command = Command::new(["gdb", &program, &core.display().to_string()]);
         writeln!(out, "{:12}{command}", if position == 0 { "debug" } else { "" })?;
     }
+    writeln!(out, "note        these files are not masked: they contain any secrets that the nodes had")?;
     Ok(None)
 }
 

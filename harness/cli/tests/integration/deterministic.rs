@@ -134,6 +134,26 @@ fn a_search_stops_a_test_that_outlasts_its_budget() {
 
 #[needs("python3 namespaces")]
 #[test]
+fn a_token_that_a_node_prints_is_masked_even_if_the_engine_ends_the_run() {
+    let directory = log_kv();
+    let here = directory.path();
+    fs::write(here.join("token"), "opensesame").unwrap();
+    let target = fs::read_to_string(here.join("log-kv.toml")).unwrap();
+    fs::write(here.join("log-kv.toml"), target.replace("[client]", "[client]\ntoken.file = 'token'"))
+        .unwrap();
+    prepend(here, "print('token:', open('token').read(), flush=True)");
+    prepend(
+        here,
+        "import ctypes, threading; threading.Timer(1, lambda: ctypes.CDLL(None).msgget(0, 0)).start()",
+    );
+    expect_in(here, "run log-kv.toml --faults none -t 3s -r 10 --seed 1 --deterministic", 2, "uses msgget");
+    for file in ["nodes/n1/log", "trace.jsonl"] {
+        assert!(latest(here, file).contains("token: ***"), "{file}");
+    }
+}
+
+#[needs("python3 namespaces")]
+#[test]
 fn a_failure_that_only_the_engine_has_is_unknown() {
     let directory = log_kv();
     prepend(

@@ -102,7 +102,7 @@ impl Access {
     }
 
     /// The password, and the token or the encoded password of the header.
-    fn secrets(&self) -> impl Iterator<Item = &str> {
+    pub fn secrets(&self) -> impl Iterator<Item = &str> {
         let header = self.authorization.as_ref().and_then(|value| Some(value.split_once(' ')?.1));
         header.into_iter().chain(self.password.as_deref()).filter(|secret| !secret.is_empty())
     }

@@ -376,6 +376,15 @@ impl Inspector for External {
         }
     }
 
+    fn secrets(&self) -> Vec<String> {
+        self.deployment()
+            .members
+            .values()
+            .flat_map(|member| member.access.secrets())
+            .map(str::to_owned)
+            .collect()
+    }
+
     fn client_kind(&self, node: NodeId) -> ClientKind {
         match self.file.client.protocol {
             Protocol::Http | Protocol::Redis => ClientKind::Described,

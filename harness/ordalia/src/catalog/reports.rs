@@ -66,8 +66,15 @@ impl Catalog {
             });
             commands.extend(own.and_then(|_| self.in_simulator(plan)).map(|command| ("simulate", command)));
         }
-        let share =
-            Command::new(["tar", "czf", "finding.tgz", "--exclude=data", &run.root().display().to_string()]);
+        // The core files of a stopped replay have the environment and the memory of the nodes.
+        let share = Command::new([
+            "tar",
+            "czf",
+            "finding.tgz",
+            "--exclude=data",
+            "--exclude=stopped",
+            &run.root().display().to_string(),
+        ]);
         commands.push(("share", share.to_string()));
         Reporter { sections: &self.sections, promises, commands }
     }

@@ -20,6 +20,7 @@ use crate::{Catalog, Failure};
 pub(super) enum Told {
     /// The directory of the run, as the guest sees it.
     Directory(PathBuf),
+    Secrets(Vec<String>),
     Phase(String),
     Progress(Box<Progress>),
     Note(String),
@@ -76,6 +77,10 @@ impl Relay {
 impl Observer for Relay {
     fn directory(&self, root: &Path) {
         self.tell(&Told::Directory(root.to_owned()));
+    }
+
+    fn secrets(&self, secrets: Vec<String>) {
+        self.tell(&Told::Secrets(secrets));
     }
 
     fn phase(&self, name: &str) {

@@ -22,6 +22,7 @@ mod guest;
 mod job;
 mod record;
 mod repeat;
+mod secrets;
 mod session;
 mod timeline;
 

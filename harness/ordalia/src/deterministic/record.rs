@@ -79,7 +79,7 @@ pub(crate) fn record(
     });
     run.write_info(&info)?;
     write_json(&records.join(INPUTS), &session.summary.inputs)?;
-    timeline::write(&run, &info)?;
+    timeline::write(&run, &info, &session.secrets)?;
     match session.failure {
         Some(failure) => Err(with_engine_hint(&failure, &session.summary.refused_calls)),
         None => Ok(run),
@@ -128,6 +128,7 @@ fn collect(session: &Session, run: &RunDirectory, planned: RunInfo) -> Result<Ru
     if let Some(inside) = session.run_directory() {
         copy_directory(&inside, run.root()).context("cannot copy the run out of the engine")?;
     }
+    session.secrets.scrub(run, planned.nodes).context("cannot remove the secrets from the run")?;
     // A run that the engine has ended early still gets a verdict and a report.
     for file in [run.history(), run.faults()] {
         file.open_to_append().map_err(RecordError::at(&file))?;

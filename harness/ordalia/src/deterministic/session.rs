@@ -15,6 +15,7 @@ use tokio::sync::watch;
 use super::ENGINE_COMMAND;
 use super::guest::Told;
 use super::job::NO_PURGE;
+use super::secrets::Secrets;
 use crate::Failure;
 
 /// The real time between two looks at the user's interruption.
@@ -35,6 +36,7 @@ pub(super) struct Session {
     /// Why the guest could not complete the test.
     pub failure: Option<Failure>,
     pub was_interrupted: bool,
+    pub secrets: Secrets,
 }
 
 fn start(settings: &Settings) -> Result<Engine, engine::Failure> {
@@ -62,6 +64,7 @@ impl Session {
         let mut engine = start(settings).map_err(unavailable)?;
         let mut guest_run = None;
         let mut failure = None;
+        let mut secrets = Secrets::default();
         let mut interrupted_at: Option<Instant> = None;
         let mut last_copy = Instant::now();
         loop {
@@ -71,7 +74,7 @@ impl Session {
             match event {
                 Event::Ended(summary) => {
                     let was_interrupted = interrupted_at.is_some();
-                    return Ok(Self { engine, summary, guest_run, failure, was_interrupted });
+                    return Ok(Self { engine, summary, guest_run, failure, was_interrupted, secrets });
                 }
                 Event::Nothing => {}
                 Event::Told(text) => {
@@ -84,6 +87,7 @@ impl Session {
                     };
                     match serde_json::from_str(&text)? {
                         Told::Directory(root) => guest_run = Some(root),
+                        Told::Secrets(told) => secrets = Secrets(told),
                         Told::Phase(name) => observer.phase(&name),
                         Told::Progress(progress) => observer.progress(&progress),
                         Told::Note(text) => observer.note(&shown(text)),

@@ -19,6 +19,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
 use super::job::engine_directory;
+use super::secrets::Secrets;
 
 /// The longest text of an event, in characters. The logs and the history have the rest.
 const MAX_TEXT: usize = 400;
@@ -33,7 +34,7 @@ struct Timeline {
 }
 
 /// Writes the trace of a run, and removes the records of the engine that it replaces.
-pub(super) fn write(run: &RunDirectory, info: &RunInfo) -> Result<(), RecordError> {
+pub(super) fn write(run: &RunDirectory, info: &RunInfo, secrets: &Secrets) -> Result<(), RecordError> {
     let directory = engine_directory(run);
     let file_of = |path: PathBuf| directory.join(path.file_name().unwrap_or_default());
     let output = file_of(Records(directory.path()).output());
@@ -44,7 +45,7 @@ pub(super) fn write(run: &RunDirectory, info: &RunInfo) -> Result<(), RecordErro
     // Without a load there is nothing to relate the logs to.
     if let Some(load_start_ns) = info.determinism.as_ref().and_then(|determinism| determinism.load_start_ns) {
         let mut timeline = Timeline { events: Vec::new(), load_start_ns, messages: 0 };
-        timeline.add_logs(&output);
+        timeline.add_logs(&output, secrets);
         timeline.add_file_writes(&file_writes);
         timeline.add_traffic(&traffic);
         timeline.add_forwarded(&forwarded);
@@ -94,10 +95,10 @@ impl Timeline {
     }
 
     /// A line gets the time of the write that has completed it.
-    fn add_logs(&mut self, file: &ConfinedPath) {
+    fn add_logs(&mut self, file: &ConfinedPath, secrets: &Secrets) {
         let mut unfinished = BTreeMap::<Host, String>::new();
         each(file, |Output { time_ns, host, text }| {
-            let text = unfinished.remove(&host).unwrap_or_default() + &text;
+            let text = secrets.hide(unfinished.remove(&host).unwrap_or_default() + &text);
             let (lines, rest) = text.rsplit_once('\n').unwrap_or(("", &text));
             for line in lines.lines().filter(|line| !line.trim().is_empty()) {
                 self.add(time_ns, Happened::Logged { node: node_of(host), line: shorten(line, MAX_TEXT) });

@@ -160,6 +160,7 @@ impl Test<'_> {
         let service = self.start_service(&events).await?;
         let url = service.as_ref().map(|server| format!("http://{}", server.address()));
         let mut world = World::new(self.target, self.settings, &self.directory, url.as_deref()).await?;
+        self.observer.secrets(self.target.inspector().secrets());
         let outcome = Box::pin(self.run_in(&mut world, service, &events)).await;
 
         // A failure to clean up does not affect what was recorded, so it is only a note.

@@ -47,6 +47,9 @@ pub trait Observer: Send + Sync {
     /// The directory of the run was created.
     fn directory(&self, _root: &Path) {}
 
+    /// Receives the passwords and tokens of the clients before any node starts, so that it can keep them out of its own records.
+    fn secrets(&self, _secrets: Vec<String>) {}
+
     /// A phase begins. The name describes it in a few words.
     fn phase(&self, _name: &str) {}
 

@@ -177,6 +177,11 @@ pub trait Inspector: Sync {
         line
     }
 
+    /// The passwords and tokens of the clients. It is called only after [`Setup::start_companion`].
+    fn secrets(&self) -> Vec<String> {
+        Vec::new()
+    }
+
     /// Why the run cannot go on: a node breaks its protocol, or does not fit its description.
     fn protocol_error(&self) -> Option<String> {
         None
