@@ -76,6 +76,8 @@ impl Tracer {
                 return self.open_in_proc(call, &found, flags);
             }
             Ok(metadata) if self.identities.is_own(&metadata) || metadata.is_dir() => {}
+            // A file that is truncated, such as a PID file, is no input.
+            Ok(_) if changes => {}
             Ok(metadata) if metadata.is_file() => self.opened.extend(lasting_path(call, directory, &path)),
             // A read-only mount does not protect the named pipes and the devices of the machine.
             Ok(_)
