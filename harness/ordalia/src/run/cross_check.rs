@@ -63,9 +63,12 @@ impl RealTest {
 
 impl Trials<'_> {
     fn decide(&self, observer: &dyn Observer) -> Result<CrossCheck, Failure> {
+        self.check_interruption()?;
         observer.phase("running the test natively, to cross-check the finding");
+        observer.note(&format!("the cross-check is stored in {}", self.results.display()));
         let mut native = self.test.settings().clone();
         native.plan.deterministic = false;
+        native.command = native.command.replace(" --deterministic", "");
         let mut has_passed = false;
         for _ in 0..NATIVE_RUNS {
             let _turn = lock(&NATIVE_RUN);
@@ -94,6 +97,8 @@ impl Trials<'_> {
     fn with_seed(&self, offset: u64) -> Result<TestSettings, Failure> {
         let mut settings = self.test.settings().clone();
         let seed = settings.seed().wrapping_add(offset);
+        settings.command =
+            settings.command.replace(&format!("--seed {}", settings.seed()), &format!("--seed {seed}"));
         settings.plan = settings.plan.with_seed(seed);
         if settings.plan.schedule.is_none() && !settings.is_calibration {
             let target = self.test.target();
