@@ -50,7 +50,8 @@ impl TargetArgs {
         match without_limits == alone {
             true => Ok(()),
             false => Err(Failure::usage(
-                "--repeat uses the settings of the stored run; leave out all other settings",
+                "--repeat uses the settings of the stored run; leave out all other settings, or name the target with \
+                 --schedule RUN/schedule.json to keep only its faults",
             )),
         }
     }
