@@ -101,6 +101,8 @@ pub struct Summary {
     pub inputs: Inputs,
     /// The names of the unusual calls that the engine has failed on other hosts than the first, although Linux has them.
     pub refused_calls: Vec<String>,
+    /// For each host, the first loop in which a thread has spun for more than a virtual second. These did not end the run.
+    pub long_spins: Vec<Failure>,
 }
 
 impl Summary {
@@ -115,6 +117,7 @@ impl Summary {
             stall_odds: 0,
             inputs: Inputs::default(),
             refused_calls: Vec::new(),
+            long_spins: Vec::new(),
         }
     }
 }

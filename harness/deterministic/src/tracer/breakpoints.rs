@@ -24,10 +24,16 @@ const INT3: u8 = 0xcc;
 /// A loop that counts in a register is parked after this many iterations.
 const MAX_HITS: u32 = 500;
 
+/// A run may stop at loop breakpoints this often, and [`HITS_PER_CALL`] more times for each system call. Beyond that, the loop is
+/// probably endless or the main loop of an interpreter, and the run would take hours.
+const FREE_HITS: u64 = 500_000;
+const HITS_PER_CALL: u64 = 10;
+
 /// The places that get a breakpoint.
 #[derive(Debug)]
 pub(super) struct Breakpoints {
     loops: Vec<CodeLocation>,
+    loop_hits: u64,
     /// The file offsets of the random instructions in each code segment so far, by its path, inode and range of the file.
     random: HashMap<(String, u64, Range<u64>), Vec<u64>>,
 }
@@ -42,7 +48,7 @@ pub(super) struct Hits {
 
 impl Breakpoints {
     pub fn new(loops: &[CodeLocation]) -> Self {
-        Self { loops: loops.to_vec(), random: HashMap::new() }
+        Self { loops: loops.to_vec(), loop_hits: 0, random: HashMap::new() }
     }
 
     /// The addresses of the breakpoints in a mapping.
@@ -110,6 +116,11 @@ impl Tracer {
         if is_random(&instruction) {
             self.emulate_random(tid, &instruction)?;
             return Ok((hits.count >= MAX_HITS).then_some(Halt::Spinning));
+        }
+
+        self.breakpoints.loop_hits += 1;
+        if self.breakpoints.loop_hits > FREE_HITS + HITS_PER_CALL * self.trace.calls {
+            return Err(self.describe_spin(tid, None)?);
         }
 
         registers.rip = address;

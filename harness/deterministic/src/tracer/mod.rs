@@ -88,6 +88,7 @@ struct Tracer {
     /// The absolute paths that guests have executed or opened on the machine.
     opened: BTreeSet<PathBuf>,
     refused_calls: BTreeSet<String>,
+    long_spins: BTreeMap<Host, Failure>,
     page: SharedPage,
     vdso: Vdso,
     processor: Processor,
@@ -145,6 +146,7 @@ impl Tracer {
             identities: FileIdentities::new().map_err(Failure::internal("inspect its mounts"))?,
             opened: BTreeSet::new(),
             refused_calls: BTreeSet::new(),
+            long_spins: BTreeMap::new(),
             page: SharedPage::new(wall_offset_ns(settings.start_date_s))
                 .map_err(Failure::unavailable("create shared memory"))?,
             vdso: Vdso::new().map_err(Failure::unavailable("read the vDSO"))?,
@@ -189,6 +191,7 @@ impl Tracer {
             stall_odds: self.stall_odds,
             inputs,
             refused_calls: self.refused_calls.into_iter().collect(),
+            long_spins: self.long_spins.into_values().collect(),
         }
     }
 

@@ -67,16 +67,18 @@ pub(crate) fn record(
         observer.note(&format!("{why}; restarting the test with a breakpoint in that loop"));
     };
     note_withheld_variables(&session, &settings, test, observer);
-    note_unstored_variables(&session, &job, observer);
+    for spin in &session.summary.long_spins {
+        observer.note(&spin.to_string());
+    }
 
     let mut info = collect(&session, &run, planned)?;
     let load_start_ns = info.determinism.as_ref().and_then(|recorded| recorded.load_start_ns);
-    let cross_check = original.and_then(|original| original.cross_check.clone());
-    info.determinism = Some(Determinism {
-        load_start_ns,
-        cross_check,
-        ..describe(&session, settings.expected_trace.is_some())
-    });
+    let mut determinism =
+        Determinism { load_start_ns, ..describe(&session, settings.expected_trace.is_some()) };
+    if let Some(original) = original {
+        original.annotate(&mut determinism);
+    }
+    info.determinism = Some(determinism);
     run.write_info(&info)?;
     write_json(&records.join(INPUTS), &session.summary.inputs)?;
     timeline::write(&run, &info, &session.secrets)?;
@@ -97,16 +99,6 @@ fn with_engine_hint(failure: &Failure, refused_calls: &[String]) -> Failure {
         "{failure}\nthis happened in the deterministic engine{refused}; try the test without --deterministic"
     );
     if matches!(failure, Failure::Usage(_)) { Failure::usage(text) } else { anyhow::Error::msg(text).into() }
-}
-
-fn note_unstored_variables(session: &Session, job: &Job, observer: &dyn Observer) {
-    let has_diverged = matches!(session.summary.ending, Ending::Failed(engine::Failure::Diverged { .. }));
-    if has_diverged && !job.passed_variables.is_empty() {
-        let names = Vec::from_iter(job.passed_variables.iter().cloned()).join(", ");
-        observer.note(&format!(
-            "these environment variables are not stored with a run, and may have changed: {names}"
-        ));
-    }
 }
 
 fn note_withheld_variables(

@@ -11,7 +11,9 @@ use ordalia_deterministic::{Ending, Inputs, Records, Settings, copy_directory};
 use ordalia_report::Story;
 use ordalia_runner::Observer;
 use ordalia_store::plan::{TestPlan, span};
-use ordalia_store::record::{CrossCheck, RecordError, Repetition, RunDirectory, create_directory, read_json};
+use ordalia_store::record::{
+    CrossCheck, Determinism, RecordError, Repetition, RunDirectory, create_directory, read_json,
+};
 use tokio::sync::watch;
 
 use super::job::{Job, engine_directory};
@@ -25,7 +27,7 @@ use crate::run::info_of;
 pub struct Original {
     run: RunDirectory,
     pub(super) job: Job,
-    pub(super) cross_check: Option<CrossCheck>,
+    cross_check: Option<CrossCheck>,
     inputs: Inputs,
     changes: Vec<String>,
 }
@@ -105,7 +107,8 @@ impl Original {
         for name in
             job.passed_variables.symmetric_difference(&job.mentioned_variables().into_keys().collect())
         {
-            changes.push(format!("the environment variable {name} is set in only one of the two runs"));
+            let state = if job.passed_variables.contains(name) { "is no longer set" } else { "was not set" };
+            changes.push(format!("the environment variable {name} {state}"));
         }
         let asked = plan.executable.as_ref().map(fs::canonicalize).transpose()?;
         if asked != stored.executable.as_ref().and_then(|path| fs::canonicalize(path).ok()) {
@@ -132,6 +135,20 @@ impl Original {
     /// The inputs of the run that differ at this moment, one line each.
     pub(super) fn changed_inputs(&self) -> Vec<String> {
         self.inputs.changes()
+    }
+
+    /// Adds to the record of a replay what this run knows: its cross-check, or a possible cause of a difference.
+    pub(super) fn annotate(&self, replay: &mut Determinism) {
+        match &mut replay.repetition {
+            Some(Repetition::Exact) => replay.cross_check.clone_from(&self.cross_check),
+            Some(Repetition::Differs(why)) if !self.job.passed_variables.is_empty() => {
+                let names = Vec::from_iter(self.job.passed_variables.iter().cloned()).join(", ");
+                *why = format!(
+                    "{why}; first check these environment variables, whose values are not stored: {names}"
+                );
+            }
+            _ => {}
+        }
     }
 
     pub(super) fn expected_trace(&self) -> Option<PathBuf> {

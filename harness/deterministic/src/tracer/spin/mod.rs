@@ -38,7 +38,8 @@ const MAX_CPU_TIME: Duration = Duration::from_secs(10);
 /// A spinning thread is parked for an eighth of the virtual time for which it has spun, within these limits.
 const MIN_PARK_NS: u64 = 20 * MICROSECOND;
 const MAX_PARK_NS: u64 = 100 * MILLISECOND;
-/// The virtual time after which a loop counts as endless.
+/// The virtual time after which a loop is reported, and the time after which it counts as endless.
+const LONG_SPIN_NS: u64 = SECOND;
 const MAX_SPIN_NS: u64 = 120 * SECOND;
 
 /// Why a running thread has halted.
@@ -97,13 +98,17 @@ impl Tracer {
         if spun_ns > MAX_SPIN_NS {
             return Err(self.describe_spin(tid, None)?);
         }
+        let host = self.process_of(tid)?.1.host;
+        if spun_ns > LONG_SPIN_NS && !self.long_spins.contains_key(&host) {
+            self.long_spins.insert(host, self.describe_spin(tid, None)?);
+        }
         self.threads.entry(tid).and_modify(|thread| thread.spinning_since_ns = Some(since_ns));
         self.schedule(tid, self.now_ns + self.vary(tid, (spun_ns / 8).clamp(MIN_PARK_NS, MAX_PARK_NS)));
         Ok(())
     }
 
     /// The failure for a stopped thread. `breakpoint` is an address at which a restarted run could park it.
-    fn describe_spin(&self, tid: i32, breakpoint: Option<u64>) -> Result<Failure, Failure> {
+    pub(super) fn describe_spin(&self, tid: i32, breakpoint: Option<u64>) -> Result<Failure, Failure> {
         let location = symbols::locate(tid, breakpoint.unwrap_or(call::registers(tid)?.rip));
         Ok(Failure::Spins {
             guest: self.guest(tid),
