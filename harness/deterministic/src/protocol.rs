@@ -98,7 +98,7 @@ pub struct Summary {
     /// One in so many calls was followed by a stall. The seed decides that, and 0 means none.
     pub stall_odds: u64,
     /// What the run depends on besides its settings.
-    pub inputs: Inputs,
+    pub inputs: Box<Inputs>,
     /// The names of the unusual calls that the engine has failed on other hosts than the first, although Linux has them.
     pub refused_calls: Vec<String>,
     /// For each host, the first loop in which a thread has spun for more than a virtual second. These did not end the run.
@@ -115,7 +115,7 @@ impl Summary {
             digest: 0,
             elapsed_ns: 0,
             stall_odds: 0,
-            inputs: Inputs::default(),
+            inputs: Box::default(),
             refused_calls: Vec::new(),
             long_spins: Vec::new(),
         }

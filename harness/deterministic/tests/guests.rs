@@ -256,6 +256,14 @@ fn a_counting_loop_gets_a_breakpoint_and_then_counts_the_same_in_each_run() {
 
 #[needs("cc python3 namespaces")]
 #[test]
+fn a_loop_with_a_backoff_gets_a_breakpoint() {
+    let (mut run, _directory) = call_in_library("wait_with_backoff");
+    assert!(run.settings.learn(&run.finish().0.ending));
+    assert_eq!(run.finish().1, "1\n");
+}
+
+#[needs("cc python3 namespaces")]
+#[test]
 fn an_endless_loop_is_reported_with_its_symbol() {
     let (run, _directory) = call_in_library("wait_forever");
     let failure = run.failure().to_string();

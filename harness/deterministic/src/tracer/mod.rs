@@ -189,7 +189,7 @@ impl Tracer {
             digest: self.trace.digest,
             elapsed_ns: self.now_ns - START_NS,
             stall_odds: self.stall_odds,
-            inputs,
+            inputs: Box::new(inputs),
             refused_calls: self.refused_calls.into_iter().collect(),
             long_spins: self.long_spins.into_values().collect(),
         }

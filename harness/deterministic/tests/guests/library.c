@@ -30,6 +30,13 @@ int count_while_waiting(void) {
   return iterations;
 }
 
+int wait_with_backoff(void) {
+  start_thread();
+  while (!is_set)
+    for (int i = 0; i < 128; i++) __builtin_ia32_pause();
+  return is_set;
+}
+
 void wait_forever(void) {
   while (!is_set) continue;
 }

@@ -83,6 +83,11 @@ impl Tracer {
 
         let path = match examine(tid, MIN_STEPS + used.div_duration_f64(CPU_TIME_PER_STEP) as usize)? {
             Examined::Halted(halt) => return Ok(Some(halt)),
+            Examined::BacksOff(address) if symbols::locate(tid, address).is_some() => {
+                return Err(self.describe_spin(tid, Some(address))?);
+            }
+            // Generated code cannot have a breakpoint.
+            Examined::BacksOff(_) => return Ok(Some(Halt::Spinning)),
             Examined::Unproven(path) => path,
         };
         if used >= MAX_CPU_TIME || (used >= POLLING_TIME && path.has_recurring_registers()) {
@@ -123,6 +128,7 @@ impl Tracer {
 pub(super) fn examine_briefly(tid: i32) -> Result<Option<Halt>, Failure> {
     Ok(match examine(tid, MIN_STEPS)? {
         Examined::Halted(halt) => Some(halt),
+        Examined::BacksOff(_) => Some(Halt::Spinning),
         Examined::Unproven(_) => None,
     })
 }

@@ -15,9 +15,15 @@ use crate::tracer::{call, sys};
 /// A loop that writes more bytes is not proven.
 const MAX_WRITTEN_BYTES: usize = 16_384;
 
+/// A loop has a backoff if an iteration takes more steps than this, although it has only a few instructions.
+const BACKOFF_STEPS: usize = 256;
+const BACKOFF_INSTRUCTIONS: usize = 64;
+
 /// The result of an examination.
 pub(super) enum Examined {
     Halted(Halt),
+    /// The thread spins, with an inner loop that makes each proof slow. The address belongs only to the outer loop.
+    BacksOff(u64),
     /// The thread is stopped at an arbitrary instruction, so it must be resumed.
     Unproven(Path),
 }
@@ -39,6 +45,18 @@ impl Path {
         let mut places = Vec::from_iter(self.0.iter().map(|state| (state.stack, state.address)));
         places.sort_unstable();
         places.windows(2).find(|pair| pair[0] == pair[1]).map(|pair| pair[0].1)
+    }
+
+    /// If this is one iteration of a loop with a backoff: its first instruction that is executed only once.
+    fn backoff_address(&self) -> Option<u64> {
+        let mut counts = BTreeMap::<_, usize>::new();
+        for state in &self.0 {
+            *counts.entry((state.stack, state.address)).or_default() += 1;
+        }
+        if self.0.len() <= BACKOFF_STEPS || counts.len() > BACKOFF_INSTRUCTIONS {
+            return None;
+        }
+        counts.into_iter().find(|(_, count)| *count == 1).map(|((_, address), _)| address)
     }
 
     /// The position of the canonical state in one iteration: the least one whose registers occur only once. It does not depend on
@@ -110,7 +128,7 @@ fn follow(tid: i32, max_steps: usize) -> Result<Examined, Failure> {
             for _ in 0..position {
                 single_step(tid)?;
             }
-            return Ok(Examined::Halted(Halt::Spinning));
+            return Ok(path.backoff_address().map_or(Examined::Halted(Halt::Spinning), Examined::BacksOff));
         }
 
         let instruction = decode(&read_code(tid, registers.rip), registers.rip);
