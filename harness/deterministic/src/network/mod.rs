@@ -25,7 +25,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 
 use nix::errno::Errno;
 use nix::libc::{self, SOL_SOCKET};
-use ordalia_nemesis::LinkState;
+use ordalia_nemesis::{CutMode, LinkState};
 
 use self::addresses::TimeWait;
 use self::options::OptionName;
@@ -115,6 +115,9 @@ impl Network {
 
     pub fn set_link(&mut self, from: Host, to: Host, state: LinkState) {
         self.wire.set((from, to), state, self.now_ns);
+        if state.cut == Some(CutMode::Reject) {
+            self.reset_relayed(from, to);
+        }
     }
 
     /// Drops what a host sends to its peers, until [`destroy_orphans`](Self::destroy_orphans).

@@ -93,6 +93,12 @@ impl Packet {
         }
     }
 
+    /// Whether it is a segment that a proxy's kernel would handle by itself, without a delay.
+    pub fn is_relay_overhead(&self) -> bool {
+        let Payload::Segment(_, segment) = &self.payload else { return false };
+        self.relay.is_some() && matches!(segment.content, Content::Syn | Content::Ack | Content::Probe)
+    }
+
     /// The part of its data that is no retransmission.
     pub fn fresh_data(&self) -> &[u8] {
         &self.data()[self.data().len().saturating_sub(self.fresh)..]
@@ -132,7 +138,8 @@ impl Packet {
 
 impl Shapeable for Packet {
     fn size(&self) -> usize {
-        HEADER_BYTES + self.data().len()
+        // A proxy sees neither headers nor retransmissions.
+        if self.relay.is_some() { self.fresh } else { HEADER_BYTES + self.data().len() }
     }
 
     fn stream_bytes(&self) -> usize {

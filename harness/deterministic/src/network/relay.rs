@@ -7,6 +7,8 @@ use std::net::{Ipv4Addr, SocketAddr};
 
 use nix::errno::Errno;
 
+use super::packet::Segment;
+use super::socket::{Role, Socket};
 use super::{Network, Protocol};
 use crate::{Host, Relay};
 
@@ -20,5 +22,18 @@ impl Network {
         self.relays.insert(address, relay);
         self.wire.is_relayed = true;
         Ok(address)
+    }
+
+    /// Resets both ends of all connections through the relay of a link.
+    pub(super) fn reset_relayed(&mut self, from: Host, to: Host) {
+        for id in Vec::from_iter(self.connections.values().copied()) {
+            if let Some(Socket { role: Role::Stream(stream), .. }) = self.sockets.get_mut(&id)
+                && stream.route.relay.is_some_and(|relay| relay.from == from && relay.to == to)
+            {
+                stream.receive(Segment::RESET, self.now_ns);
+                self.note_change(id, false);
+                self.flush(id);
+            }
+        }
     }
 }

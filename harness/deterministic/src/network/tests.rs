@@ -1,4 +1,4 @@
-use ordalia_nemesis::{CutMode, LinkChange, compose};
+use ordalia_nemesis::{LinkChange, compose};
 
 use super::*;
 use crate::time::{MILLISECOND, SECOND};
@@ -258,11 +258,9 @@ fn a_cut_of_the_opposite_link_does_not_affect_a_relay() {
 }
 
 #[test]
-fn a_relay_that_rejects_resets_both_ends() {
+fn a_relay_that_rejects_resets_both_ends_of_an_idle_connection() {
     let (mut test, client, server) = Test::relayed();
     test.disturb(&[LinkChange::Cut(CutMode::Reject)]);
-    test.0.send(client, b"lost", None).unwrap();
-    test.wait(MILLISECOND);
     assert_eq!([test.read(client), test.read(server)], [Err(Errno::ECONNRESET), Err(Errno::ECONNRESET)]);
 }
 
@@ -287,4 +285,24 @@ fn a_power_loss_leaves_a_relayed_connection_half_open() {
     test.0.send(client, b"anyone?", None).unwrap();
     test.wait(MILLISECOND);
     assert_eq!(test.read(client), Err(Errno::ECONNRESET));
+}
+
+#[test]
+fn retransmissions_take_none_of_the_bandwidth_of_a_relay() {
+    let (mut test, client, server) = Test::relayed();
+    test.disturb(&[LinkChange::Bandwidth(100_000)]);
+    for _ in 0..3 {
+        test.0.send(client, &[7; 100_000], None).unwrap();
+        test.wait(1100 * MILLISECOND);
+        assert_eq!(test.read(server).unwrap().len(), 100_000);
+    }
+}
+
+#[test]
+fn acknowledgements_are_no_evidence_that_a_relay_was_slow() {
+    let (mut test, client, _) = Test::relayed();
+    test.disturb(&[LinkChange::Delay { delay_ms: 50, jitter_ms: 0 }]);
+    test.0.send(client, b"one way", None).unwrap();
+    test.wait(SECOND);
+    assert_eq!(test.0.link_counts(SERVER, CLIENT).shaped.delayed, 0);
 }

@@ -10,7 +10,7 @@ use ordalia_nemesis::{CutMode, LinkState, Release, Shaper};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
-use super::packet::{Content, Packet, Payload, Segment};
+use super::packet::{Content, Packet, Payload};
 use crate::random::{self, Purpose};
 use crate::time::{NEVER, in_ns};
 use crate::{Host, LinkCounts, Transmission};
@@ -101,7 +101,7 @@ impl Wire {
         }
 
         let link = self.link(ends);
-        if link.state.is_clear() && link.shaper.next_time().is_none() {
+        if packet.is_relay_overhead() || link.state.is_clear() && link.shaper.next_time().is_none() {
             self.carry(packet, now_ns);
         } else {
             link.shaper.offer(packet, Duration::from_nanos(now_ns));
@@ -149,14 +149,10 @@ impl Wire {
             return None;
         }
 
-        // Both ends get a reset. These come from the relay itself, so no cut stops them.
-        let reset = Payload::Segment(*end, Segment::RESET);
+        // The refusal comes from the relay itself, so no cut stops it.
         self.note(&packet, None);
-        let packet = Packet { relay: None, ..packet };
-        if let Some(refusal) = packet.refusal(now_ns) {
-            self.arrive_at(now_ns, refusal);
-        }
-        Some(Packet { payload: reset, ..packet })
+        self.arrive_at(now_ns, Packet { relay: None, ..packet.refusal(now_ns)? });
+        None
     }
 
     /// When the next packet leaves a shaper or arrives.

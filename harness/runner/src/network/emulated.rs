@@ -27,6 +27,8 @@ pub(crate) struct EmulatedNetwork {
     /// All transports but [`Transport::Packets`] have relays.
     transport: Transport,
     faults: PacketFaults,
+    /// The links of each current cut.
+    cuts: Mutex<BTreeMap<u64, Vec<Link>>>,
     /// Clients pass no relay, so they drop their own requests.
     client_cuts: ClientCuts,
     /// The links whose faults the last heal could not remove.
@@ -73,6 +75,7 @@ impl EmulatedNetwork {
             links,
             transport,
             faults: PacketFaults::default(),
+            cuts: Mutex::default(),
             client_cuts: ClientCuts::default(),
             unhealed: Mutex::default(),
         }
@@ -127,6 +130,9 @@ impl PacketRules for EmulatedNetwork {
 
 impl Network for EmulatedNetwork {
     fn change_links<'a>(&'a self, fault: u64, links: &'a [Link], change: LinkChange) -> Async<'a, Outcome> {
+        if let LinkChange::Cut(_) = change {
+            lock(&self.cuts).insert(fault, links.to_vec());
+        }
         outcome(self.faults.begin(self, fault, links.iter().map(path).collect(), change))
     }
 
@@ -151,10 +157,17 @@ impl Network for EmulatedNetwork {
 
     fn end(&self, fault: u64) -> Async<'_, Outcome> {
         outcome(async move {
-            match self.client_cuts.end(fault) {
-                Some(ended) => Ok(ended),
-                None => self.faults.end(self, fault).await,
+            if let Some(ended) = self.client_cuts.end(fault) {
+                return Ok(ended);
             }
+            let mut ended = self.faults.end(self, fault).await?;
+            // As with a proxy, the cut of a relay that the nodes use counts even if it was idle.
+            for link in lock(&self.cuts).remove(&fault).unwrap_or_default() {
+                if self.count(path(&link))?.connections > 0 {
+                    ended.effective.get_or_insert(true);
+                }
+            }
+            Ok(ended)
         })
     }
 

@@ -19,7 +19,10 @@ impl Tracer {
         let mut reply = Reply::Done;
         match serde_json::from_slice(request).map_err(|_| Errno::EINVAL)? {
             Request::AddAddress(host, address) => self.network.add_address(host, address),
-            Request::SetLink(from, to, state) => self.network.set_link(from, to, state),
+            Request::SetLink(from, to, state) => {
+                self.network.set_link(from, to, state);
+                self.show_network()?;
+            }
             Request::AddRelay(relay) => reply = Reply::Address(self.network.add_relay(relay)?),
             Request::Mute(host) => self.network.mute(host),
             Request::DestroyOrphans(host) => self.network.destroy_orphans(host),
