@@ -90,10 +90,24 @@ impl Caller {
     /// Whether a signal has come for a thread whose call the supervisor holds. The thread then goes on waiting, but its state
     /// changes from interruptible to uninterruptible.
     pub(crate) fn is_held_back_from_signal(self) -> bool {
+        if !self.may_have_signal() {
+            return false;
+        }
         let Ok(stat) = fs::read(self.entry("stat")) else { return false };
         // The state follows the name, which is in parentheses and may contain some.
         let after_name = stat.rsplit(|byte| *byte == b')').next().unwrap_or_default();
         after_name.starts_with(b" D")
+    }
+
+    /// False if no signal is pending. The deterministic engine intercepts none of these calls, so it stays fast with many waits.
+    fn may_have_signal(self) -> bool {
+        const NONE_PENDING: &str = "SigPnd:\t0000000000000000\nShdPnd:\t0000000000000000";
+        let mut status = [0; 4096];
+        let read =
+            untraced::open(&self.entry("status")).and_then(|file| untraced::read_at(&file, &mut status, 0));
+        let status = str::from_utf8(&status[..read.unwrap_or(0)]).unwrap_or_default();
+        // A stop of the whole process is not among the pending signals.
+        !status.contains(NONE_PENDING) || status.contains("State:\tD")
     }
 
     /// The signals for which the process has a handler. Bit 0 is for signal 1.

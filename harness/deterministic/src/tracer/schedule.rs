@@ -123,7 +123,7 @@ impl Tracer {
         for watched in ready {
             match watched {
                 Watched::Twin(key) => self.close_descriptor(key),
-                Watched::Answers(key) => self.take_answer(key),
+                Watched::Answers(key) => self.take_answers(key),
                 Watched::FileOf(tid) => self.wake(tid),
             }
         }

@@ -15,7 +15,7 @@ from probe import *
 
 PR_SET_NO_NEW_PRIVS = 38
 SET_MODE_FILTER, NEW_LISTENER = 1, 8
-RECEIVE, SEND, ID_VALID = 0xC050_2100, 0xC018_2101, 0x4008_2102
+RECEIVE, SEND = 0xC050_2100, 0xC018_2101
 CONTINUE = 1
 UNTRACED = 0xA5C3_0DA1 << 32
 LOAD, JUMP_IF_EQUAL, RETURN = 0x20, 0x15, 0x06
@@ -38,7 +38,7 @@ def listen(filter_program):
 def transfer(request, call, structure):
     if stat.S_ISSOCK(os.fstat(listener).st_mode):
         return call(UNTRACED | listener, structure, len(structure))
-    return raw.ioctl(listener, request, structure)
+    return libc.ioctl(listener, ctypes.c_ulong(request), structure)
 
 
 def receive():
@@ -71,16 +71,14 @@ for call in (raw.getsid, raw.getitimer):
         thread = soon(lambda: results.append(call(NO_PROCESS, 2, 3, 4, 5, 6)))
         identifier, caller, number_and_architecture, _, *arguments = receive()
         show(call.name, caller == thread.native_id, hex(number_and_architecture), arguments, is_readable())
-        show("waiting", raw.ioctl(listener, ID_VALID, words(identifier)))
         answer(identifier, **response)
         thread.join()
-        show("returned", results, raw.ioctl(listener, ID_VALID, words(identifier)))
+        show("returned", results)
 
 child = in_child(raw.getsid)
 identifier = receive()[0]
-show("an unmapped id", raw.ioctl(listener, ID_VALID, UNMAPPED))
 os.kill(child, signal.SIGKILL)
-show("the caller is killed", os.waitpid(child, 0)[1], raw.ioctl(listener, ID_VALID, words(identifier)))
+show("the caller is killed", os.waitpid(child, 0)[1])
 # A late answer must not disturb the next call.
 answer(identifier)
 

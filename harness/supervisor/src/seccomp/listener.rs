@@ -13,6 +13,7 @@ use nix::errno::Errno;
 use nix::libc;
 use nix::sys::socket::{ControlMessageOwned, MsgFlags, recvmsg};
 
+use crate::caller::Caller;
 use crate::data::path_of;
 use crate::untraced;
 
@@ -109,6 +110,10 @@ impl Listener {
 
     /// Whether a call still waits for its answer.
     pub(crate) fn is_waiting(&self, call: &Notification) -> bool {
+        if self.is_socket {
+            // In the engine, only the end of its thread withdraws a call.
+            return Caller(call.thread).executable().is_some();
+        }
         // SAFETY: the kernel only reads the id.
         unsafe {
             libc::ioctl(self.descriptor.as_raw_fd(), libc::SECCOMP_IOCTL_NOTIF_ID_VALID, &raw const call.id)
@@ -128,6 +133,8 @@ impl Listener {
             match self.write(&response) {
                 Ok(()) | Err(Errno::ENOENT | Errno::EPIPE) => return Ok(()),
                 Err(Errno::EINTR) => {}
+                // The engine empties its socket at the next intercepted call.
+                Err(Errno::EAGAIN) => std::thread::yield_now(),
                 Err(errno) => return Err(errno.into()),
             }
         }

@@ -308,6 +308,8 @@ impl UnsyncedFile {
 
 #[cfg(test)]
 mod tests {
+    use std::os::unix::fs::FileExt;
+
     use std::fs;
 
     use super::*;

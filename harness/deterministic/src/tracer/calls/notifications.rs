@@ -5,7 +5,7 @@
 //! another action, which stops the caller for the engine, and plays the listener itself.
 //!
 //! The listener is a socket that carries the kernel's structures. The supervisor reads and writes them without being stopped, so a
-//! watched call costs it one intercepted `poll`. The ioctls that receive and answer a notification are not supported.
+//! watched call costs it one intercepted `poll`. The ioctls of a listener are not supported.
 
 use nix::errno::Errno;
 use nix::libc;
@@ -124,31 +124,28 @@ impl Tracer {
         Ok(())
     }
 
-    /// Takes one answer from a listener that has become readable, or notices that it was closed.
-    pub(in crate::tracer) fn take_answer(&mut self, key: Key) {
-        let Some(descriptor) = self.descriptors.all.get(&key) else { return };
+    /// Takes the answers from a listener that has become readable, or notices that it was closed.
+    pub(in crate::tracer) fn take_answers(&mut self, key: Key) {
         let mut response = [[0; 8]; 3];
-        if descriptor.stand_in.receive(response.as_flattened_mut()) != Ok(size_of_val(&response)) {
-            return self.close_descriptor(key);
-        }
-        let (id, answer) = decode(response);
-        if let Some(notification) = self.listener(key).and_then(|listener| listener.calls.get_mut(&id)) {
-            notification.answer = Some(answer);
-            let tid = notification.tid;
-            self.wake(tid);
+        while let Some(descriptor) = self.descriptors.all.get(&key) {
+            match descriptor.stand_in.receive(response.as_flattened_mut()) {
+                Ok(length) if length == size_of_val(&response) => {}
+                Err(Errno::EAGAIN) => return,
+                _ => return self.close_descriptor(key),
+            }
+            let (id, answer) = decode(response);
+            if let Some(notification) = self.listener(key).and_then(|listener| listener.calls.get_mut(&id)) {
+                notification.answer = Some(answer);
+                let tid = notification.tid;
+                self.wake(tid);
+            }
         }
     }
 
     /// An `ioctl` on a stand-in that is no socket.
     pub(super) fn use_listener(&mut self, call: &Call, key: Key) -> Handled {
-        let [_, request, address, ..] = call.arguments;
-        let listener = self.listener(key).ok_or(Errno::ENOTTY)?;
-        if u64::from(request as u32) != libc::SECCOMP_IOCTL_NOTIF_ID_VALID {
-            return Err(self.unsupported(call, "a seccomp listener"));
-        }
-        let [id] = call.memory.read_words(address)?;
-        listener.calls.get(&id).filter(|known| known.answer.is_none()).ok_or(Errno::ENOENT)?;
-        Ok(Action::Return(0))
+        self.listener(key).ok_or(Errno::ENOTTY)?;
+        Err(self.unsupported(call, "a seccomp listener"))
     }
 
     /// A thread has ended, so its call needs no answer.
