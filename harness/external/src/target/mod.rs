@@ -6,12 +6,12 @@ mod network;
 mod site;
 mod status;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, OnceLock, Weak};
+use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::Duration;
 
 use ordalia_nemesis::{FaultKind, Version};
@@ -58,6 +58,8 @@ pub(crate) struct External {
     /// Whether a leader has given its term. From then on, the description is taken to be right.
     has_seen_term: AtomicBool,
     is_deterministic: bool,
+    /// Whether each node serves several connections at a time, as far as that was tried.
+    concurrent_nodes: Mutex<BTreeMap<NodeId, bool>>,
     /// The `{directory}` of a built-in file that has files beside it. It is removed with the target.
     _unpacked: Option<TempDir>,
 }
@@ -154,6 +156,7 @@ impl External {
             spellings: Arc::default(),
             has_seen_term: AtomicBool::new(false),
             is_deterministic: plan.deterministic,
+            concurrent_nodes: Mutex::default(),
             _unpacked: unpacked,
         })
     }

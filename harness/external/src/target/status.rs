@@ -1,7 +1,7 @@
 //! What a node says of itself: its role, its term, its commit index and the hash of its state.
 
 use std::sync::atomic::Ordering;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use ordalia_node::{Group, Status};
 use ordalia_runner::target::KeptConnection;
@@ -11,9 +11,9 @@ use super::{External, PROBE_TIMEOUT};
 use crate::clients::Http;
 use crate::clients::etcd::{self, Etcd};
 use crate::deployment::Member;
-use crate::excerpt;
 use crate::file::{Probe, Protocol};
 use crate::probe::Probed;
+use crate::{excerpt, lock};
 
 /// The time that a probe command is given in the deterministic engine. Computing takes no time there, so the harness would
 /// otherwise start many times as many commands as it does natively.
@@ -27,8 +27,7 @@ struct Connections {
 }
 
 impl External {
-    /// Keeps its connections if clients keep HTTP connections to the same port. Elsewhere, an idle connection could block a server
-    /// that handles one at a time.
+    /// Requests the status over the connections of the last poll.
     pub(super) async fn poll(
         &self,
         kept: &mut KeptConnection,
@@ -39,13 +38,36 @@ impl External {
         if self.is_deterministic && probe.is_some_and(|probe| probe.command.is_some()) {
             tokio::time::sleep(VIRTUAL_COMMAND_TIME).await;
         }
-        let mut connections = kept.take().unwrap_or_default();
+        let begun = Instant::now();
+        if let Some(mut connections) = kept.take() {
+            match self.status_over(&mut connections, member, within).await {
+                Ok(status) => {
+                    kept.put(connections);
+                    return Ok(status);
+                }
+                Err(why) if begun.elapsed() >= within => return Err(why),
+                // A server may close an idle connection at any moment.
+                Err(_) => {}
+            }
+        }
+        let mut connections = Connections::default();
         let status = self.status_over(&mut connections, member, within).await?;
-        let has_other_port = probe.is_some_and(|probe| probe.tcp.is_some());
-        if !has_other_port && matches!(self.file.client.protocol, Protocol::Http | Protocol::Etcd) {
+        let is_connected = connections.client.is_some() || connections.probe.is_some();
+        if is_connected && self.is_concurrent(member, within).await {
             kept.put(connections);
         }
         Ok(status)
+    }
+
+    /// Whether a node responds on a second connection while the caller holds one. If not, an idle connection would block it.
+    async fn is_concurrent(&self, member: &Member, within: Duration) -> bool {
+        let node = member.place.node;
+        if let Some(&known) = lock(&self.concurrent_nodes).get(&node) {
+            return known;
+        }
+        let responds = self.status_of(member, within).await.is_ok();
+        lock(&self.concurrent_nodes).insert(node, responds);
+        responds
     }
 
     pub(super) async fn status_of(&self, member: &Member, within: Duration) -> Result<Status, String> {

@@ -20,9 +20,11 @@ def status():
 
 class Handler(http.server.BaseHTTPRequestHandler):
     def answer(self, body):
-        self.wfile.write(b"HTTP/1.0 200 -\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body))
+        self.wfile.write(b"HTTP/1.%d 200 -\r\nContent-Length: %d\r\n\r\n%s" % (not self.close_connection, len(body), body))
 
     def do_GET(self):
+        # This server has one thread, so a status connection that the harness kept open would block it.
+        self.close_connection = False
         self.answer(json.dumps(status()).encode())
 
     def do_POST(self):

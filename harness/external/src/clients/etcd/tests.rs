@@ -30,7 +30,7 @@ async fn client(shared: &Arc<Shared>, script: Vec<Exchange>) -> Etcd {
         }
     });
     let http = Http::connect(address, &access).await.unwrap();
-    Etcd { http, access, shared: Arc::clone(shared), is_spent: false }
+    Etcd { http, access, shared: Arc::clone(shared), is_spent: false, names: BTreeMap::new() }
 }
 
 /// The answer, or the code of the refusal.
