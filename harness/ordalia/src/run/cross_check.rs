@@ -16,7 +16,7 @@ use super::{RealTest, real_scope};
 use crate::Failure;
 
 const NATIVE_RUNS: u32 = 3;
-/// The number of further seeds in the engine. All but one of them must fail for the engine to be blamed.
+/// The number of further seeds in the engine. The engine is blamed unless two of them pass.
 const OTHER_SEEDS: u64 = 4;
 
 /// Deterministic tests run in parallel even if their native versions would share a port or a file.
@@ -82,10 +82,10 @@ impl Trials<'_> {
         }
 
         observer.phase("trying other seeds, because the native runs did not fail");
-        let mut misses = 0;
+        let mut passes = 0;
         for offset in 1..=OTHER_SEEDS {
-            misses += u32::from(self.run(self.with_seed(offset)?)? != Verdict::Invalid);
-            if misses > 1 {
+            passes += u32::from(self.run(self.with_seed(offset)?)? == Verdict::Valid);
+            if passes > 1 {
                 return Ok(CrossCheck::Rare);
             }
         }
