@@ -2,7 +2,7 @@
 //!
 //! # The runner itself is the first guest
 //! This process starts an engine, and the engine starts this program again, which then runs the test as it always does. So clients,
-//! workloads, proxies, supervisors and target files need no second version. The run is judged outside, because inside the time limit
+//! workloads, supervisors and target files need no second version. The run is judged outside, because inside the time limit
 //! of a checker would hardly advance.
 //!
 //! | module | does |
