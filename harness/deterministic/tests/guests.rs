@@ -109,7 +109,7 @@ fn assert_conforms(program: &str) {
         run.settings.seed = seed;
         // The threads of the first host never stall.
         run.settings.environment.extend([(Host::VARIABLE.to_owned(), "1".to_owned())]);
-        // A case that polls in vain would otherwise never end.
+        // A case that keeps polling would otherwise never end.
         run.settings.stop_at_ns = Some(1_060_000_000_000);
         let (summary, output) = run.finish();
         for (found, expected) in output.lines().zip(expected.lines()) {

@@ -33,11 +33,11 @@ const STALL_LENGTHS: u64 = 10;
 const TIMER_SLACK_NS: u64 = 250 * MICROSECOND;
 
 /// The [`stall_odds`] of the seeds that explore the most interleavings.
-pub(super) const MOST_STALLS: u64 = 100;
+pub(super) const FREQUENT_STALL_ODDS: u64 = 100;
 
 /// One in so many calls stalls in the run of a seed; 0 for none.
 pub(super) fn stall_odds(seed: u64) -> u64 {
-    const CHOICES: [u64; 4] = [0, 10_000, 1_000, MOST_STALLS];
+    const CHOICES: [u64; 4] = [0, 10_000, 1_000, FREQUENT_STALL_ODDS];
     CHOICES[mix(&[seed]) as usize % CHOICES.len()]
 }
 
@@ -46,7 +46,7 @@ pub(super) fn stall_odds(seed: u64) -> u64 {
 pub(super) enum Watched {
     /// The twin of a stand-in, which hangs up when the guests have closed the stand-in.
     Twin(Key),
-    /// The twin of a seccomp listener, which is readable when the supervisor has answered. It is watched permanently.
+    /// The twin of a seccomp listener, which is readable when the supervisor has responded. It is watched permanently.
     Answers(Key),
     /// A file for which this thread waits.
     FileOf(i32),

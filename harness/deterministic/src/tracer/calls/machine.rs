@@ -104,7 +104,7 @@ impl Tracer {
         call.memory.write_words(address, &[1]).map(|()| 8)
     }
 
-    /// Any processor is accepted, because the configuration of a program may name those of the real machine.
+    /// Any processor is accepted, because a program's configuration may name the real machine's processors.
     fn check_affinity(&self, call: &Call) -> Result<(), Errno> {
         let [tid, length, address, ..] = call.arguments;
         let set = call.memory.read(address, (length as u32).min(MAX_SET_BYTES) as usize)?;

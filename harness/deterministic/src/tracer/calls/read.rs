@@ -55,7 +55,7 @@ impl Tracer {
                 return transfer.done(call, call.memory.scatter(&transfer.buffers, &bytes)?);
             }
             libc::S_IFREG | libc::S_IFDIR | libc::S_IFCHR => return Ok(Action::Kernel),
-            // Descriptors such as those of `eventfd` have no type, and no shorter records.
+            // An `eventfd` or a similar descriptor has no file type, and no shorter records.
             0 if transfer.buffers.len() < 8 => return Err(Errno::EINVAL.into()),
             _ if transfer.buffers.is_empty() && file.file_type() == libc::S_IFIFO => {
                 return Ok(Action::Kernel);

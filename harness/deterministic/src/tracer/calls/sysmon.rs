@@ -11,7 +11,7 @@ use nix::libc;
 use crate::time::{MICROSECOND, MILLISECOND};
 use crate::tracer::Tracer;
 use crate::tracer::call::Call;
-use crate::tracer::schedule::MOST_STALLS;
+use crate::tracer::schedule::FREQUENT_STALL_ODDS;
 
 const POLL_NS: u64 = 20 * MICROSECOND;
 const STRETCHED_NS: u64 = 10 * MILLISECOND;
@@ -30,7 +30,8 @@ impl Tracer {
     /// Moves the deadline of a sleep of `time_ns`, if it is a poll of the monitor thread.
     pub(super) fn stretch_sleep(&mut self, call: &mut Call, time_ns: u64) {
         // The C library uses `clock_nanosleep`.
-        if call.number != libc::SYS_nanosleep || time_ns != POLL_NS || self.stall_odds == MOST_STALLS {
+        if call.number != libc::SYS_nanosleep || time_ns != POLL_NS || self.stall_odds == FREQUENT_STALL_ODDS
+        {
             return;
         }
         let Some(process) = self.processes.get_mut(&call.pid) else { return };
