@@ -27,6 +27,8 @@ const MIN_LONG_RATE: f64 = 50.0;
 const DETERMINISTIC_RATE: f64 = 100.0;
 const DETERMINISTIC_OPERATIONS: f64 = 5_000.0;
 const MIN_DETERMINISTIC_RATE: f64 = 20.0;
+/// The highest rate of a search in that engine. Bugs in pipelining and compaction need writes that overlap and logs that grow.
+const DETERMINISTIC_SEARCH_RATE: f64 = 300.0;
 /// The lowest rate. A slower system is not flooded, because each client waits for its answer. It needs spare requests, since many
 /// go to nodes that refuse them.
 const MIN_RATE: f64 = 10.0;
@@ -230,8 +232,7 @@ pub(crate) fn fit_load(plan: &mut TestPlan, given: &TestPlan, has_own_judges: bo
         plan.value_size.get_or_insert(VALUE_SIZE);
     }
     if plan.deterministic && given.rate.is_none() {
-        let affordable = DETERMINISTIC_OPERATIONS / plan.time_limit().as_secs_f64();
-        let limit = affordable.clamp(MIN_DETERMINISTIC_RATE, DETERMINISTIC_RATE).floor();
+        let limit = deterministic_rate_limit(plan);
         plan.rate = Some(Rate(Some(plan.real_rate().0.unwrap_or(f64::MAX).min(limit))));
     }
     let Some(pace) = plan.pace() else { return };
@@ -272,6 +273,17 @@ pub(crate) fn fit_load(plan: &mut TestPlan, given: &TestPlan, has_own_judges: bo
     let outage = failover.saturating_add(recovery).saturating_mul(3).max(first_write.saturating_mul(2));
     let liveness = min_liveness(plan).max(outage);
     plan.liveness.get_or_insert(whole_seconds(liveness));
+}
+
+/// The highest default rate of a test in the deterministic engine, in operations per second.
+fn deterministic_rate_limit(plan: &TestPlan) -> f64 {
+    let highest = if plan.draw { DETERMINISTIC_SEARCH_RATE } else { DETERMINISTIC_RATE };
+    // A calibration has no timing yet, and ends long before its time limit. At a lower rate, it would overestimate all times.
+    if plan.pace().is_none() {
+        return highest;
+    }
+    let affordable = DETERMINISTIC_OPERATIONS / plan.time_limit().as_secs_f64();
+    affordable.clamp(MIN_DETERMINISTIC_RATE, highest).floor()
 }
 
 /// The shortest default liveness limit, however quickly the system recovers. Data may reappear only when a timer expires.
@@ -323,6 +335,13 @@ mod tests {
     #[test]
     fn the_rate_is_half_of_what_the_system_sustains() {
         assert_eq!(fitted(&slow_system(&[])).rate, Some(Rate(Some(45.0))));
+    }
+
+    #[test]
+    fn a_long_time_limit_lowers_the_rate_in_the_engine_only_after_the_calibration() {
+        let calibrated = TestPlan { deterministic: true, ..slow_system(&[("time-limit", "30m")]) };
+        let uncalibrated = TestPlan { failover_time: None, ..calibrated.clone() };
+        assert_eq!([&uncalibrated, &calibrated].map(deterministic_rate_limit), [100.0, 20.0]);
     }
 
     #[test]
