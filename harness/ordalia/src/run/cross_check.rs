@@ -16,7 +16,7 @@ use super::{RealTest, real_scope};
 use crate::Failure;
 
 const NATIVE_RUNS: u32 = 3;
-/// The number of further seeds in the engine. The engine is blamed unless two of them pass.
+/// The engine is blamed if none of this many further seeds passes, or only one of twice as many.
 const OTHER_SEEDS: u64 = 4;
 
 /// Deterministic tests run in parallel even if their native versions would share a port or a file.
@@ -66,13 +66,9 @@ impl Trials<'_> {
         self.check_interruption()?;
         observer.phase("running the test natively, to cross-check the finding");
         observer.note(&format!("the cross-check is stored in {}", self.results.display()));
-        let mut native = self.test.settings().clone();
-        native.plan.deterministic = false;
-        native.command = native.command.replace(" --deterministic", "");
         let mut has_passed = false;
         for _ in 0..NATIVE_RUNS {
-            let _turn = lock(&NATIVE_RUN);
-            match self.run(native.clone())? {
+            match self.run_natively(self.test.settings().clone())? {
                 Verdict::Invalid => return Ok(CrossCheck::Confirmed),
                 verdict => has_passed |= verdict == Verdict::Valid,
             }
@@ -83,13 +79,31 @@ impl Trials<'_> {
 
         observer.phase("trying other seeds, because the native runs did not fail");
         let mut passes = 0;
-        for offset in 1..=OTHER_SEEDS {
-            passes += u32::from(self.run(self.with_seed(offset)?)? == Verdict::Valid);
+        for offset in 1..=2 * OTHER_SEEDS {
+            let other = self.with_seed(offset)?;
+            match self.run(other.clone())? {
+                Verdict::Valid => passes += 1,
+                // A frequent real bug may have escaped the native runs only because they all had the same schedule.
+                Verdict::Invalid if self.run_natively(other)? == Verdict::Invalid => {
+                    return Ok(CrossCheck::Confirmed);
+                }
+                Verdict::Invalid | Verdict::Unknown => {}
+            }
             if passes > 1 {
                 return Ok(CrossCheck::Rare);
             }
+            if offset == OTHER_SEEDS && passes == 0 {
+                break;
+            }
         }
         Ok(CrossCheck::OnlyInEngine)
+    }
+
+    fn run_natively(&self, mut settings: TestSettings) -> Result<Verdict, Failure> {
+        settings.plan.deterministic = false;
+        settings.command = settings.command.replace(" --deterministic", "");
+        let _turn = lock(&NATIVE_RUN);
+        self.run(settings)
     }
 
     /// The same test with a later seed. A generated schedule is regenerated, because in virtual time a schedule can hit even a
