@@ -49,29 +49,39 @@ impl<'h> Analysis<'h> {
     ///
     /// The budget limits only the search for open orders of versions, and the clocks for `causal`.
     pub fn new(history: &'h Transactions, level: Level, budget: &Budget) -> Self {
-        let mut analysis = Self::begin(history, level, budget);
-        let level = analysis.level;
-        if level.0.is_of_visibility()
+        Self::begin(history, level, budget).decide_all(true)
+    }
+
+    /// Like [`Analysis::new`], but without searching any level that `level` does not imply.
+    pub fn up_to(history: &'h Transactions, level: Level, budget: &Budget) -> Self {
+        Self::begin(history, level, budget).decide_all(false)
+    }
+
+    fn decide_all(mut self, includes_stronger: bool) -> Self {
+        let history = self.facts.history;
+        let requested = self.level;
+        if requested.0.is_of_visibility()
             && !history.has_open_reads
-            && history.ops.items() > LARGE
-            && analysis.violation(level).is_none()
-            && matches!(analysis.visible(level), Ok(Ok(_)))
+            && (!includes_stronger || history.ops.items() > LARGE)
+            && self.violation(requested).is_none()
+            && matches!(self.visible(requested), Ok(Ok(_)))
         {
-            analysis.held.push((level, Vec::new()));
-            return analysis;
+            self.held.push((requested, Vec::new()));
+            return self;
         }
-        analysis.find_cycles();
+        self.find_cycles();
         let possible = Level::ALL.into_iter().map(|(_, level)| level).filter(|level| {
-            analysis.effective_level(*level) == *level
+            self.effective_level(*level) == *level
                 && (history.has_invocations || level.1 < Order::RealTime)
+                && (includes_stronger || requested.implies(*level))
         });
         let (strong, weak): (Vec<Level>, Vec<Level>) =
             possible.partition(|level| level.0 >= Base::SnapshotIsolation);
         // Among the weak ones, the anomaly of the weakest says the most.
         for level in strong.into_iter().chain(weak.into_iter().rev()) {
-            analysis.decide(level);
+            self.decide(level);
         }
-        analysis
+        self
     }
 
     /// Decides only one level, and leaves out the open reads.

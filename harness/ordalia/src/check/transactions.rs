@@ -51,7 +51,7 @@ pub fn judge(
         input::require_plain_sessions(&source)?;
     }
 
-    let analysis = Analysis::new(history, level, &check.budget());
+    let analysis = Analysis::up_to(history, level, &check.budget());
     let mut judgement = analysis.judgement();
     judgement.set(&CheckTime { seconds: started.elapsed().as_secs_f64() });
     if lacks_real_time {

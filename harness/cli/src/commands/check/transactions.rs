@@ -45,8 +45,10 @@ fn to_json(verdict: &TestVerdict, details: &IsolationDetails, levels: &Levels) -
     Ok(json)
 }
 
-/// The undecided levels that a check with `--level` may decide. If not even the weakest level holds, the reason applies to all.
-fn decidable(levels: &Levels, subject: Subject) -> Vec<String> {
+/// The undecided levels below `checked` that a check with `--level` may decide. If not even the weakest level holds, the reason
+/// applies to all.
+fn decidable(levels: &Levels, checked: &str, subject: Subject) -> Vec<String> {
+    let checked = checked.parse().unwrap_or(Level::STRICT);
     if levels.holds.is_empty() {
         return Vec::new();
     }
@@ -55,7 +57,7 @@ fn decidable(levels: &Levels, subject: Subject) -> Vec<String> {
         Order::Session => matches!(subject, Subject::Transactions { has_sessions: true, .. }),
         Order::Any => true,
     };
-    let possible = Level::ALL.into_iter().filter(|(_, level)| can_judge(*level));
+    let possible = Level::ALL.into_iter().filter(|(_, level)| can_judge(*level) && checked.implies(*level));
     possible.map(|(name, _)| name.to_owned()).filter(|name| levels.undecided.contains(name)).collect()
 }
 
@@ -83,7 +85,7 @@ fn print_isolation(
     for (head, list, tail) in [
         ("holds", &levels.strongest, ", and all that is weaker"),
         ("violated", &levels.weakest, ", and all that is stronger"),
-        ("undecided", &decidable(levels, subject), "; --level asks for one of them"),
+        ("undecided", &decidable(levels, level, subject), "; --level asks for one of them"),
         ("anomalies", &anomalies.keys().cloned().collect(), ""),
     ] {
         if !list.is_empty() {
