@@ -5,6 +5,7 @@
 use ordalia_history::verdict::Message;
 use ordalia_history::{Operation, Operations, Outcome, Value};
 
+use super::aftermath::{Aftermath, Anomaly};
 use super::overwritten::{Overwritten, overwritten};
 use super::partition::KeyTask;
 use super::{Counterexample, Model, Parsed};
@@ -39,7 +40,7 @@ pub(super) enum Cause<'a> {
     /// The first call that produces the state began too late.
     FutureRead { state: String, writer: usize },
     /// The state had been overwritten. `by_write` is false if only a read of a newer state shows that.
-    StaleRead { state: String, proof: Overwritten, by_write: bool },
+    Overwritten { state: String, proof: Overwritten, by_write: bool, anomaly: Anomaly },
     /// Any other failure, with the model's own reason if it gives one.
     Other(Option<Box<Message>>),
 }
@@ -125,7 +126,8 @@ fn misread<'a, M: Model>(
     }
     let proof = overwritten(model, &key.task, stuck, &observed)?;
     let by_write = model.produces(&calls[proof.by].op).is_some();
-    Some(Cause::StaleRead { state, proof, by_write })
+    let anomaly = Aftermath { model, key, operations, stuck, old: &observed }.classify(proof);
+    Some(Cause::Overwritten { state, proof, by_write, anomaly })
 }
 
 /// Returns a failed operation that would have produced the state.

@@ -5,6 +5,7 @@ use ordalia_history::verdict::wording::{actor, at_event, events, expected, found
 use ordalia_history::verdict::{Finding, Message, Verdict, message};
 use ordalia_history::{Operation, Operations};
 
+use super::aftermath::Anomaly;
 use super::diagnosis::{Cause, Diagnosis};
 use super::overwritten::Overwritten;
 use super::searched::SearchedKey;
@@ -69,12 +70,17 @@ impl<'a> FailureContext<'a> {
         let stuck = self.stuck();
         let claim = brief(&self.diagnosis.claim);
         let (kind, why) = match &self.diagnosis.cause {
+            // A conditional write that is applied twice takes effect the first time, and is refused the second time.
+            Cause::NeverWritten { state, failed: Some(failed) } if failed.is_answered() => {
+                let why = never_written(&brief(state), Some(failed));
+                (Failure::DUPLICATED_WRITE, message!("{}, as it would if it were applied twice", why))
+            }
             Cause::NeverWritten { state, failed } => ("never-written", never_written(&brief(state), *failed)),
             Cause::FutureRead { state, writer } => {
                 ("future-read", self.read_too_early(&brief(state), *writer))
             }
-            Cause::StaleRead { state, proof, by_write } => {
-                ("stale-read", self.overwritten(&brief(state), *proof, *by_write))
+            Cause::Overwritten { state, proof, by_write, anomaly } => {
+                self.with_aftermath(*anomaly, self.overwritten(&brief(state), *proof, *by_write))
             }
             Cause::Other(Some(reason)) => (Failure::UNEXPLAINED, Message::clone(reason)),
             Cause::Other(None) => (Failure::UNEXPLAINED, self.every_order()),
@@ -84,6 +90,20 @@ impl<'a> FailureContext<'a> {
         let message =
             message!("{}{} {claim}, but {}", key_prefix(self.key.key().as_ref()), wrong(stuck), why);
         Finding::new(Verdict::Invalid, kind, message.with([found(observed)]).with(legal))
+    }
+
+    /// The kind of an anomaly, and its reason with what the later operations show.
+    fn with_aftermath(&self, anomaly: Anomaly, why: Message) -> (&'static str, Message) {
+        match anomaly {
+            Anomaly::StaleRead => (Failure::STALE_READ, why),
+            Anomaly::LostWrite => {
+                (Failure::LOST_WRITE, message!("{}; the system continued without the newer value", why))
+            }
+            Anomaly::DuplicatedWrite(call) => (
+                Failure::DUPLICATED_WRITE,
+                message!("{}; {} appears to have taken effect twice", why, self.named(call)),
+            ),
+        }
     }
 
     fn read_too_early(&self, text: &str, first: usize) -> Message {
@@ -157,7 +177,7 @@ impl<'a> FailureContext<'a> {
         let stuck = self.stuck();
         let end = stuck.completed_ns.unwrap_or(stuck.invoked_ns);
         let witness = match self.diagnosis.cause {
-            Cause::StaleRead { proof, .. } => Some(proof.by),
+            Cause::Overwritten { proof, .. } => Some(proof.by),
             _ => self.diagnosis.setter,
         };
         let witness = witness.map(|call| self.operation(call).invoked_ns);

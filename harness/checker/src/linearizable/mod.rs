@@ -7,6 +7,7 @@
 //! algorithms take turns. The checker [`Linearizable`] splits a history by key, shares one budget among the
 //! keys, and explains the earliest failure that it has found. A hard key does not hide another that fails.
 
+mod aftermath;
 mod algorithm;
 pub(crate) mod barrier;
 mod checker;

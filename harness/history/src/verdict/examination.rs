@@ -62,6 +62,18 @@ pub struct Failure {
 impl Failure {
     /// The kind of a finding that has no simple explanation, unlike a stale read. Only a minimal history explains it.
     pub const UNEXPLAINED: &str = "not-linearizable";
+    /// The kind of a finding in which an overwritten value was observed, unless the history shows one of the next two kinds.
+    pub const STALE_READ: &str = "stale-read";
+    /// The kind of a finding in which the system continued without a write that had taken effect.
+    pub const LOST_WRITE: &str = "lost-write";
+    /// The kind of a finding in which one request took effect twice.
+    pub const DUPLICATED_WRITE: &str = "duplicated-write";
+
+    /// Whether two kinds can be the same defect, seen with more or less evidence.
+    pub fn are_related(kind: &str, other: &str) -> bool {
+        let related = [Self::STALE_READ, Self::LOST_WRITE, Self::DUPLICATED_WRITE];
+        kind == other || (related.contains(&kind) && related.contains(&other))
+    }
 }
 
 /// A recorded operation that a model does not support.

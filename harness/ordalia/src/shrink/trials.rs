@@ -370,5 +370,6 @@ pub(super) fn failing(
 /// Whether a finding of a smaller test is that of the run. A violation that had no simple explanation in the run often has one in
 /// a smaller test, such as a stale read.
 fn is_of_kind(finding: &Finding, kind: &str) -> bool {
-    finding.kind == kind || kind == ordalia_history::verdict::Failure::UNEXPLAINED
+    use ordalia_history::verdict::Failure;
+    Failure::are_related(&finding.kind, kind) || kind == Failure::UNEXPLAINED
 }

@@ -1,0 +1,204 @@
+//! Distinguishes a stale read, a lost write and a duplicated write.
+//!
+//! In all three, an operation observes an overwritten value. They differ in what follows: after a stale read the newer value is
+//! still there, and otherwise the system continues from the old one. Without evidence of the latter, the anomaly is a stale read.
+
+use std::collections::{BTreeSet, HashMap};
+
+use ordalia_history::verdict::only_reads;
+use ordalia_history::{Operations, Outcome};
+
+use super::overwritten::Overwritten;
+use super::partition::KeyTask;
+use super::{Call, Model};
+
+/// The nodes that acknowledge this many writes after the anomaly are taken to be in service.
+const SAMPLED_WRITES: usize = 30;
+/// The maximum number of operations that are searched for those writes.
+const SEARCHED_OPERATIONS: usize = 1_000;
+/// If a history names no nodes, this many observations of the old state must end it.
+const FINAL_OBSERVATIONS: usize = 3;
+
+/// Why an overwritten state was observed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Anomaly {
+    StaleRead,
+    LostWrite,
+    /// The call at this position took effect a second time.
+    DuplicatedWrite(usize),
+}
+
+/// The history of a key around the call `stuck`, which observed the overwritten state `old`.
+pub(super) struct Aftermath<'a, M: Model> {
+    pub model: &'a M,
+    pub key: &'a KeyTask<M>,
+    pub operations: Operations<'a>,
+    pub stuck: usize,
+    pub old: &'a M::State,
+}
+
+impl<M: Model> Aftermath<'_, M> {
+    pub fn classify(&self, proof: Overwritten) -> Anomaly {
+        let observers = self.observers();
+        if self.has_newer_state_survived(&observers) || !self.has_system_adopted_old_state(&observers) {
+            return Anomaly::StaleRead;
+        }
+        // A request can be retried for as long as it is open.
+        let calls = &self.key.task.calls;
+        let is_open_writer = |call: &Call<M::Op>| {
+            self.writes_old_state(call)
+                && call.complete.is_none_or(|end| Some(end) > calls[proof.by].complete)
+        };
+        calls[..proof.by].iter().position(is_open_writer).map_or(Anomaly::LostWrite, Anomaly::DuplicatedWrite)
+    }
+
+    fn writes_old_state(&self, call: &Call<M::Op>) -> bool {
+        self.model.produces(&call.op).as_ref() == Some(self.old)
+    }
+
+    /// The completed calls from `stuck` on that observe the old state before it is written again.
+    fn observers(&self) -> Vec<usize> {
+        let mut observers = vec![self.stuck];
+        for (position, call) in self.key.task.calls.iter().enumerate().skip(self.stuck + 1) {
+            if self.writes_old_state(call) {
+                break;
+            }
+            if call.complete.is_some() && self.model.observes(&call.op).as_ref() == Some(self.old) {
+                observers.push(position);
+            }
+        }
+        observers
+    }
+
+    /// Whether some other state is known both before and after one of the observers began.
+    fn has_newer_state_survived(&self, observers: &[usize]) -> bool {
+        let calls = &self.key.task.calls;
+        let mut known_since = HashMap::new();
+        for call in calls {
+            let Some(end) = call.complete else { continue };
+            if let Some(state) = self.model.observes(&call.op).filter(|state| state != self.old) {
+                let since = known_since.entry(state).or_insert(end);
+                *since = end.min(*since);
+                let next = observers.partition_point(|observer| calls[*observer].invoke <= *since);
+                if observers.get(next).is_some_and(|observer| calls[*observer].invoke < end) {
+                    return true;
+                }
+            }
+            if let Some(state) = self.model.produces(&call.op) {
+                known_since.insert(state, end);
+            }
+        }
+        false
+    }
+
+    /// Whether an update was based on the old state, or most of the nodes in service returned it.
+    fn has_system_adopted_old_state(&self, observers: &[usize]) -> bool {
+        let calls = &self.key.task.calls;
+        if observers.iter().any(|observer| self.model.produces(&calls[*observer].op).is_some()) {
+            return true;
+        }
+        let in_service = self.nodes_in_service();
+        if in_service.is_empty() {
+            return observers.len() >= FINAL_OBSERVATIONS && observers.last() == Some(&(calls.len() - 1));
+        }
+        let outdated = BTreeSet::from_iter(observers.iter().filter_map(|observer| self.node(*observer)));
+        2 * outdated.intersection(&in_service).count() > in_service.len()
+    }
+
+    fn node(&self, call: usize) -> Option<&str> {
+        self.operations.at(self.key.sources[call]).node.as_deref()
+    }
+
+    /// The nodes that acknowledge the next writes of any key. If few writes follow, as in the final phase, the nodes that respond.
+    fn nodes_in_service(&self) -> BTreeSet<&str> {
+        let start = self.key.sources[self.stuck];
+        let mut writers = Vec::new();
+        let mut responding = BTreeSet::new();
+        // The preceding operations count too, because the anomaly may be the last operation of the history.
+        for position in
+            (start.saturating_sub(SAMPLED_WRITES)..self.operations.len()).take(SEARCHED_OPERATIONS)
+        {
+            let operation = self.operations.at(position);
+            let (Outcome::Ok, Some(node)) = (operation.outcome, operation.node.as_deref()) else { continue };
+            responding.insert(node);
+            if position > start && !only_reads(&operation.f, &operation.input) {
+                writers.push(node);
+            }
+            if writers.len() == SAMPLED_WRITES {
+                return BTreeSet::from_iter(writers);
+            }
+        }
+        responding
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ordalia_history::{Operation, Process, Value};
+
+    use super::*;
+    use crate::models::Register;
+    use crate::{Budget, Checker, Linearizable, View};
+
+    /// The kind of finding in a sequence of operations such as `n1 write 2`. A final `?` marks an unknown outcome.
+    fn kind(history: &str) -> String {
+        let mut operations = Vec::new();
+        for (step, text) in (0..).zip(history.split(", ")) {
+            let words = Vec::from_iter(text.split(' '));
+            let value: Value = words[2].parse().unwrap();
+            let end = if text.ends_with('?') { None } else { Some(2 * step + 1) };
+            operations.push(Operation {
+                process: Process::Client(step),
+                f: words[1].into(),
+                key: None,
+                input: if words[1] == "read" { Value::Null } else { value.clone() },
+                output: value,
+                outcome: end.map_or(Outcome::Info, |_| Outcome::Ok),
+                error: None,
+                node: Some(words[0].into()),
+                invoked_ns: 2 * step,
+                intended_ns: None,
+                completed_ns: end,
+                invoke_index: 2 * step,
+                complete_index: end,
+            });
+        }
+        let seen = View { events: &[], operations: operations.as_slice().into() };
+        Linearizable::new(Register::with_cas(Value::Null))
+            .judge(&seen, &Budget::default())
+            .findings
+            .remove(0)
+            .kind
+    }
+
+    #[test]
+    fn a_write_that_most_nodes_lack_is_lost() {
+        assert_eq!(kind("n1 write 1, n1 write 2, n2 read 1, n3 read 1"), "lost-write");
+    }
+
+    #[test]
+    fn a_write_that_is_read_later_is_not_lost() {
+        assert_eq!(kind("n1 write 1, n1 write 2, n2 read 1, n3 read 1, n1 read 2"), "stale-read");
+    }
+
+    #[test]
+    fn one_outdated_node_is_no_evidence_of_a_loss() {
+        assert_eq!(kind("n1 write 1, n2 write 2, n3 read 1, n1 write 3"), "stale-read");
+    }
+
+    #[test]
+    fn an_update_of_the_old_value_shows_a_loss() {
+        assert_eq!(kind("n1 write 1, n2 write 2, n3 cas [1,3]"), "lost-write");
+    }
+
+    #[test]
+    fn a_write_that_the_new_primary_lacks_is_lost() {
+        let later = ", n2 write 3".repeat(SAMPLED_WRITES);
+        assert_eq!(kind(&format!("n1 write 1, n1 write 2, n2 read 1{later}")), "lost-write");
+    }
+
+    #[test]
+    fn an_open_write_whose_value_returns_is_duplicated() {
+        assert_eq!(kind("n1 write 1 ?, n1 read 1, n2 write 2, n1 read 1, n2 read 1"), "duplicated-write");
+    }
+}
