@@ -6,7 +6,7 @@ use ordalia::Catalog;
 use ordalia::Failure;
 use ordalia_checker::transactions::Level;
 use ordalia_nemesis::FaultKind;
-use ordalia_store::plan::unknown;
+use ordalia_store::plan::{Setting, unknown};
 
 use crate::commands::list;
 use crate::exit::Outcome;
@@ -53,6 +53,12 @@ fn rows(name: &str) -> Vec<String> {
     rows
 }
 
+fn describe_setting(setting: &Setting) -> String {
+    let default =
+        setting.spec.real_default.map(|default| format!(" [default: {default}]")).unwrap_or_default();
+    format!("The `{}` setting: {}{default}", setting.spec.name, setting.help())
+}
+
 /// Prints all that is known under a name.
 pub fn explain(catalog: &Catalog, name: &str) -> Outcome {
     let name = name.trim_start_matches(':');
@@ -83,15 +89,19 @@ pub fn explain(catalog: &Catalog, name: &str) -> Outcome {
             .map(|kind| format!("The evidence of its effect: {}.", kind.evidence())),
     );
     texts.extend(rows(name));
+    let target = catalog.infos().find(|target| target.name == name);
+    texts.extend(target.map(|target| list::describe_target(catalog, target)));
+    texts.extend(Setting::find(name).map(describe_setting));
     if texts.is_empty() {
         let known = entries()
             .map(|(title, _)| title)
             .chain(Level::NAMES)
+            .chain(catalog.infos().map(|target| target.name.as_str()))
             .chain(listed.iter().map(|(_, name, _)| name.as_str()));
         let why = unknown("name", name, known);
         let suggestion = why.split("; known:").next().unwrap_or_default();
         return Err(Failure::usage(format!(
-            "{suggestion}; expected an anomaly, a level, a verdict, a checker, a model, a workload or a fault"
+            "{suggestion}; expected an anomaly, a level, a verdict, a checker, a model, a workload, a fault, a target or a setting"
         )));
     }
     writeln!(stdout(), "{}", texts.join("\n\n"))?;

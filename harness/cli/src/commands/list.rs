@@ -9,12 +9,12 @@ use ordalia::catalog::ENSEMBLE;
 use ordalia::requests::request_types;
 use ordalia_checker::linearizable::MODELS;
 use ordalia_nemesis::{FaultKind, Preset};
-use ordalia_node::{BugInfo, InvariantInfo, Reconfigure};
+use ordalia_node::{BugInfo, Declaration, InvariantInfo, Reconfigure};
 
 use crate::args::{ClaimsArgs, ListArgs, Listing};
 use crate::commands::table::table;
 use crate::exit::Outcome;
-use crate::streams::stdout;
+use crate::streams::{note, stdout};
 
 /// Prints a list.
 pub fn list(catalog: &Catalog, args: &ListArgs) -> Outcome {
@@ -28,7 +28,9 @@ pub fn list(catalog: &Catalog, args: &ListArgs) -> Outcome {
         }
         Listing::Bugs => bugs(catalog, args),
         _ if !args.targets.is_empty() => {
-            return Err(Failure::usage("only bugs and claims are listed by target"));
+            return Err(Failure::usage(
+                "only bugs and claims are listed by target; `explain TARGET` describes one",
+            ));
         }
         Listing::Targets => targets(catalog),
         Listing::Workloads => [grouped_workloads(catalog), workload_claims(catalog)].concat(),
@@ -38,6 +40,9 @@ pub fn list(catalog: &Catalog, args: &ListArgs) -> Outcome {
         Listing::Checkers => checkers(catalog),
     };
     write!(stdout(), "{}", table(rows.into_iter().map(|(name, about)| [name, about]), &[]))?;
+    if args.what == Listing::Targets {
+        note!("`{} explain TARGET` lists the options of a target.", catalog.program());
+    }
     Ok(None)
 }
 
@@ -154,29 +159,39 @@ fn invariants(catalog: &Catalog) -> BTreeMap<String, String> {
 fn targets(catalog: &Catalog) -> Vec<(String, String)> {
     let mut rows = Vec::new();
     for info in catalog.infos() {
-        rows.push((info.name.clone(), info.about.clone()));
-        let system = catalog.systems().iter().find(|system| system.info().name == info.name);
-        rows.extend(system.map(|system| {
-            ("  installed".to_owned(), system.missing().map_or("yes".to_owned(), |why| format!("no: {why}")))
-        }));
-        for option in &info.options {
-            let mut values = match option.values.as_slice() {
-                [] if option.takes_number() => "NUMBER".to_owned(),
-                [] => "TEXT".to_owned(),
-                values => values.join("|"),
-            };
-            let mixed = catalog
-                .mixed_entries()
-                .iter()
-                .filter(|mixed| mixed.target == info.name && option.name == ENSEMBLE);
-            for mixed in mixed {
-                values += &format!("|{} (ordalia run: {})", mixed.system, mixed.note);
-            }
-            let about = format!("{values}: {} [default: {}]", option.about, option.default);
-            rows.push((format!("  --{}", option.name), about));
-        }
+        let remark = if missing_programs(catalog, info).is_some() { " (not installed)" } else { "" };
+        rows.push((info.name.clone(), format!("{}{remark}", info.about)));
     }
     rows
+}
+
+/// Why an installed system cannot be run on this machine.
+fn missing_programs(catalog: &Catalog, target: &Declaration) -> Option<String> {
+    Some(catalog.systems().iter().find(|system| system.info().name == target.name)?.missing()?.to_string())
+}
+
+/// Describes a target with its options, for `explain`.
+pub fn describe_target(catalog: &Catalog, target: &Declaration) -> String {
+    let mut text = format!("The target {}: {}", target.name, target.about);
+    if let Some(why) = missing_programs(catalog, target) {
+        text += &format!("\nIt is not installed: {why}");
+    }
+    for option in &target.options {
+        let mut values = match option.values.as_slice() {
+            [] if option.takes_number() => "NUMBER".to_owned(),
+            [] => "TEXT".to_owned(),
+            values => values.join("|"),
+        };
+        let mut about = format!("{} [default: {}]", option.about, option.default);
+        for mixed in catalog.mixed_entries() {
+            if mixed.target == target.name && option.name == ENSEMBLE {
+                values += &format!("|{}", mixed.system);
+                about += &format!("; with {} and `run`, {}", mixed.system, mixed.note);
+            }
+        }
+        text += &format!("\n  --{} {values}\n      {about}", option.name);
+    }
+    text
 }
 
 fn requests(catalog: &Catalog) -> Result<Vec<(String, String)>, Failure> {
