@@ -2,6 +2,7 @@
 
 use std::io::Write;
 use std::path::Path;
+use std::time::{Duration, Instant};
 
 use ordalia::run::{info_of, repeated};
 use ordalia::shrink::{End, Progress, Shrink, Shrunk};
@@ -42,7 +43,8 @@ pub fn shrink(catalog: &Catalog, args: &ShrinkArgs) -> Outcome {
         run.root().display(),
         shorten(kind, 80)
     );
-    let shrunk = shrink.run(budget, interrupted, &show)?;
+    let started = Instant::now();
+    let shrunk = shrink.run(budget, interrupted, &|progress| show(progress, started.elapsed(), budget))?;
     match args.display.json {
         true => print_json(&shrunk)?,
         false => print(catalog, &shrunk, run.root())?,
@@ -51,7 +53,9 @@ pub fn shrink(catalog: &Catalog, args: &ShrinkArgs) -> Outcome {
     Ok(Some(if has_repeated { Verdict::Invalid } else { Verdict::Unknown }))
 }
 
-fn show(progress: Progress<'_>) {
+fn show(progress: Progress<'_>, elapsed: Duration, budget: Duration) {
+    let [elapsed, left] =
+        [elapsed, budget.saturating_sub(elapsed)].map(|time| span::text(Duration::from_secs(time.as_secs())));
     match progress {
         Progress::Resumed(count) => note!("resuming after {}; --fresh starts over", many(count, "test")),
         Progress::Discarded(stale) => note!("{}", ordalia::resume::discarded(stale)),
@@ -67,7 +71,9 @@ fn show(progress: Progress<'_>) {
                 2..=LISTED => format!(" (faults {numbers} of the run, for {})", span::text(fault_time)),
                 _ => format!(" (faults for {})", span::text(fault_time)),
             };
-            note!("test {count}: {size}{origin}, try {tries}: {outcome}")
+            note!(
+                "test {count}: {size}{origin}, try {tries}: {outcome} · {elapsed} so far, up to {left} left"
+            )
         }
         Progress::Blaming(size) => note!("repeating the smallest test, {size}, and then without each fault"),
         Progress::Confirming => note!("trying the smallest test with ordinary processes"),

@@ -6,7 +6,9 @@ import re
 import shutil
 import subprocess
 import sysconfig
-from collections.abc import Mapping
+import tempfile
+from collections.abc import Callable, Mapping
+from contextvars import ContextVar
 from pathlib import Path
 from typing import Any
 
@@ -18,6 +20,9 @@ VERDICTS = (0, 1, 2)
 
 # Reads a process id, and kills that process when the input is closed. The kernel closes it however this process dies.
 WATCHDOG = 'read pid && { read nothing; kill -KILL "$pid"; }'
+
+# Receives each line of the program's progress while it runs.
+on_progress: ContextVar[Callable[[str], None]] = ContextVar("on_progress", default=lambda line: None)
 
 
 def find() -> str:
@@ -44,19 +49,27 @@ def _run_while_alive(command: list[str]) -> subprocess.CompletedProcess[str]:
     A parent-death signal would need `preexec_fn`, which can deadlock in a process with threads.
     """
     pipe, null = subprocess.PIPE, subprocess.DEVNULL
-    with subprocess.Popen(["/bin/sh", "-c", WATCHDOG], stdin=pipe, stdout=null, stderr=null, bufsize=0, start_new_session=True) as watchdog:
+    progress = []
+    with (
+        tempfile.TemporaryFile("w+", encoding="utf-8", errors="replace") as output,
+        subprocess.Popen(["/bin/sh", "-c", WATCHDOG], stdin=pipe, stdout=null, stderr=null, bufsize=0, start_new_session=True) as watchdog,
+    ):
         try:
-            with subprocess.Popen(command, stdin=null, stdout=pipe, stderr=pipe, encoding="utf-8", errors="replace") as program:
+            with subprocess.Popen(command, stdin=null, stdout=output, stderr=pipe, encoding="utf-8", errors="replace") as program:
                 try:
-                    assert watchdog.stdin
+                    assert watchdog.stdin and program.stderr
                     watchdog.stdin.write(b"%d\n" % program.pid)
-                    stdout, stderr = program.communicate()
+                    for line in program.stderr:
+                        progress.append(line)
+                        on_progress.get()(line.rstrip())
+                    program.wait()
                 finally:
                     # This has an effect only after an exception, such as KeyboardInterrupt or the timeout of a test.
                     program.kill()
         finally:
             watchdog.kill()
-    return subprocess.CompletedProcess(command, program.returncode, stdout, stderr)
+        output.seek(0)
+        return subprocess.CompletedProcess(command, program.returncode, output.read(), "".join(progress))
 
 
 def flags(given: Mapping[str, Any]) -> list[str]:

@@ -1,13 +1,18 @@
 """The fixture `ordalia_run`, and the flags --ordalia-seed and --ordalia-results. pytest finds them by itself."""
 
+import contextlib
 import os
 import shlex
+import time
 from collections.abc import Callable
 from typing import Any
 
 import pytest
 
-from . import OrdaliaError, Result, run
+from . import OrdaliaError, Result, _program, run
+
+# The seconds between two lines of progress. A shorter test prints none.
+PROGRESS_PERIOD = 10
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -24,6 +29,7 @@ def ordalia_run(request: pytest.FixtureRequest) -> Callable[..., Result]:
         if (seed := request.config.getoption("--ordalia-seed")) is not None:
             settings["seed"] = seed
         usual = {"name": request.node.name, "results": request.config.getoption("--ordalia-results")}
+        token = _program.on_progress.set(_progress_printer(request))
         try:
             result = run(node, **(usual | settings))
         except OrdaliaError as error:
@@ -33,9 +39,28 @@ def ordalia_run(request: pytest.FixtureRequest) -> Callable[..., Result]:
                 return result
             repeat = shlex.join(["pytest", _test_argument(request), f"--ordalia-seed={result.seed}"])
             problem = f"expected {expect}, found {result.verdict}\n\n{result.summary}\nrepeat      {repeat}"
+        finally:
+            _program.on_progress.reset(token)
         pytest.fail(problem, pytrace=False)
 
     return run_and_judge
+
+
+def _progress_printer(request: pytest.FixtureRequest) -> Callable[[str], None]:
+    """Returns a function that occasionally prints a line to pytest's terminal, although the test's output is captured."""
+    terminal = request.config.pluginmanager.get_plugin("terminalreporter")
+    capture = request.config.pluginmanager.get_plugin("capturemanager")
+    due = time.monotonic() + PROGRESS_PERIOD
+
+    def show(line: str) -> None:
+        nonlocal due
+        if terminal is None or time.monotonic() < due:
+            return
+        due = time.monotonic() + PROGRESS_PERIOD
+        with capture.global_and_fixture_disabled() if capture else contextlib.nullcontext():
+            terminal.write_line(f"{request.node.name}: {line}")
+
+    return show
 
 
 def _test_argument(request: pytest.FixtureRequest) -> str:
