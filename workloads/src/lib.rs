@@ -11,6 +11,7 @@ mod coordination;
 mod detection;
 mod durability;
 mod echo;
+mod jobs;
 mod kafka;
 mod leader;
 mod lease;
@@ -157,6 +158,13 @@ pub static ALL: &[WorkloadInfo] = &[
         make: |settings| Box::new(queue::Queue::new(settings)),
         requires: &["enqueue", "dequeue"],
         checkers: &[],
+    },
+    WorkloadInfo {
+        name: "jobs",
+        about: "jobs are submitted as fast as the workers run them; each must take effect, at least once or exactly once",
+        make: |settings| Box::new(jobs::Jobs::new(settings)),
+        requires: jobs::REQUIRES,
+        checkers: jobs::CHECKERS,
     },
     WorkloadInfo {
         name: "watch",

@@ -12,6 +12,7 @@ const MISMATCH: &str =
 const REQUEST: &str = "compare the description of this request with what the server expects";
 const VALUE: &str = "check that the write sends {value}, that the read asks for the same key, and that `value` in [requests.read] points to it. If all that is right, the server has lost the write";
 const ROWS: &str = "a scan must return the rows from {start_key} up to {end_key}, without {end_key} itself, in the order of their keys";
+const EFFECTS: &str = "check that a worker runs the job, and that `effects` returns the numbers that jobs have recorded under this key";
 const KEPT: &str = "the data did not survive the kill, and a test with kills will report that. Keep it in {data}, or leave kill out of `faults`";
 
 fn sample(request: &Value, expected: Result<Value, ErrorCode>, remedy: &'static str) -> Sample {
@@ -106,6 +107,8 @@ fn store_samples(supports: &[&str]) -> Samples {
 fn other_samples() -> Samples {
     /// A system that runs already keeps this lease after the check, so it is far from those that a run grants.
     const LEASE: u64 = 2_000_000_000;
+    /// The workload never submits a job with this number.
+    const JOB: u64 = 2_000_000_000;
     let requests = [
         json!({"type": "topology", "topology": {}}),
         json!({"type": "broadcast", "message": 1}),
@@ -115,6 +118,7 @@ fn other_samples() -> Samples {
         json!({"type": "acquire", "key": "k1", "owner": "c0"}),
         json!({"type": "enqueue", "key": "k1", "value": 1}),
         json!({"type": "dequeue", "key": "k1"}),
+        json!({"type": "submit", "key": "k1", "value": JOB}),
         json!({"type": "join", "key": "k2", "owner": "c0"}),
         json!({"type": "members", "key": "k2"}),
         json!({"type": "leave", "key": "k2", "owner": "c0"}),
@@ -137,5 +141,13 @@ fn other_samples() -> Samples {
         dequeue.outdated.push(Err(ErrorCode::KeyDoesNotExist));
         dequeue.is_awaited = true;
     }
+    let effects = |values: &[u64]| Ok(Body::new(&json!({"type": "effects_ok", "values": values})));
+    in_order.push(Sample {
+        request: Body::new(&json!({"type": "effects", "key": "k1"})),
+        expected: effects(&[JOB]),
+        outdated: vec![effects(&[])],
+        is_awaited: true,
+        remedy: EFFECTS,
+    });
     Samples { in_order, ..Samples::default() }
 }

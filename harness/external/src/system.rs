@@ -33,6 +33,7 @@ const WORKLOADS: &[(&str, &[&str])] = &[
     ("broadcast", &["topology", "broadcast", "read"]),
     ("kafka", &["send", "poll", "commit_offsets", "list_committed_offsets"]),
     ("queue", &["enqueue", "dequeue"]),
+    ("jobs", &["submit", "effects"]),
     ("counter", &["add", "total"]),
     ("g-set", &["add", "read"]),
     ("election", &["campaign", "resign", "leader"]),

@@ -290,7 +290,11 @@ fn deterministic_rate_limit(plan: &TestPlan) -> f64 {
 pub(crate) fn min_liveness(plan: &TestPlan) -> Duration {
     let longest_timeout = plan.timeouts.iter().flatten().copied().max().unwrap_or_default();
     let limit = plan.liveness().max(longest_timeout.saturating_mul(2));
-    if plan.workload.as_deref() == Some("queue") { limit.max(REDELIVERY_TIME) } else { limit }
+    if matches!(plan.workload.as_deref(), Some("queue" | "jobs")) {
+        limit.max(REDELIVERY_TIME)
+    } else {
+        limit
+    }
 }
 
 /// Adds write-once keys to the registers of a search, or of a system whose preload shows that it has room for many keys.
