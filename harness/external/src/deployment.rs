@@ -15,6 +15,7 @@ use ordalia_runner::placement::{LaunchSpec, Placement, Site, copy_log};
 use ordalia_runner::target::NodePlace;
 
 use crate::access::Access;
+use crate::clients::Prober;
 use crate::clients::etcd::Shared;
 use crate::error::ProtocolError;
 use crate::excerpt;
@@ -75,6 +76,8 @@ pub(crate) struct Member {
     pub role: Role,
     pub values: Values,
     pub access: Arc<Access>,
+    /// The client program that responds to the node's `client` probes, once one has been sent.
+    pub prober: OnceLock<Prober>,
     /// The length of its log before the run. Only a log in a place of its own has one.
     log_start: u64,
 }
@@ -286,8 +289,14 @@ impl Member {
         ]));
         values.extend(named([("nodes", &nodes.join(",")), ("node_count", &nodes.len())]));
         values.extend(named([("data", &place.data.display()), ("log", &place.log.display())]));
-        let mut member =
-            Self { place: place.clone(), role: role.clone(), values, access: Arc::default(), log_start: 0 };
+        let mut member = Self {
+            place: place.clone(),
+            role: role.clone(),
+            values,
+            access: Arc::default(),
+            prober: OnceLock::new(),
+            log_start: 0,
+        };
         for (name, own) in [("data", &role.data), ("log", &role.log)] {
             let own = own.as_ref().map(|own| (name.to_owned(), member.path(own).display().to_string()));
             member.values.extend(own);

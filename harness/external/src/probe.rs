@@ -11,8 +11,9 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use crate::clients::{Answer, Http, Redis, contains, plain};
+use crate::clients::{Answer, Http, Prober, Redis, contains, plain};
 use crate::deployment::{Deployment, Member};
+use crate::error::ProtocolError;
 use crate::excerpt;
 use crate::file::Probe;
 
@@ -150,6 +151,13 @@ impl Deployment {
         }
         if let Some(command) = &probe.redis {
             return Redis::connect(address, &access).await?.send(&command.render(&member.values)).await;
+        }
+        if let Some((kind, program)) = probe.client.as_ref().zip(self.file.client.command.as_ref()) {
+            let prober = member.prober.get_or_init(|| Prober::start(self.launch_here(member, program)));
+            return prober.ask(kind).await.map_err(|error| match ProtocolError::within(&error) {
+                Some(_) => error,
+                None => io::Error::other(member.access.hide(error.to_string())),
+            });
         }
         if let Some(command) = &probe.command {
             // The caller has the shorter time limit, so that it can tell a timeout from a failure.

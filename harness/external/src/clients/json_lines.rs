@@ -28,9 +28,10 @@ use crate::socket::is_quiet;
 const START_LIMIT: Duration = Duration::from_secs(20);
 
 /// Requests, with the field that their answers must have.
-const RESULTS: [(&str, &str); 6] = [
+const RESULTS: [(&str, &str); 7] = [
     (Programs::REQUEST, "result"),
     ("acquire", "token"),
+    ("effects", "values"),
     ("generate", "id"),
     ("read_lease", "exists"),
     ("send", "offset"),
@@ -163,29 +164,29 @@ impl Connection for Exec {
     }
 
     fn call<'a>(&'a mut self, call: Call<'a>) -> Async<'a, io::Result<Outcome>> {
-        Box::pin(async move {
-            self.lines += 1;
-            if self.has_more() {
-                return Err(malformed(format!(
-                    "the client printed line {} without a request; expected one line for each",
-                    self.lines
-                )));
-            }
-            let request = format!("{}\n", call.request);
-            self.input.write_all(request.as_bytes()).await.map_err(|_| ProtocolError::ClientEnded)?;
-            let text = output_line(&mut self.output).await.map_err(|error| match error.kind() {
-                ErrorKind::UnexpectedEof => ProtocolError::ClientEnded.into(),
-                _ => error,
-            })?;
-            let reply =
-                reply_of_client(call.request.kind(), &serde_json::from_str(&wrap(&text)).unwrap_or_default());
-            reply.map(Outcome::Done).map_err(|why| {
-                malformed(format!(
-                    "line {} of the client's output: {why}, found {}",
-                    self.lines,
-                    excerpt(&text)
-                ))
-            })
+        Box::pin(async move { self.exchange(call.request).await.map(Outcome::Done) })
+    }
+}
+
+impl Exec {
+    /// Sends a request, and reads its response.
+    pub async fn exchange(&mut self, request: &Body) -> io::Result<Reply> {
+        self.lines += 1;
+        if self.has_more() {
+            return Err(malformed(format!(
+                "the client printed line {} without a request; expected one line for each",
+                self.lines
+            )));
+        }
+        let line = format!("{request}\n");
+        self.input.write_all(line.as_bytes()).await.map_err(|_| ProtocolError::ClientEnded)?;
+        let text = output_line(&mut self.output).await.map_err(|error| match error.kind() {
+            ErrorKind::UnexpectedEof => ProtocolError::ClientEnded.into(),
+            _ => error,
+        })?;
+        let reply = reply_of_client(request.kind(), &serde_json::from_str(&wrap(&text)).unwrap_or_default());
+        reply.map_err(|why| {
+            malformed(format!("line {} of the client's output: {why}, found {}", self.lines, excerpt(&text)))
         })
     }
 }

@@ -468,7 +468,8 @@ impl Check<'_> {
     }
 
     fn probe(&self, probe: Option<&Probe>, keys: &[&str]) -> Result<(), Mistake> {
-        let Some(Probe { send, http, redis, command, log, term, commit_index, index, hash, .. }) = probe
+        let Some(Probe { send, http, redis, command, client, log, term, commit_index, index, hash, .. }) =
+            probe
         else {
             return Ok(());
         };
@@ -482,9 +483,14 @@ impl Check<'_> {
             keys,
             "`index` and `hash` belong in [state]",
         )?;
-        let questions =
-            [send, http, log].into_iter().flatten().count() + [redis, command].into_iter().flatten().count();
-        self.demand(questions <= 1, keys, "expected only one of http, redis, send, command and log")?;
+        let questions = [send, http, client, log].into_iter().flatten().count()
+            + [redis, command].into_iter().flatten().count();
+        self.demand(questions <= 1, keys, "expected only one of http, redis, send, command, client and log")?;
+        self.demand(
+            client.is_none() || self.file.client.protocol == Protocol::Exec,
+            keys,
+            "a `client` probe needs a client program; expected protocol = \"exec\" in [client]",
+        )?;
         self.demand(
             http.as_ref().is_none_or(|path| path.starts_with('/')),
             keys,

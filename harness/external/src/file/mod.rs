@@ -226,6 +226,8 @@ pub(crate) struct Probe {
     pub redis: Option<Words>,
     /// A command whose status must be 0.
     pub command: Option<Words>,
+    /// The type of a request to which the client program must respond without an error. The program keeps running.
+    pub client: Option<String>,
     /// A text that the log must have since the last start.
     pub log: Option<String>,
     /// The part of the answer that must equal `contains`, or be `true`.
@@ -255,6 +257,15 @@ impl OptionSpec {
 }
 
 impl Role {
+    /// Whether the role takes no clients, and is not told any address at which it could listen.
+    pub fn is_portless(&self) -> bool {
+        const ADDRESSES: [&str; 6] = ["host", "listen", "port", "peer_addr", "client", "client_port"];
+        let Some(Words(command)) = &self.command else { return false };
+        let texts = command.iter().chain(self.env.values()).chain(self.files.values());
+        let mut placeholders = texts.flat_map(|text| crate::template::placeholders(text));
+        self.clients == Some(false) && !placeholders.any(|(name, _)| ADDRESSES.contains(&name))
+    }
+
     fn inherit(self, common: &Role) -> Self {
         let common = common.clone();
         Self {

@@ -308,6 +308,10 @@ impl Probes for External {
         Box::pin(async move {
             let member = &self.deployment().members[&node];
             self.hub.get().map(|hub| hub.is_ready(member.place.node)).transpose()?;
+            // The caller has checked that the process runs, and nothing more is known about such a worker.
+            if member.role.ready.is_none() && member.role.is_portless() {
+                return Ok(());
+            }
             let probe = member.role.ready.clone().unwrap_or_default();
             self.deployment().demand(member, ("ready", &probe), PROBE_TIMEOUT).await
         })

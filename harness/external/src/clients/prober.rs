@@ -1,0 +1,68 @@
+//! Sends the probes of one node to a long-running instance of the client program.
+//!
+//! Probes have short timeouts, and many of them expire while a node is down. A task owns the program, so that it can finish an
+//! abandoned request instead of being restarted.
+
+use std::io;
+use std::time::Duration;
+
+use ordalia_generator::Reply;
+use ordalia_node::Body;
+use ordalia_runner::placement::LaunchSpec;
+use serde_json::json;
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::timeout;
+
+use super::Answer;
+use super::json_lines::Exec;
+use crate::error::{ProtocolError, impossible};
+
+/// A program that has not responded for this long is restarted.
+const RESPONSE_LIMIT: Duration = Duration::from_secs(5);
+
+type Request = (Body, oneshot::Sender<io::Result<Reply>>);
+
+/// A handle to the task. The program is stopped when the last handle is dropped.
+#[derive(Clone)]
+pub(crate) struct Prober(mpsc::UnboundedSender<Request>);
+
+impl Prober {
+    pub fn start(program: LaunchSpec) -> Self {
+        let (sender, requests) = mpsc::unbounded_channel();
+        tokio::spawn(serve(program, requests));
+        Self(sender)
+    }
+
+    /// Sends a request of this type. An error response means that the node is unreachable.
+    pub async fn ask(&self, kind: &str) -> io::Result<Answer> {
+        let (sender, response) = oneshot::channel();
+        self.0.send((Body::new(&json!({"type": kind})), sender)).map_err(|_| ProtocolError::ClientEnded)?;
+        match response.await.map_err(|_| ProtocolError::ClientEnded)?? {
+            Reply::Answer(body) => Ok(Answer::text(body.to_string())),
+            Reply::Refused(refusal) => Err(io::Error::other(refusal.text)),
+            Reply::NotSent(error) | Reply::Lost(error) => Err(io::Error::other(error.to_string())),
+        }
+    }
+}
+
+async fn serve(program: LaunchSpec, mut requests: mpsc::UnboundedReceiver<Request>) {
+    let mut started = Exec::start(program.clone()).await;
+    while let Some((request, response)) = requests.recv().await {
+        if response.is_closed() {
+            continue;
+        }
+        let reply = match &mut started {
+            Ok(exec) => {
+                timeout(RESPONSE_LIMIT, exec.exchange(&request)).await.unwrap_or_else(|late| Err(late.into()))
+            }
+            Err(error) => Err(impossible(error.to_string())),
+        };
+        let must_restart = reply.is_err() && started.is_ok();
+        // The probe may have timed out meanwhile.
+        let _ = response.send(reply);
+        if must_restart {
+            drop(started);
+            started = Exec::start(program.clone()).await;
+        }
+    }
+}
