@@ -46,6 +46,7 @@ const SYSTEMS: &[BuiltInFile] = &[
     built_in!("patroni", "programs/patroni_client.py"),
     built_in!("mariadb"),
     built_in!("galera"),
+    built_in!("mongodb", "programs/mongodb_client.py"),
     built_in!("pysyncobj", "programs/pysyncobj_server.py"),
     built_in!("maelstrom"),
 ];
