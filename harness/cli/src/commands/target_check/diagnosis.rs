@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use ordalia_generator::Reply;
 use ordalia_history::verdict::Verdict;
-use ordalia_node::{Body, Value};
+use ordalia_node::{Body, ErrorCode, Value};
 use ordalia_runner::target::{ClientKind, Expected, Sample};
 use ordalia_store::record::{
     ACCESS_DENIED, CLIENT_ASSERTION, CLIENT_ENDED, CLIENT_EXCEPTION, MALFORMED_ANSWER,
@@ -55,7 +55,9 @@ impl Problem {
 
     pub fn advice(self, sample: &Sample, client: &ClientKind) -> String {
         let expected = sample.expected.as_ref().map_or_else(|code| code.name().to_owned(), Body::to_string);
-        self.advice_for(&expected, sample.remedy, client)
+        // A result that never arrives says nothing about the client program.
+        let is_missing = sample.is_awaited && self == Self::Unexpected;
+        self.advice_for(&expected, sample.remedy, if is_missing { &ClientKind::Described } else { client })
     }
 
     /// What to do about the problem. `remedy` is for an unexpected answer to a request that the target file describes.
@@ -90,6 +92,8 @@ pub(super) fn fits(expected: &Expected, reply: &Reply) -> bool {
             let fields: serde_json::Map<String, Value> = expected.read().unwrap_or_default();
             fields.iter().all(|(name, value)| found.get(name) == Some(value))
         }
+        // A conflict is a weaker refusal: the request had no effect, but it shows nothing about the value.
+        (Err(ErrorCode::PreconditionFailed), _) if reply.refusal() == Some(ErrorCode::TxnConflict) => true,
         (Err(code), _) => reply.refusal() == Some(*code),
         _ => false,
     }
