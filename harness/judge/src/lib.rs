@@ -35,6 +35,6 @@ pub use coverage::{
 pub use evidence::{Stats, WriteCounts, WriteDetails, judge_opaque_keys, require_observation};
 pub use run::{
     ASSERTIONS, CLIENTS, ClientExceptions, FailingKinds, FaultLimits, JUDGEMENTS, LIVENESS,
-    REQUIRED_AVAILABILITY, Recorded, STATUS, STORE_FULL, StatusGaps, find_shortfall, judge, judge_claim,
-    judge_directory,
+    REQUIRED_AVAILABILITY, Recorded, STATUS, STORE_FULL, StatusGaps, Suspects, find_shortfall, judge,
+    judge_claim, judge_directory,
 };

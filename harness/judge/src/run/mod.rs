@@ -21,10 +21,10 @@ mod preload;
 mod probe;
 mod recorded;
 mod status;
+mod suspects;
 mod weaker;
 
-use std::cell::LazyCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub use capacity::STORE_FULL;
 pub use clients::ClientExceptions;
@@ -42,6 +42,7 @@ pub use probe::FailingKinds;
 pub use recorded::Recorded;
 pub(crate) use recorded::Replayed;
 pub use status::StatusGaps;
+pub use suspects::Suspects;
 pub use weaker::judge_claim;
 
 use ordalia_store::record::{PreloadCheck, RunInfo, StatusSample};
@@ -214,13 +215,31 @@ fn mark_expected(info: &RunInfo, verdict: &mut TestVerdict) {
 
 /// Adds what only the run knows to all findings: the number of its clients, and the faults that can have caused a violation.
 fn add_context(run: &Replayed<'_>, verdict: &mut TestVerdict) {
-    let windows = LazyCell::new(|| run.history.faults());
+    let mut violations = Vec::new();
     for finding in verdict.checkers.values_mut().flat_map(|judgement| &mut judgement.findings) {
         finding.concurrency = Some(run.info.concurrency() as u64);
         if finding.valid == Verdict::Invalid {
-            let causes = windows.iter().filter(|fault| finding.can_be_caused_by(fault));
-            finding.faults = causes.map(|fault| fault.fault).collect();
+            violations.push(finding);
         }
+    }
+    if violations.is_empty() {
+        return;
+    }
+
+    let indices =
+        BTreeSet::from_iter(violations.iter().flat_map(|finding| finding.facts.operations.iter().copied()));
+    let mut operations = BTreeMap::new();
+    run.history.each(&mut |operation| {
+        if indices.contains(&operation.invoke_index) {
+            operations.insert(operation.invoke_index, operation.clone());
+        }
+    });
+    let suspects = Suspects { windows: &run.history.faults(), records: run.faults, nodes: run.info.nodes };
+    for finding in violations {
+        let cited = Vec::from_iter(finding.facts.operations.iter().filter_map(|index| operations.get(index)));
+        let ranked = suspects.rank(finding, &cited);
+        finding.faults = ranked.iter().map(|fault| fault.fault).collect();
+        finding.suspect = ranked.first().map(|fault| fault.kind.clone());
     }
 }
 

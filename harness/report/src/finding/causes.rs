@@ -1,7 +1,8 @@
 //! The faults at the time of a finding. Only shrinking proves that one is needed, so without an
-//! [`Experiment`] the words claim no more than the time.
+//! [`Experiment`] the words state only a suspicion.
 
 use ordalia_history::{FaultEffect, FaultWindow, Operation};
+use ordalia_judge::Suspects;
 use ordalia_nemesis::{Injection, ReachedPoint, Surroundings};
 use ordalia_store::record::Experiment;
 use serde::Deserialize;
@@ -18,7 +19,7 @@ impl<'a> Explanation<'a> {
             .windows
             .iter()
             .filter(|fault| fault.start_ns <= self.end_ns && fault.end_ns != Some(fault.start_ns))
-            .filter(|fault| !self.has_missed(fault))
+            .filter(|fault| !self.suspects().has_missed(fault))
             .collect()
     }
 
@@ -31,18 +32,9 @@ impl<'a> Explanation<'a> {
         records.flat_map(|record| ReachedPoint::all(&record.evidence)).collect()
     }
 
-    /// Whether the fault is a crash whose nodes never reached a crash point.
-    fn has_missed(&self, fault: &FaultWindow) -> bool {
-        let mut records = self.loaded.faults.iter().filter(|record| record.fault == fault.fault);
-        fault.has(FaultEffect::InterruptsStep)
-            && records.any(|record| ReachedPoint::has_missed(&record.evidence))
-    }
-
-    /// Whether the fault crashed a node that the finding names.
-    fn has_crashed_subject(&self, fault: &FaultWindow) -> bool {
-        self.crash_points(fault)
-            .iter()
-            .any(|reached| reached.point.is_some() && self.nodes().contains(&reached.node))
+    fn suspects(&self) -> Suspects<'a> {
+        let nodes = self.loaded.nodes().len() as u16;
+        Suspects { windows: &self.loaded.windows, records: &self.loaded.faults, nodes }
     }
 
     /// `n2 was killed after rename(log.tmp, log), before fsync(.)`. `None` unless a node reached a crash point.
@@ -78,32 +70,11 @@ impl<'a> Explanation<'a> {
     }
 
     /// The faults that can have caused the finding. The most likely cause is first.
-    ///
-    /// For a real run, or one with many faults, only the faults that overlap the finding are shown, or else the last one
-    /// before it.
     pub(super) fn faults(&self) -> Vec<&'a FaultWindow> {
         if let Some(needed) = self.needed_faults() {
             return needed;
         }
-        let mut faults = self.earlier_faults();
-        faults.retain(|fault| self.finding.can_be_caused_by(fault));
-        let healed = |fault: &FaultWindow| fault.end_ns.unwrap_or(u64::MAX);
-        let since = faults.iter().map(|fault| healed(fault)).max().unwrap_or(0).min(self.start_ns);
-        if faults.len() > MAX_FAULTS || !self.loaded.info.as_ref().is_some_and(|info| info.simulated) {
-            faults.retain(|fault| healed(fault) >= since);
-        }
-        let shown_ns = self.failing().map_or(self.end_ns, |operation| operation.invoked_ns);
-        faults.sort_by_key(|fault| {
-            let mildness = mildness(fault);
-            // Slow links are the least likely cause, even while they last.
-            (
-                mildness == 3,
-                !self.has_crashed_subject(fault),
-                healed(fault) < shown_ns,
-                mildness,
-                fault.start_ns.abs_diff(self.start_ns),
-            )
-        });
+        let mut faults = self.suspects().rank(self.finding, &self.core);
         faults.truncate(MAX_FAULTS);
         faults
     }
@@ -120,26 +91,20 @@ impl<'a> Explanation<'a> {
     }
 
     fn likely_cause(&self) -> String {
-        let faults = self.faults();
-        if faults.is_empty() {
-            return self.no_cause();
+        let mut faults = self.faults();
+        let Some(&first) = faults.first() else { return self.no_cause() };
+        // A short simulated test has usually been shrunk, so all of its faults matter.
+        let earlier = self.earlier_faults().len();
+        if earlier > MAX_FAULTS || !self.loaded.info.as_ref().is_some_and(|info| info.simulated) {
+            faults.truncate(1);
         }
-        let (over, current): (Vec<_>, Vec<_>) = faults.into_iter().partition(|fault| self.is_over(fault));
-        let before = if current.is_empty() { "" } else { "Earlier, " };
-        let sentence =
-            |head: &str, fault: &FaultWindow| format::sentence(&format!("{head}{}", self.describe(fault)));
-        let current = current.iter().map(|fault| sentence("", fault));
-        let sentences: Vec<String> =
-            current.chain(over.iter().map(|fault| sentence(before, fault))).collect();
-        let once = sentences.chunk_by(|sentence, next| sentence == next).map(|same| match same.len() {
-            1 => same[0].clone(),
-            times => format!("{}, {times} times.", same[0].trim_end_matches('.')),
-        });
-        let mut text = once.collect::<Vec<_>>().join(" ");
-        if before.is_empty() {
-            text.extend(over.first().and_then(|fault| self.new_leader(fault)));
+        let mut clauses = Vec::from_iter(faults.iter().map(|fault| self.describe(fault)));
+        clauses.dedup();
+        let mut text = format!("Suspected: {}.", clauses.join("; "));
+        if self.is_over(first) {
+            text.extend(self.new_leader(first));
         }
-        if let others @ 1.. = self.earlier_faults().len() - sentences.len() {
+        if let others @ 1.. = earlier.saturating_sub(clauses.len()) {
             text += &format!(" The run had {} until then.", format::many(others, "other fault"));
         }
         if self.loaded.info.as_ref().is_some_and(|info| !info.beyond_assumptions.is_empty()) {
@@ -226,7 +191,11 @@ impl<'a> Explanation<'a> {
         let stays_down = only_kills(fault) && fault.effects != [FaultEffect::EndsProcess];
         let lasting = if stays_down { "and stayed down " } else { "" };
         match (before, during, self.core.iter().find(|operation| operation.invoked_ns >= start)) {
-            _ if !self.is_timed => format!("at {}", self.loaded.moment(start)),
+            // Liveness is judged after all faults, although its finding may cite an operation that failed during one.
+            _ if !self.is_timed || self.checker == ordalia_judge::LIVENESS => {
+                let length = self.loaded.span(healed.min(self.loaded.end_ns).saturating_sub(start));
+                format!("at {}, {lasting}for {length}", self.loaded.moment(start))
+            }
             _ if self.is_over(fault) => {
                 let first =
                     self.core.first().map_or("the violation".to_owned(), |operation| self.short(operation));
@@ -253,17 +222,6 @@ impl<'a> Explanation<'a> {
 
 fn only_kills(fault: &FaultWindow) -> bool {
     fault.only_stops_its_nodes() && fault.has(FaultEffect::EndsProcess)
-}
-
-/// How unlikely a fault is as the cause of a finding, from 0 to 3.
-fn mildness(fault: &FaultWindow) -> u8 {
-    use FaultEffect::{DelaysMessages, DuplicatesMessages, Lingers, ReordersMessages};
-    match fault.effects[..] {
-        _ if only_kills(fault) => 0,
-        _ if fault.only_stops_its_nodes() => 2,
-        [DelaysMessages | DuplicatesMessages | ReordersMessages] | [DelaysMessages, Lingers] => 3,
-        _ => 1,
-    }
 }
 
 /// `the read`. Not every name of an operation can be used as a noun.

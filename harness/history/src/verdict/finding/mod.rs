@@ -38,9 +38,12 @@ pub struct Finding {
     /// What should have held, if the message does not say it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rule: Option<String>,
-    /// The numbers of the faults that can have caused it, as in the schedule of the run.
+    /// The numbers of the faults that can have caused it, as in the schedule of the run, the most likely first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub faults: Vec<u64>,
+    /// The kind of the fault that most likely caused it, such as `partition`. Only shrinking can confirm that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub suspect: Option<String>,
     /// The kinds of fault in the run that the target does not claim to tolerate. If there are any, the finding is expected.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub beyond_assumptions: Vec<String>,
