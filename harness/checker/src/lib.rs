@@ -11,6 +11,7 @@ pub mod linearizable;
 pub mod models;
 pub mod properties;
 mod recorder;
+mod shutdown;
 pub mod transactions;
 
 pub use initial::{NoValue, initial_value};
@@ -21,6 +22,7 @@ pub use ordalia_history::verdict::{
     TestVerdict, Unit, Verdict, View, WRITING_TXN, certificate, clients, message, recoveries, wording,
 };
 pub use recorder::{Pending, Recorder, Sequential};
+pub use shutdown::abort_all_searches;
 
 /// The checkers of this crate: the name in a verdict, and a short description.
 pub const CHECKERS: [(&str, &str); 4] = [

@@ -88,7 +88,7 @@ impl BudgetTracker {
     /// # Errors
     /// Fails if the time is up, or if the check was interrupted.
     pub fn check_time(&self) -> Result<(), Limit> {
-        if self.progress.is_interrupted() {
+        if self.progress.is_interrupted() || crate::shutdown::is_shutting_down() {
             return Err(Limit::Interrupted);
         }
         match self.deadline {

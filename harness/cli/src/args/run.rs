@@ -28,6 +28,9 @@ pub struct RunArgs {
     /// Stop the repeat of a deterministic run at this time of the load, or at the finding, and leave core files and the nodes' files
     #[arg(long, value_name = "TIME|finding", requires = "repeat", conflicts_with_all = ["seeds", "dry_run"], help_heading = "Test")]
     pub stop_at: Option<StopAt>,
+    /// Run the whole test, even if a violation is already certain
+    #[arg(long, help_heading = "Test")]
+    pub no_fail_fast: bool,
     /// Do not ask before repeating a run that was not made here, or before a test that can change your own data
     #[arg(long, help_heading = "Test")]
     pub yes: bool,

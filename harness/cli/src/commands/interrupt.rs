@@ -1,5 +1,7 @@
 //! Ctrl-C: the first one stops the command cleanly, the second one exits at once.
 
+use std::time::Duration;
+
 use anyhow::Context;
 use ordalia::run::runtime;
 use tokio::signal::unix::{SignalKind, signal};
@@ -12,6 +14,20 @@ pub fn flag(what: &'static str) -> anyhow::Result<watch::Receiver<bool>> {
     let (interrupted, flag) = watch::channel(false);
     on_interrupt(what, move || {
         interrupted.send_replace(true);
+    })?;
+    Ok(flag)
+}
+
+/// Like [`flag`], and the checkers give up a few seconds later. It does not suit a batch, which would record their verdicts.
+pub fn urgent_flag(what: &'static str) -> anyhow::Result<watch::Receiver<bool>> {
+    const CHECK_GRACE: Duration = Duration::from_millis(3_500);
+    let (interrupted, flag) = watch::channel(false);
+    on_interrupt(what, move || {
+        interrupted.send_replace(true);
+        tokio::spawn(async {
+            tokio::time::sleep(CHECK_GRACE).await;
+            ordalia_checker::abort_all_searches();
+        });
     })?;
     Ok(flag)
 }

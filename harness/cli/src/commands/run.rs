@@ -30,6 +30,10 @@ pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
         Some(directory) => repeated_plan(catalog, directory, args)?,
         None => args.plan().with_seed(args.seed.unwrap_or_else(random_seed)),
     };
+    // In the deterministic engine, the live check would be part of the execution that a seed reproduces.
+    if !plan.deterministic || args.no_fail_fast {
+        plan.fail_fast = !args.no_fail_fast;
+    }
     if let Some(seeds) = &args.seeds {
         plan.seeds = seeds.clone().into();
     }
@@ -43,7 +47,7 @@ pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
     consent::ask_about_hazards(&mut first, args.yes)?;
 
     // Only now may there be a second thread: the target may have had to enter a user namespace.
-    let interrupted = interrupt::flag("stopping the test")?;
+    let interrupted = interrupt::urgent_flag("stopping the test")?;
     let original = open_original(args, &plan)?;
     if let Some(at) = args.stop_at {
         return stop(original, at, args.output.display.plain, &interrupted);

@@ -1,4 +1,4 @@
-//! The check of a history that grows: `run --fail-fast`, and its agreement with the check of the whole history.
+//! The check of a history that grows: the early end of `run`, and its agreement with the check of the whole history.
 //!
 //! ```text
 //! ORDALIA_RUNS=1000 cargo test --release -p ordalia-cli --test integration live::many -- --ignored --nocapture
@@ -21,27 +21,18 @@ use crate::support::{assert_same_verdict_again, catalog, expect_in, json, latest
 fn the_first_stale_read_ends_a_long_run() {
     let results = results();
     let faults = "--faults partition:leader --fault-interval 500ms";
-    let command = format!("run raft-kv --reads local {faults} -n 3 -t 2m --seed 1 --fail-fast --results .");
+    let command = format!("run raft-kv --reads local {faults} -n 3 -t 2m --seed 1 --results .");
     let output = expect_in(results.path(), &command, 1, "linearizable is violated");
-    assert!(output.contains("--fail-fast") && !output.contains("ended early"), "{output}");
+    assert!(output.contains("--no-fail-fast") && !output.contains("ended early"), "{output}");
     let run = latest(results.path());
     let info = json(&run.join("run.json"));
     let verdict = json(&run.join("verdict.json"));
-    assert_eq!(
-        (info["phases"].as_array().unwrap().len(), &info["plan"]["fail-fast"]),
-        (1, &true.into()),
-        "{info:#}"
-    );
+    assert!(info["load_ms"].as_u64().unwrap() < 120_000, "{info:#}");
     for (name, judgement) in verdict["checkers"].as_object().unwrap() {
         assert!(judgement["valid"] == (name != "linearizable"), "{name}: {judgement:#}");
     }
     assert!(processes_of(results.path()).is_empty(), "nodes outlived their run");
     assert_same_verdict_again(&run);
-}
-
-#[test]
-fn fail_fast_is_refused_if_no_checker_can_end_the_run() {
-    expect_in(results().path(), "run broadcast --fail-fast", 254, "need the whole history");
 }
 
 /// The numbers of simulated runs, by what became of them.

@@ -1,51 +1,51 @@
-//! What follows from a violation that was found while the test ran.
+//! What follows from a violation that was found while the test ran, and from a run that was cut short.
 
 use ordalia_history::verdict::{Checker, Judgement, TestVerdict, Verdict};
 
 use ordalia_store::record::RunInfo;
 
-/// Makes sure that the verdict is not valid. If the violation has ended the run, removes the judgements that would only say that
-/// the run was short: a checker may miss the final reads, and a fault may have had no time to take effect. The judgement `run`
+/// Makes sure that the verdict of a run with a live violation is not valid. Also removes the judgements that would only say that
+/// the run was short: a checker may miss the final reads, and a fault may have had no time to take effect. The `run` judgement
 /// lists them.
-pub(super) fn account_for_live_check(
+pub(super) fn account_for_early_end(
     info: &RunInfo,
     checkers: &[Box<dyn Checker>],
     verdict: &mut TestVerdict,
 ) {
-    let Some(violation) = &info.live_violation else { return };
-
-    // Take out the judgement of the violated property, so that it is not removed below.
-    let judged = verdict.checkers.remove(&violation.property);
-    let mut judgement = judged.unwrap_or_else(|| Judgement::new(Verdict::Valid));
-    judgement.reconcile(violation);
-
-    let mut not_judged = Vec::new();
-    if info.has_failed_fast() {
-        verdict.checkers.retain(|name, judgement| {
-            // A checker that needs the whole history may see false violations in a part of it. Its verdict is kept only if
-            // the run itself has recorded a finding of that property.
-            let is_doubtful =
-                checkers.iter().any(|checker| checker.name() == name && !checker.judges_prefixes());
-            let was_seen = info.findings.iter().any(|finding| finding.property == *name);
-            let stays = match judgement.valid {
-                Verdict::Valid => true,
-                Verdict::Unknown => false,
-                Verdict::Invalid => was_seen || !is_doubtful,
-            };
-            if !stays {
-                not_judged.push(name.clone());
-            }
-            stays
-        });
-        verdict.valid =
-            verdict.checkers.values().map(|judgement| judgement.valid).max().unwrap_or(Verdict::Valid);
+    if let Some(violation) = &info.live_violation {
+        let judged = verdict.checkers.remove(&violation.property);
+        let mut judgement = judged.unwrap_or_else(|| Judgement::new(Verdict::Valid));
+        judgement.reconcile(violation);
+        verdict.add(&violation.property, judgement);
     }
-    if !not_judged.is_empty()
-        && let Some(run) = verdict.checkers.get_mut("run")
-    {
+
+    // If the violation has been withdrawn, the unknown judgements say why.
+    let is_settled = info.has_failed_fast() && verdict.valid == Verdict::Invalid;
+    let mut not_judged = Vec::new();
+    verdict.checkers.retain(|name, judgement| {
+        // A checker that needs the whole history may see false violations in a part of it.
+        let is_doubtful = info.was_cut_short
+            && checkers.iter().any(|checker| checker.name() == name && !checker.judges_prefixes());
+        let was_seen =
+            info.findings.iter().chain(&info.live_violation).any(|finding| finding.property == *name);
+        let stays = match judgement.valid {
+            Verdict::Valid => true,
+            Verdict::Unknown => was_seen || !is_settled,
+            Verdict::Invalid => was_seen || !is_doubtful,
+        };
+        if !stays {
+            not_judged.push(name.clone());
+        }
+        stays
+    });
+    if not_judged.is_empty() {
+        return;
+    }
+    verdict.valid =
+        verdict.checkers.values().map(|judgement| judgement.valid).fold(Verdict::Unknown, Verdict::max);
+    if let Some(run) = verdict.checkers.get_mut("run") {
         run.detail("not_judged", not_judged);
     }
-    verdict.add(&violation.property, judgement);
 }
 
 #[cfg(test)]
@@ -59,10 +59,10 @@ mod tests {
     fn judged(fail_fast: bool, stored: &[(&str, Verdict)]) -> TestVerdict {
         let live_violation = Some(Finding::violation("safe", "stale", "n2 read an old value"));
         let plan = ordalia_store::plan::TestPlan { fail_fast, ..Default::default() };
-        let info = RunInfo { plan, live_violation, ..RunInfo::default() };
+        let info = RunInfo { plan, live_violation, was_cut_short: fail_fast, ..RunInfo::default() };
         let stored = stored.iter().map(|(name, valid)| ((*name).to_owned(), Judgement::new(*valid)));
         let mut verdict = TestVerdict::compose(stored.collect());
-        account_for_live_check(&info, &[Box::new(Stats::default())], &mut verdict);
+        account_for_early_end(&info, &[Box::new(Stats::default())], &mut verdict);
         verdict
     }
 
@@ -85,5 +85,14 @@ mod tests {
         assert_eq!(Vec::from_iter(verdict.checkers.keys()), ["run", "safe"]);
         assert_eq!(verdict.checkers["run"].details["not_judged"], serde_json::json!(["faults", "stats"]));
         assert_eq!((verdict.valid, judged(false, &stored).checkers.len()), (invalid, 4));
+    }
+
+    #[test]
+    fn an_interrupted_final_phase_is_not_blamed_on_the_system() {
+        let info = RunInfo { was_cut_short: true, ..RunInfo::default() };
+        let mut verdict =
+            TestVerdict::compose([("stats".to_owned(), Judgement::new(Verdict::Invalid))].into());
+        account_for_early_end(&info, &[Box::new(Stats::default())], &mut verdict);
+        assert_eq!(verdict.valid, Verdict::Unknown);
     }
 }

@@ -167,7 +167,7 @@ fn judge_properties(
     // All findings are known now. Revise those that the circumstances of the run explain, and add their context.
     blame::withdraw_unconverged(run, checkers, &mut verdict);
     blame::withdraw_explained(run, checkers, &mut verdict);
-    early::account_for_live_check(run.info, checkers, &mut verdict);
+    early::account_for_early_end(run.info, checkers, &mut verdict);
     interference::doubt_violations(run.info, &mut verdict);
     mark_expected(run.info, &mut verdict);
     add_context(run, &mut verdict);

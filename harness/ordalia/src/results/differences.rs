@@ -15,7 +15,7 @@ use crate::results::named;
 use crate::run::info_of;
 
 /// The settings that differ between any two runs.
-const ALWAYS_DIFFERENT: [&str; 22] = [
+const ALWAYS_DIFFERENT: [&str; 23] = [
     "assertions",
     "invariants",
     "command",
@@ -36,6 +36,7 @@ const ALWAYS_DIFFERENT: [&str; 22] = [
     "unresponsive",
     "findings",
     "live_violation",
+    "was_cut_short",
     "after",
     "ended_early",
 ];

@@ -377,7 +377,13 @@ fn choose_schedule(
 /// The plan that reproduces a test. It has no time limit if the faults decide when the load ends.
 fn plan_to_repeat(given: &TestPlan, plan: &TestPlan, schedule: &Schedule) -> TestPlan {
     let is_ended_by_faults = given.time_limit.is_none() && schedule.tail_ms.is_some();
-    TestPlan { time_limit: if is_ended_by_faults { None } else { plan.time_limit }, ..plan.clone() }
+    // `run` fails fast by default, except in the deterministic engine.
+    let fail_fast = plan.fail_fast && plan.deterministic;
+    TestPlan {
+        time_limit: if is_ended_by_faults { None } else { plan.time_limit },
+        fail_fast,
+        ..plan.clone()
+    }
 }
 
 /// Whether the target declares that it has no failover, or its cluster cannot have one.

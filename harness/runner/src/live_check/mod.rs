@@ -34,7 +34,7 @@ pub struct LiveCheck {
 }
 
 /// Whether a checker can judge a test that is still running. The events of nodes join the history only at its end.
-pub(crate) fn is_live(checker: &dyn Checker) -> bool {
+fn is_live(checker: &dyn Checker) -> bool {
     checker.judges_prefixes() && checker.scope() == Scope::Clients
 }
 

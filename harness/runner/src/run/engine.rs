@@ -7,6 +7,7 @@ use ordalia_generator::{Interpreter, Routing};
 use ordalia_history::Event;
 use ordalia_nemesis::{CutMode, Link, LinkChange};
 use ordalia_node::NodeId;
+use ordalia_store::plan::span;
 use ordalia_store::record::{HealInfo, RunInfo};
 use tokio::sync::watch;
 
@@ -19,24 +20,18 @@ use crate::{RunError, lock};
 /// A time limit that is never reached, and that can still be added to an instant.
 const NO_LIMIT: Duration = Duration::from_secs(u32::MAX as u64);
 
+/// Final reads that take longer than this say what they are waiting for.
+const SILENT_WAIT: Duration = Duration::from_secs(10);
+
 /// A test whose cluster has started, with its clients.
 pub(super) struct ProcessEngine<'e, 't, 'a> {
     test: &'e mut Test<'t>,
     load: Load<'a>,
-    /// Whether the live check has ended the load, as `fail-fast` asks.
-    has_failed_fast: bool,
 }
 
 impl<'e, 't, 'a> ProcessEngine<'e, 't, 'a> {
     pub(super) fn new(test: &'e mut Test<'t>, load: Load<'a>) -> Self {
-        Self { test, load, has_failed_fast: false }
-    }
-
-    /// Makes the run unknown if the user has interrupted it.
-    fn note_interrupt(&mut self) {
-        if self.is_stopping() {
-            self.test.info.ended_early.get_or_insert_with(|| "it was interrupted".to_owned());
-        }
+        Self { test, load }
     }
 
     /// Records the violations that the target has seen by itself.
@@ -81,7 +76,8 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
     }
 
     fn has_found_violation(&self) -> bool {
-        self.has_failed_fast
+        // A test of real processes continues until its deadline for wrapping up.
+        false
     }
 
     fn is_stopping(&self) -> bool {
@@ -90,19 +86,13 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
 
     async fn run_load(&mut self) -> Result<(), RunError> {
         let Load { world, view, .. } = self.load;
-        let flow = Box::pin(self.test.load_under_faults(world, &mut self.load, view)).await?;
-        self.note_interrupt();
+        Box::pin(self.test.load_under_faults(world, &mut self.load, view)).await?;
+        self.test.has_healed.send_replace(true);
+        self.test.note_interrupt();
         self.test.info.reads_aimed = self.test.info.plan.aimed_reads.then_some(self.load.aimed);
         self.load.audit.end_load();
         lock(&world.followers).freeze();
-        world.check_target()?;
-
-        self.has_failed_fast = flow.is_break();
-        if self.has_failed_fast {
-            // After a violation the driver does not call `close_history`, which would take the findings.
-            self.take_findings();
-        }
-        Ok(())
+        world.check_target()
     }
 
     async fn run_operations(&mut self, limit: Duration) -> Result<(), RunError> {
@@ -117,7 +107,20 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
             return self.run_operations(limit).await;
         }
         // The wait for convergence can take minutes, so an interrupt that comes during it ends it.
-        let outcome = self.load.run(limit, &mut self.test.interrupt.clone()).await;
+        let mut interrupt = self.test.interrupt.clone();
+        let explain_wait = async {
+            tokio::time::sleep(SILENT_WAIT).await;
+            let patience = span::text(self.test.info.plan.liveness());
+            self.test.observer.phase(&format!(
+                "final phase: reading until nothing is missing, or nothing has arrived for {patience}"
+            ));
+            std::future::pending().await
+        };
+        let outcome = tokio::select! {
+            biased;
+            never = explain_wait => never,
+            outcome = self.load.run(limit, &mut interrupt) => outcome,
+        };
         outcome.map_err(recording(self.test.directory.history().path()))
     }
 
@@ -149,7 +152,7 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
 
     async fn close_history(&mut self) -> Result<(), RunError> {
         let world = self.load.world;
-        self.note_interrupt();
+        self.test.note_interrupt();
         self.load.audit.end_final_phase();
         world.check_target()?;
         // The target counts requests too, and the probe and the retries are not part of the test.
@@ -163,7 +166,7 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
         self.test.info.states = states;
         self.test.info.state_error = error;
         // If the user has interrupted the wait for the states, the probe is skipped.
-        self.note_interrupt();
+        self.test.note_interrupt();
         Ok(())
     }
 

@@ -9,6 +9,7 @@ pub(crate) mod observer;
 mod preloading;
 pub(crate) mod settings;
 mod under_faults;
+mod wrap_up;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -50,6 +51,7 @@ use crate::{LiveCheck, Recorder, RunError, TestSettings};
 
 /// How long nodes may take to stop by themselves.
 const STOP_GRACE: Duration = Duration::from_secs(2);
+const STOP_GRACE_AFTER_INTERRUPT: Duration = Duration::from_millis(300);
 
 /// The inputs of one test, and its record as it grows.
 struct Test<'a> {
@@ -64,6 +66,8 @@ struct Test<'a> {
     node_events: NodeEventsInfo,
     interrupt: watch::Receiver<bool>,
     live_check: Option<watch::Receiver<LiveCheck>>,
+    /// Becomes true when each scheduled fault has been undone.
+    has_healed: watch::Sender<bool>,
 }
 
 /// Runs one test against real processes and records it. For the verdict, call
@@ -71,9 +75,7 @@ struct Test<'a> {
 ///
 /// If the nodes get network namespaces, the calling thread stays in their network, so it should be a thread of its own.
 ///
-/// With [`TestPlan::fail_fast`], the first violation ends the test: the faults end, and the nodes are stopped.
-///
-/// When `interrupt` becomes true, the load ends early. The test is still completed in order.
+/// The test wraps up within seconds when `interrupt` becomes true, and with [`TestPlan::fail_fast`] after the first violation.
 ///
 /// # Errors
 /// Fails if the test could not be completed. Everything that was recorded before is in the directory.
@@ -111,6 +113,7 @@ pub async fn run_test(
         node_events: NodeEventsInfo::default(),
         interrupt,
         live_check: None,
+        has_healed: watch::Sender::default(),
     };
     let outcome = test.run().await;
     if let Err(error) = &outcome {
@@ -137,8 +140,6 @@ pub fn create_run(
 ) -> Result<(RunDirectory, RunInfo), RunError> {
     check::check_test(target, settings)?;
     let info = describe(target, settings);
-    let checkers = workload.criteria(info.plan.claim.as_deref(), &info.target.options).checkers;
-    checking::check_fail_fast(&checkers, settings)?;
     workload.prepare().map_err(RunError::Target)?;
 
     let name = format!("{}.{}", info.target.name, info.workload);
@@ -184,13 +185,19 @@ impl Test<'_> {
     ) -> Result<(), RunError> {
         // Start the cluster. If its nodes never answer, that is a result of the test and not an error.
         crate::faults::prepare(world, &self.settings.schedule).await?;
-        Box::pin(self.crash_first_start(world)).await;
-        let begun = std::time::Instant::now();
-        match world.start().await {
+        let started = tokio::select! {
+            biased;
+            () = wrap_up::interrupted(self.interrupt.clone()) => {
+                world.placement.stop_all(STOP_GRACE_AFTER_INTERRUPT).await?;
+                self.note_interrupt();
+                return self.end_without_load(Vec::new());
+            }
+            started = Box::pin(self.start_cluster(world)) => started,
+        };
+        match started {
             Err(RunError::Unresponsive(logs)) => return self.end_without_load(logs),
             started => started?,
         }
-        self.info.start_ms = Some(ordalia_store::plan::span::in_ms(begun.elapsed()));
         crate::faults::check_cluster(world, &self.settings.schedule).await?;
         let preloaded = Box::pin(self.preload(world)).await?;
         let clients = self.start_clients(world).await;
@@ -247,7 +254,8 @@ impl Test<'_> {
         if self.node_events.end_ns.is_none() {
             self.end_records(world, &recorder).await?;
         }
-        world.placement.stop_all(STOP_GRACE).await?;
+        let grace = if *self.interrupt.borrow() { STOP_GRACE_AFTER_INTERRUPT } else { STOP_GRACE };
+        world.placement.stop_all(grace).await?;
         world.check_clocks()?;
         drop(service);
         recorder.sync().map_err(recording(&path))?;
@@ -258,6 +266,14 @@ impl Test<'_> {
         self.info.assertions = assertions;
         self.info.findings.extend(violated);
         outcome
+    }
+
+    async fn start_cluster(&mut self, world: &mut World<'_>) -> Result<(), RunError> {
+        Box::pin(self.crash_first_start(world)).await;
+        let begun = std::time::Instant::now();
+        world.start().await?;
+        self.info.start_ms = Some(ordalia_store::plan::span::in_ms(begun.elapsed()));
+        Ok(())
     }
 
     /// Records a violation if a node cannot start again after a crash during its first start.
@@ -305,10 +321,10 @@ impl Test<'_> {
         Ok(write_json(&self.directory.schedule(), &self.schedule)?)
     }
 
-    /// Records a run whose nodes never answered, so that it gets a verdict and a report.
+    /// Records a run whose cluster never started, so that it gets a verdict and a report.
     fn end_without_load(&mut self, unresponsive: Vec<NodeLog>) -> Result<(), RunError> {
         self.info.unresponsive = unresponsive;
-        self.info.ended_early = Some(NodeLog::UNRESPONSIVE.to_owned());
+        self.info.ended_early.get_or_insert_with(|| NodeLog::UNRESPONSIVE.to_owned());
         let history = self.directory.history().path().to_owned();
         let faults = self.directory.faults().path().to_owned();
         let recorder = Arc::new(Recorder::create(&history).map_err(recording(&history))?);
@@ -414,6 +430,7 @@ impl Test<'_> {
         let schedule = self.schedule.clone();
         let groups = self.target.layout().groups(schedule.nodes);
         let election_timeout = self.settings.plan.election_timeout(world.info.fault_model.election_timeout);
+        let deadline = self.wrap_up_deadline();
         let phases = Box::pin(async {
             let mut engine = ProcessEngine::new(self, load);
             Driver::new(&mut engine, workload, &schedule, groups, election_timeout).run().await?;
@@ -432,6 +449,10 @@ impl Test<'_> {
             never = world.probe_stopped() => match never {},
             never = crate::faults::watchdog(world) => match never {},
             outcome = wait_for_mistake(world, workload) => outcome,
+            () = deadline => {
+                self.record_abandonment(recorder.now_ns());
+                return check_programs(world, workload);
+            }
             outcome = phases => outcome.and_then(|()| check_programs(world, workload)),
         }?;
 

@@ -2,7 +2,6 @@
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
-use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -62,14 +61,13 @@ impl Test<'_> {
         }
     }
 
-    /// Runs the load and the faults concurrently until the time limit, and reports the progress. Breaks if a violation
-    /// has ended the test.
+    /// Runs the load and the faults concurrently until the time limit, and reports the progress.
     pub(super) async fn load_under_faults(
         &mut self,
         world: &World<'_>,
         load: &mut Load<'_>,
         view: &SharedView,
-    ) -> Result<ControlFlow<()>, RunError> {
+    ) -> Result<(), RunError> {
         let recorder = Arc::clone(load.recorder);
         let counts = load.counts;
         // Without a load there is no write to wait for.
@@ -94,15 +92,10 @@ impl Test<'_> {
         driver.rejoin_time = self.rejoin_time(world);
         self.observer.schedule(&self.schedule);
 
-        // The load runs until its time limit or a violation. Either way, the faults end with it.
+        // The load runs until its time limit or an early end. The faults end with it.
         let limit = self.load_limit();
         let loading = async {
-            let outcome = tokio::select! {
-                biased;
-                // The open operations stay without a completion, because each could take until its timeout.
-                () = self.wait_for_violation() => Ok(ControlFlow::Break(())),
-                outcome = load.run(limit, &mut load_ended) => outcome.map(ControlFlow::Continue),
-            };
+            let outcome = load.run(limit, &mut load_ended).await;
             ending.stop_faults.send_replace(true);
             outcome.map_err(recording(&history))
         };
@@ -114,14 +107,14 @@ impl Test<'_> {
             obeyed.await.map_err(recording(&faults))
         };
 
-        // An interrupt only ends the load, which then ends the faults. So does a crash during a calibration or a search.
+        // An interrupt only ends the load, which then ends the faults. So may a violation or a crash.
         let interrupting = async {
             let mut interrupt = self.interrupt.clone();
             tokio::select! {
                 biased;
                 Ok(_) = interrupt.wait_for(|is_interrupted| *is_interrupted) => {}
-                () = driver.wait_for_crash(), if self.settings.is_calibration || plan.draw => {}
-                else => return,
+                () = driver.wait_for_crash(), if self.settings.is_calibration || plan.draw || plan.fail_fast => {}
+                () = self.wait_for_violation() => {}
             }
             ending.end_load.send_replace(true);
         };
@@ -129,15 +122,16 @@ impl Test<'_> {
         // The progress is reported for ever, so only the last branch can complete. The load comes last, because at a high
         // rate it can use up tokio's budget for one poll.
         let reporting = self.report_progress(&recorder, counts, &driver, view);
-        let flow = tokio::select! {
+        tokio::select! {
             biased;
-            _ = async { tokio::join!(biased; interrupting, reporting) } => ControlFlow::Continue(()),
-            outcome = async { tokio::try_join!(biased; faulting, obeying, loading) } => outcome?.2,
-        };
+            _ = async { tokio::join!(biased; interrupting, reporting) } => {}
+            outcome = async { tokio::try_join!(biased; faulting, obeying, loading) } => outcome.map(drop)?,
+        }
 
         journal.sync().map_err(recording(&faults))?;
         let schedule = driver.nemesis.borrow().schedule();
-        if self.schedule.tail_ms.is_some() && ending.ordered_ms.get().is_none() {
+        let has_own_length = self.schedule.tail_ms.is_some() || *ending.end_load.borrow();
+        if has_own_length && ending.ordered_ms.get().is_none() {
             let latest_ms = span::in_ms(limit).min(driver.now_ms());
             self.info.load_ms = Some(ending.tail_end_ms.get().unwrap_or(latest_ms));
         }
@@ -148,8 +142,7 @@ impl Test<'_> {
             // These stages have followed the leader, and the record must name the nodes that they hit.
             write_json(&self.directory.schedule(), &schedule)?;
         }
-        self.record_changes(schedule, ending.ordered_ms.get())?;
-        Ok(flow)
+        self.record_changes(schedule, ending.ordered_ms.get())
     }
 
     /// Runs the schedule. If it has a tail, the faults decide when the load ends, because their waits take a time that is not

@@ -204,6 +204,9 @@ pub struct RunInfo {
     /// The first violation that a checker found in the history while it grew.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub live_violation: Option<Finding>,
+    /// Whether the run was stopped before the end of its final phase, after a violation or an interrupt.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub was_cut_short: bool,
     /// The times at which the controller was stopped or overloaded, in order. Clients, proxies and probes did not run then.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stalls: Vec<ordalia_history::verdict::Interval>,
@@ -349,12 +352,9 @@ impl RunInfo {
         span::in_ms(self.plan.liveness())
     }
 
-    /// Whether a violation has ended the run during its load. Then it has no recovery and no final phase.
+    /// Whether a violation has made the run wrap up. It may then lack faults, its recovery and its final phase.
     pub fn has_failed_fast(&self) -> bool {
-        self.plan.fail_fast
-            && self.live_violation.is_some()
-            && self.heal.is_none()
-            && self.ended_early.is_none()
+        self.plan.fail_fast && self.live_violation.is_some() && self.ended_early.is_none()
     }
 
     /// Records the budget of the checkers, so that judging the run again gives the same verdict.

@@ -188,6 +188,7 @@ impl<'a> Search<'a> {
             Limits { bytes, .. } if self.bytes > bytes => {
                 Err(Stop::GaveUp("the search for an order of the versions needs more memory"))
             }
+            _ if crate::shutdown::is_shutting_down() => Err(Stop::GaveUp("the search was interrupted")),
             Limits { work, deadline, .. }
                 if self.sorted.paths.work > work || deadline.is_some_and(|end| Instant::now() > end) =>
             {

@@ -1,0 +1,83 @@
+//! Bounds the time that a test takes after an interrupt or a violation.
+//!
+//! Either one ends the load, and the remaining phases get a few seconds. A quick system completes them, which gives better
+//! evidence. For a slow system they are abandoned, and the run is judged without its recovery and its final phase.
+
+use std::future::pending;
+use std::time::Duration;
+
+use ordalia_history::FaultEffect;
+use ordalia_store::record::Phase;
+use tokio::sync::watch;
+use tokio::time::sleep;
+
+use super::Test;
+
+const AFTER_INTERRUPT: Duration = Duration::from_secs(2);
+const AFTER_VIOLATION: Duration = Duration::from_secs(6);
+
+/// Returns when the user has interrupted the test.
+pub(super) async fn interrupted(mut interrupt: watch::Receiver<bool>) {
+    if interrupt.wait_for(|is_interrupted| *is_interrupted).await.is_err() {
+        pending().await
+    }
+}
+
+impl Test<'_> {
+    /// Returns a future that completes when the remaining phases must be abandoned.
+    pub(super) fn wrap_up_deadline(&self) -> impl Future<Output = ()> + use<> {
+        // Stopping the cluster undoes all faults, except those of the user and those in a system that keeps running.
+        let has_custom_faults = self
+            .schedule
+            .faults
+            .iter()
+            .any(|timed| timed.fault.kind().effects().contains(&FaultEffect::Custom));
+        let must_heal = has_custom_faults || self.is_adopted();
+        let mut has_healed = self.has_healed.subscribe();
+        let interrupt = self.interrupt.clone();
+        let live_check = if self.settings.plan.fail_fast { self.live_check.clone() } else { None };
+
+        let after_interrupt = async {
+            interrupted(interrupt).await;
+            sleep(AFTER_INTERRUPT).await;
+        };
+        let after_violation = async {
+            live_check?.wait_for(|check| check.violation.is_some()).await.ok()?;
+            sleep(AFTER_VIOLATION).await;
+            Some(())
+        };
+        async move {
+            tokio::select! {
+                biased;
+                () = after_interrupt => {}
+                Some(()) = after_violation => {}
+            }
+            // The sender outlives the phases.
+            let _ = has_healed.wait_for(|has_healed| *has_healed || !must_heal).await;
+        }
+    }
+
+    /// Makes the run unknown if the user has interrupted it.
+    pub(super) fn note_interrupt(&mut self) {
+        if *self.interrupt.borrow() {
+            self.info.ended_early.get_or_insert_with(|| "it was interrupted".to_owned());
+        }
+    }
+
+    /// Completes the record of a test whose phases were abandoned at `now_ns`.
+    pub(super) fn record_abandonment(&mut self, now_ns: u64) {
+        self.note_interrupt();
+        if self.info.phases.iter().any(|phase| phase.name == Phase::FINAL) {
+            return;
+        }
+        if self.info.phases.is_empty() {
+            self.info.phases.push(Phase { name: "load".to_owned(), start_ns: 0, end_ns: now_ns });
+            self.info.load_ms = Some(now_ns / 1_000_000);
+        }
+        // The cluster has not had the time that liveness allows it.
+        self.info.was_cut_short = true;
+        self.info.heal = None;
+        self.info.final_reads = None;
+        self.info.findings.extend(self.target.inspector().findings());
+    }
+}
