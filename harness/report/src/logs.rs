@@ -37,6 +37,26 @@ impl<'a> Logs<'a> {
         self.lines(node, u64::MAX, lines)
     }
 
+    /// The last lines that a node wrote between two times, as they are in its log. At most a megabyte is read.
+    pub fn between(&self, node: NodeId, start_ns: Option<u64>, end_ns: u64) -> Vec<String> {
+        let offset = |time_ns| {
+            self.marks
+                .iter()
+                .rfind(|mark| mark.node == node && mark.time <= time_ns)
+                .map_or(0, |mark| mark.bytes)
+        };
+        let end = offset(end_ns);
+        let mut remaining = end.saturating_sub(start_ns.map_or(0, offset));
+        let path = self.loaded.root.join(format!("nodes/{node}/log"));
+        let mut lines = last_lines(&path, end, usize::MAX).unwrap_or_default();
+        let mut first = lines.len();
+        while first > 0 && remaining > 0 {
+            first -= 1;
+            remaining = remaining.saturating_sub(lines[first].len() as u64 + 1);
+        }
+        lines.split_off(first)
+    }
+
     fn lines(&self, node: NodeId, end: u64, lines: usize) -> Vec<String> {
         let path = self.loaded.root.join(format!("nodes/{node}/log"));
         let length = path.bytes().unwrap_or(0);

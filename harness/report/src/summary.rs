@@ -20,7 +20,9 @@ use crate::quantiles::Basis;
 pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &ConfinedPath) -> String {
     let mut lines = Vec::new();
     let explanation = Explanation::new(loaded);
-    verdict(loaded, explanation.as_ref(), &mut lines);
+    lines.push(format!("verdict     {}", one_line(&headline(loaded, explanation.as_ref()))));
+    lines.extend(explanation.as_ref().map(|finding| crate::Story::new(finding, reporter).to_string()));
+    other_reasons(loaded, explanation.as_ref(), &mut lines);
     let unresponsive = loaded.info.iter().map(|info| &info.unresponsive).filter(|logs| !logs.is_empty());
     lines.extend(unresponsive.map(|logs| ordalia_store::record::NodeLog::describe_all(logs)));
     let claim = crate::claim::chosen(loaded).map(|claim| format!("claim       {}", one_line(&claim)));
@@ -61,10 +63,13 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Con
     lines.extend(loaded.verdict.as_ref().map(fault_limits).unwrap_or_default());
     lines.extend(loaded.verdict.as_ref().and_then(not_compared));
     lines.extend(loaded.verdict.as_ref().map(checker_notes).unwrap_or_default());
-    lines.extend(loaded.missing.iter().map(|missing| format!("note        {}", one_line(missing))));
-    if let Some(finding) = explanation {
-        lines.push(format!("\nfinding     INVALID\n{}", crate::Story::new(&finding, reporter)));
+    if loaded.info.as_ref().is_some_and(RunInfo::has_failed_fast) {
+        lines.push(
+            "note        the test stopped soon after the violation; --no-fail-fast runs it to the end"
+                .to_owned(),
+        );
     }
+    lines.extend(loaded.missing.iter().map(|missing| format!("note        {}", one_line(missing))));
     if let Some(minimal) = &loaded.minimal {
         lines.push(format!("minimal     {}", minimal.display()));
     }
@@ -72,34 +77,66 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Con
     lines.join("\n") + "\n"
 }
 
-/// The verdict, then the reasons of every checker, the worst first.
-fn verdict(loaded: &Loaded, explanation: Option<&Explanation<'_>>, lines: &mut Vec<String>) {
-    let Some(verdict) = &loaded.verdict else {
-        lines.push("verdict     none: the run was not judged".to_owned());
-        return;
-    };
-    lines.push(format!("verdict     {}", verdict.valid.to_string().to_uppercase()));
+/// The verdict, with what held or what was violated.
+fn headline(loaded: &Loaded, explanation: Option<&Explanation<'_>>) -> String {
+    match (&loaded.verdict, explanation) {
+        (None, _) => "none: the run was not judged".to_owned(),
+        (_, Some(told)) => format!("INVALID: {} ({})", told.finding.kind, told.checker),
+        (Some(verdict), _) if verdict.valid == verdict::Verdict::Valid => {
+            format!("VALID: {}", what_held(loaded, verdict))
+        }
+        (Some(verdict), _) => verdict.valid.to_string().to_uppercase(),
+    }
+}
+
+/// The properties of a valid run, and its evidence: `linearizable, 10,142 operations, 3 failovers`.
+pub(crate) fn what_held(loaded: &Loaded, verdict: &TestVerdict) -> String {
+    let mut parts = Vec::from_iter(verdict.claim.as_ref().map(|claim| claim.name.clone()));
+    let [_, general @ ..] = ordalia_checker::CHECKERS;
+    for name in verdict.checkers.keys() {
+        let is_general = general.iter().chain(&ordalia_judge::JUDGEMENTS).any(|(known, _)| known == name);
+        let is_invariant = loaded.info.as_ref().is_some_and(|info| info.invariants.contains(name));
+        if !is_general && !is_invariant && crate::claim::of_checker(loaded, name).is_none() {
+            parts.push(name.clone());
+        }
+    }
+    parts.push(format::many(loaded.statistics.clients.counts.total(), "operation"));
+    if let Some(coverage) = Coverage::from_verdict(verdict) {
+        parts.push(match (coverage.failovers(), coverage.faults) {
+            (0, 0) => "no faults".to_owned(),
+            (0, faults) => format::many(faults, "fault"),
+            (failovers, _) => format::many(failovers, "failover"),
+        });
+    }
+    parts.join(", ")
+}
+
+/// The reasons of every checker that the main finding does not state, the worst first.
+fn other_reasons(loaded: &Loaded, explanation: Option<&Explanation<'_>>, lines: &mut Vec<String>) {
+    let Some(verdict) = &loaded.verdict else { return };
     let mut printed = BTreeSet::new();
     for (name, judgement) in by_severity(verdict) {
-        let head = format!("  {name} ({})", judgement.valid);
+        // After a crash, the other checks lack evidence for that reason alone.
+        if judgement.valid == verdict::Verdict::Unknown
+            && explanation.is_some_and(|told| told.checker == "run")
+        {
+            continue;
+        }
+        let indent = if explanation.is_some() { "also        " } else { "  " };
+        let head = format!("{indent}{name} ({})", judgement.valid);
         let is_told = explanation.filter(|told| told.checker == name);
-        lines.extend(
-            is_told.map(|told| format!("{head}: see the finding below ({})", one_line(&told.finding.kind))),
-        );
         let mut reasons =
             explanation.map_or_else(|| judgement.reasons(), |told| told.other_reasons(judgement));
-        if reasons.is_empty() && is_told.is_none() && !judgement.findings.is_empty() {
-            lines.push(format!("{head}: the same finding"));
-        }
         // One cause, such as a stall of the controller, can make several judgements unknown.
         reasons.retain(|reason| printed.insert(reason.clone()));
         // Each node reports the same invariant in nearly the same words.
         let is_invariant =
             loaded.info.iter().flat_map(|info| &info.findings).any(|found| found.property == *name);
-        let shown = if is_invariant { usize::from(is_told.is_none()) } else { reasons.len() };
+        let is_repetitive = is_invariant || is_told.is_some_and(|told| told.has_one_kind());
+        let shown = if is_repetitive { usize::from(is_told.is_none()) } else { reasons.len() };
         lines.extend(reasons.iter().take(shown).map(|reason| format!("{head}: {}", one_line(reason))));
         if reasons.len() > shown {
-            lines.push(format!("    … and {} more of this kind in the report", reasons.len() - shown));
+            lines.push(format!("{head}: more findings of this kind are in the report"));
         }
     }
 }
@@ -255,7 +292,12 @@ fn recovery(loaded: &Loaded) -> Option<String> {
     // A skipped fault has no duration.
     let skipped = loaded.windows.iter().filter(|window| window.end_ns == Some(window.start_ns));
     without_effect.extend(skipped.map(|window| window.fault));
-    let mut recoveries = recoveries(loaded.verdict.as_ref()?);
+    let verdict = loaded.verdict.as_ref()?;
+    // These times end when any node responds, so they would contradict a node that never recovered.
+    if verdict.checkers.get(LIVENESS).is_some_and(|liveness| liveness.valid == verdict::Verdict::Invalid) {
+        return None;
+    }
+    let mut recoveries = recoveries(verdict);
     recoveries.retain(|recovery| !without_effect.contains(&recovery.fault));
     if recoveries.is_empty() {
         return None;

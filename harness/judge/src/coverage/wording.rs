@@ -33,6 +33,13 @@ impl Coverage {
         phrases
     }
 
+    /// The number of failovers under load, in all groups.
+    pub fn failovers(&self) -> u64 {
+        let is_failover =
+            |entry: &&Entry| matches!(entry.requirement, Requirement::Failover { cause: None, .. });
+        self.requirements.iter().filter(is_failover).map(|entry| entry.observed).fold(0, u64::saturating_add)
+    }
+
     /// What the run says nothing about, each in a few words.
     pub fn not_tested(&self) -> Vec<String> {
         not_tested(&self.requirements)

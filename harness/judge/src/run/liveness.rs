@@ -80,7 +80,7 @@ fn judge_heal(heal: &HealInfo, limit_ms: u64, judgement: &mut Judgement) {
     if !heal.problems.is_empty() {
         judgement.broken(
             NOT_SETTLED,
-            message!("{} after all faults were healed: {}", took, listed(&heal.problems)),
+            message!("the cluster did not recover after all faults were healed: {}", listed(&heal.problems)),
         );
     } else if heal.took_ms > limit_ms {
         let why = message!(

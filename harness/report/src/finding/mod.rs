@@ -5,6 +5,7 @@
 mod causes;
 mod context;
 pub(crate) mod page;
+mod quotes;
 mod story;
 #[cfg(test)]
 mod tests;
@@ -14,7 +15,7 @@ use std::collections::BTreeSet;
 
 use ordalia_checker::transactions::{Isolation, IsolationDetails};
 use ordalia_history::verdict::details::CheckedModel;
-use ordalia_history::verdict::{Failure, Finding, Interval, Judgement, Verdict};
+use ordalia_history::verdict::{Failure, Finding, Interval, Judgement, Part, Verdict};
 use ordalia_history::{Operation, Outcome};
 use ordalia_node::NodeId;
 pub use story::Story;
@@ -79,10 +80,17 @@ impl<'a> Explanation<'a> {
         };
         let checkers = &loaded.verdict.as_ref()?.checkers;
         let failed = checkers.iter().filter(|(_, judgement)| judgement.valid == Verdict::Invalid);
+        // A crash comes first, unless clients saw wrong data whose writes precede it: then it is probably a consequence.
+        let start_ns = |judgement: &Judgement| Some(judgement.main_finding()?.facts.interval?.start_ns);
+        let crash_ns = checkers.get("run").filter(|run| run.valid == Verdict::Invalid).and_then(start_ns);
         let (checker, judgement) = failed.min_by_key(|(name, judgement)| {
             let has_operations =
                 judgement.main_finding().is_some_and(|finding| !finding.facts.operations.is_empty());
-            (*name != "run", *name == ordalia_judge::LIVENESS, inside(name), !has_operations)
+            let is_wrong_data = judgement
+                .main_finding()
+                .is_some_and(|finding| Failure::are_related(&finding.kind, Failure::LOST_WRITE));
+            let precedes_crash = is_wrong_data && start_ns(judgement) < crash_ns;
+            (!precedes_crash, *name != "run", *name == ordalia_judge::LIVENESS, inside(name), !has_operations)
         })?;
         let finding = judgement.main_finding()?;
         let core = core(loaded, finding);
@@ -140,7 +148,19 @@ impl<'a> Explanation<'a> {
 
     /// What happened, as a sentence.
     pub fn happened(&self) -> String {
-        format::sentence(&format::shorten(&self.finding.sentence(), MAX_CHARACTERS))
+        let mut finding = self.finding.clone();
+        for part in &mut finding.message {
+            if let Part::Node(node) | Part::Actor { node: Some(node), .. } = part {
+                *node = self.node_name(node);
+            }
+        }
+        format::sentence(&format::shorten(&finding.sentence(), MAX_CHARACTERS))
+    }
+
+    /// A node with its role or service, if the cluster has several: `n2 (worker)`.
+    fn node_name(&self, node: &str) -> String {
+        let group = self.loaded.info.as_ref().and_then(|info| info.group_of(node.parse().ok()?));
+        group.map_or_else(|| node.to_owned(), |group| format!("{node} ({group})"))
     }
 
     /// The reasons of a judgement that the story does not tell already.
@@ -148,6 +168,14 @@ impl<'a> Explanation<'a> {
         let is_whole = self.finding.sentence().chars().count() <= MAX_CHARACTERS;
         let already_told = if is_whole { Some(self.finding) } else { None };
         judgement.reasons_without(already_told)
+    }
+
+    /// Whether the checker's other findings are only further instances of this one.
+    pub fn has_one_kind(&self) -> bool {
+        let is_whole = self.finding.sentence().chars().count() <= MAX_CHARACTERS;
+        let is_alike =
+            |other: &Finding| other.kind == self.finding.kind || other.kind == Failure::UNEXPLAINED;
+        is_whole && self.judgement.findings.iter().all(is_alike)
     }
 
     /// The nodes that the finding is about, and those that served its operations.

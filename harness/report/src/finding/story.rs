@@ -13,12 +13,18 @@ use crate::{Reporter, format};
 pub struct Story {
     /// The name of the checker that reported the finding.
     pub checker: String,
+    /// The kind of anomaly, such as `lost-write`.
+    #[serde(default)]
+    pub kind: String,
     /// What the checker demands, as a sentence.
     pub promised: String,
     /// The first violation, as a sentence.
     pub happened: String,
     /// The faults at the time of the violation, in words.
     pub fault: String,
+    /// Unusual log lines of the nodes involved, each with its node.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub logs: Vec<String>,
     /// The strongest weaker claims that hold, in words. Absent unless the finding violates a claim that has weaker ones.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub weaker: Option<String>,
@@ -31,9 +37,11 @@ impl Story {
     pub(crate) fn new(finding: &Explanation<'_>, reporter: &Reporter<'_>) -> Self {
         Self {
             checker: finding.checker.to_owned(),
+            kind: finding.finding.kind.clone(),
             promised: finding.promise(reporter),
             happened: finding.happened(),
             fault: finding.cause(),
+            logs: finding.quotes(),
             weaker: finding.weaker(),
         }
     }
@@ -44,8 +52,9 @@ impl Render for Story {
         html! {
             dl.story {
                 dt { "Promised" } dd { (self.promised) }
-                dt { "Happened" } dd { strong { (self.happened) } }
+                dt { "Happened" } dd { strong { (self.happened) } " " code { (self.kind) } }
                 dt { "Fault" } dd { (self.fault) }
+                @if !self.logs.is_empty() { dt { "Logs" } dd { pre { (self.logs.join("\n")) } } }
                 @if let Some(weaker) = &self.weaker { dt { "Weaker" } dd { (weaker) } }
             }
         }
@@ -57,6 +66,9 @@ impl fmt::Display for Story {
         let [promised, happened, fault] =
             [&self.promised, &self.happened, &self.fault].map(|text| format::one_line(text));
         writeln!(out, "promised    {promised}\nhappened    {happened}\nfault       {fault}")?;
+        for (position, line) in self.logs.iter().enumerate() {
+            writeln!(out, "{:12}{}", if position == 0 { "logs" } else { "" }, format::one_line(line))?;
+        }
         match &self.weaker {
             Some(weaker) => writeln!(out, "weaker      {}", format::one_line(weaker)),
             None => Ok(()),

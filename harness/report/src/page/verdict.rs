@@ -10,7 +10,7 @@ use crate::format;
 use crate::load::Loaded;
 use crate::markup::appearance;
 use crate::quantiles::Basis;
-use crate::summary::{by_severity, recoveries};
+use crate::summary::{by_severity, recoveries, what_held};
 
 /// The verdict as a word.
 pub(super) fn word(loaded: &Loaded) -> String {
@@ -110,11 +110,7 @@ fn first_reason(loaded: &Loaded) -> String {
     match worst.and_then(|(name, judgement)| Some((name, judgement.main_finding()?))) {
         Some((name, reason)) => format!("{name}: {}", format::shorten(&reason.to_string(), 400)),
         None if verdict.valid == Verdict::Valid => {
-            let held = held_invariants(loaded);
-            let checkers =
-                judgements.iter().map(|(name, _)| name.as_str()).filter(|name| !held.contains(name));
-            let passed: Vec<&str> = checkers.chain((!held.is_empty()).then_some("invariants")).collect();
-            format!("All checkers passed: {}.", passed.join(", "))
+            format!("All checks passed: {}.", what_held(loaded, verdict))
         }
         None => "No checker gave a reason.".to_owned(),
     }

@@ -129,7 +129,7 @@ fn a_search_stops_at_a_finding_and_keeps_only_that_run() {
         1,
         "found a violation after",
     );
-    assert!(said.contains("finding     INVALID") && said.contains("ordalia shrink results/"), "{said}");
+    assert!(said.contains("verdict     INVALID: ") && said.contains("ordalia shrink results/"), "{said}");
     let run = here.join("results/latest");
     assert_eq!(json(&run.join("verdict.json"))["valid"], false);
     assert!(json(&run.join("run.json"))["command"].as_str().unwrap().contains("--draw"));
