@@ -24,12 +24,25 @@ pub struct CheckerVerdict {
     pub kinds: BTreeSet<String>,
     /// The first reason that the checker gave. Empty if it gave none.
     pub why: String,
+    /// What the checker's main violation is. Absent for an unknown verdict.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub diagnosis: Option<Box<Diagnosis>>,
+}
+
+/// The kind of a violation, and its likely cause.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Diagnosis {
+    /// The kind of the finding, such as `lost-write`.
+    pub kind: String,
+    /// The kind of the suspected fault. Absent if no fault can have caused the finding.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fault: Option<String>,
 }
 
 impl CheckerVerdict {
     /// A verdict that no finding with a kind explains.
     pub fn new(checker: &str, verdict: Verdict, why: String) -> Self {
-        Self { checker: checker.to_owned(), verdict, kinds: BTreeSet::new(), why }
+        Self { checker: checker.to_owned(), verdict, kinds: BTreeSet::new(), why, diagnosis: None }
     }
 
     fn from_judgement(checker: &str, judgement: &Judgement) -> Self {
@@ -45,6 +58,10 @@ impl CheckerVerdict {
         }
         // This is the kind of all further failures, and of those without a simple explanation. It names no defect.
         checked.kinds.remove(Failure::UNEXPLAINED);
+        if let Some(main) = judgement.main_finding().filter(|main| main.valid == Verdict::Invalid) {
+            let kind = checked.kinds.get(&main.kind).or(checked.kinds.first()).unwrap_or(&main.kind).clone();
+            checked.diagnosis = Some(Box::new(Diagnosis { kind, fault: main.suspect.clone() }));
+        }
         checked
     }
 }

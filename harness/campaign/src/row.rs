@@ -111,6 +111,7 @@ impl Row {
         for found in &mut self.not_valid {
             found.why = String::new();
             found.kinds.clear();
+            found.diagnosis = None;
         }
         Self { repeat: String::new(), ..self }
     }

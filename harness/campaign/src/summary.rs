@@ -10,7 +10,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::row::METRICS;
 use crate::shard::Gap;
-use crate::{Cell, CheckerVerdict, Detection, Ended, JobResult, NotReached, Plan, PlanRecord, Row, Worked};
+use crate::{
+    Cell, CheckerVerdict, Detection, Diagnosis, Ended, JobResult, NotReached, Plan, PlanRecord, Row, Worked,
+};
 use ordalia_store::metrics::statistics::median_with_interval;
 
 /// The version of the format of `summary.json`.
@@ -143,6 +145,9 @@ pub struct First {
     pub seed: u64,
     /// The checker's first reason.
     pub why: String,
+    /// The kind of the violation and its likely cause. Absent for an unknown verdict.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub diagnosis: Option<Box<Diagnosis>>,
     /// The command that repeats the run.
     pub repeat: String,
     /// The directory of the run, relative to the directory of results; `None` if it was not stored.
@@ -327,12 +332,26 @@ fn findings(rows: &[Row]) -> Vec<Finding> {
     found.into_values().collect()
 }
 
+impl First {
+    /// A run with the verdict of one of its checkers.
+    pub(crate) fn new(seed: u64, result: &JobResult, checked: &CheckerVerdict) -> Self {
+        Self {
+            seed,
+            why: checked.why.clone(),
+            diagnosis: checked.diagnosis.clone(),
+            repeat: result.repeat.clone(),
+            directory: result.directory.clone(),
+        }
+    }
+}
+
 impl Finding {
     /// A finding without seeds, with this first run.
     fn first(checked: &CheckerVerdict, row: &Row) -> Self {
         let first = First {
             seed: row.job.seed,
             why: checked.why.clone(),
+            diagnosis: checked.diagnosis.clone(),
             repeat: row.repeat.clone(),
             directory: row.directory.clone(),
         };

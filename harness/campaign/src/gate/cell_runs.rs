@@ -126,12 +126,7 @@ impl<'a> CellRuns<'a> {
                 verdict,
                 seeds: Vec::new(),
                 count: 0,
-                first: First {
-                    seed,
-                    why: checked.why.clone(),
-                    repeat: result.repeat.clone(),
-                    directory: result.directory.clone(),
-                },
+                first: First::new(seed, result, checked),
             });
             finding.seeds.push(seed);
             finding.count += 1;

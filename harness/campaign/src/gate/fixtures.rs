@@ -91,7 +91,7 @@ pub fn summary(cells: Vec<Cell>, runs: Vec<Run>) -> Summary {
 /// A new violation with seed 7, in one of 3 runs.
 pub fn new_violation(cell: &str, checker: &str, why: &str) -> Concern {
     let repeat = "ordalia sim raft-kv --seed 7".to_owned();
-    let first = First { seed: 7, why: why.to_owned(), repeat, directory: None };
+    let first = First { seed: 7, why: why.to_owned(), diagnosis: None, repeat, directory: None };
     let checker = checker.to_owned();
     let verdict = Verdict::Invalid;
     let finding = Finding { checker, verdict, seeds: vec![7], count: 1, first };

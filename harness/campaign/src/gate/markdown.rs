@@ -28,8 +28,10 @@ pub fn markdown(report: &GateReport) -> String {
         section(&mut text, group[0]);
         text.extend(link(group[0]).map(|link| link + "\n\n"));
         for other in group[1..].iter().take(MAX_DETAILED) {
+            let Concern::NewFinding { cell, finding, runs, .. } = other else { continue };
+            let rate = format!("{} of {}", finding.count, many(*runs, "run"));
             let _ =
-                writeln!(text, "Also in `{}`. {}\n", plain(other.cell()), link(other).unwrap_or_default());
+                writeln!(text, "Also in `{}`, in {rate}. {}\n", plain(cell), link(other).unwrap_or_default());
         }
         if let more @ 1.. = group.len().saturating_sub(MAX_DETAILED + 1) {
             let _ = writeln!(text, "… and in {}.\n", many(more, "more cell"));
@@ -70,11 +72,12 @@ pub fn markdown(report: &GateReport) -> String {
     text
 }
 
-/// The concerns. What one checker has found in several cells of one target is together.
+/// The concerns. Findings of one kind in several cells of one target are together.
 fn groups(report: &GateReport) -> Vec<Vec<&Concern>> {
     let kind = |concern: &Concern| {
         let Concern::NewFinding { target, finding, .. } = concern else { return None };
-        Some((target.clone(), finding.checker.clone(), finding.verdict))
+        let kind = finding.first.diagnosis.as_ref().map(|found| found.kind.clone());
+        Some((target.clone(), finding.checker.clone(), finding.verdict, kind))
     };
     let mut groups: Vec<Vec<&Concern>> = Vec::new();
     for concern in &report.concerns {

@@ -57,12 +57,17 @@ impl Words {
 
     fn new_finding(finding: &Finding, kind: Option<&str>, runs: u64) -> Self {
         let what = if finding.verdict == Verdict::Invalid { "found a violation" } else { "could not decide" };
+        let diagnosis = finding.first.diagnosis.as_deref();
+        let label = diagnosis.map(|found| format!(": {}", found.kind)).unwrap_or_default();
+        let fault = diagnosis
+            .and_then(|found| Some(format!("; suspected fault: {}", found.fault.as_ref()?)))
+            .unwrap_or_default();
         let title = match kind {
             Some(kind) => format!("{} {what}, of the new kind {kind}", finding.checker),
-            None => format!("{} {what}", finding.checker),
+            None => format!("{} {what}{label}", finding.checker),
         };
         let First { seed, why, repeat, .. } = &finding.first;
-        let why = format!("{why} (seed {seed}, {} of {})", finding.count, many(runs, "run"));
+        let why = format!("{why} (seed {seed}, {} of {}{fault})", finding.count, many(runs, "run"));
         Self { title, why, repeat: Some(repeat.clone()) }
     }
 

@@ -132,6 +132,18 @@ fn a_killed_campaign_is_resumed() {
 
 #[second_tier]
 #[test]
+fn one_defect_in_two_cells_is_summarized_once() {
+    let directory = results();
+    let text = "[matrix]\ntarget = 'raft-kv --reads local'\nnodes = 3\nrate = 100\ntime-limit = '4s'\nseeds = '0..2'\n\
+        faults = ['kill:leader', 'partition:leader']";
+    let output = campaign(directory.path(), &file(directory.path(), text), &[]);
+    let summary = String::from_utf8_lossy(&output.stdout);
+    assert!(summary.contains("stale-read (linearizable), 4 of 4 runs in 2 cells"), "{summary}");
+    assert_eq!(summary.matches("reproduce  ").count(), 1, "{summary}");
+}
+
+#[second_tier]
+#[test]
 fn a_real_run_of_a_killed_campaign_is_marked_and_repeated() {
     let directory = results();
     let text = "[matrix]\nmode = \"real\"\ntarget = \"raft-kv\"\nnodes = 3\nfaults = \"none\"\ntime-limit = \"1s\"\nseeds = 7\n";

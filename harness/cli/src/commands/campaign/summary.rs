@@ -2,15 +2,12 @@
 
 use std::io::Write;
 
-use ordalia_campaign::{CampaignDirectory, CellSummary, Detection, Finding, Summary, Totals};
+use ordalia_campaign::{CampaignDirectory, CellSummary, Detection, DistinctFinding, Summary, Totals};
 use ordalia_checker::Verdict;
-use ordalia_history::verdict::text::{count, many};
+use ordalia_history::verdict::text::{count, many, one_line};
 
 use crate::commands::table::table;
 use crate::streams::{print_json, stdout};
-
-/// How many seeds of a finding are listed.
-const LISTED: usize = 12;
 
 /// Prints a summary as JSON or as text.
 pub fn print(directory: &CampaignDirectory, summary: &Summary, json: bool) -> anyhow::Result<()> {
@@ -37,13 +34,13 @@ pub fn print(directory: &CampaignDirectory, summary: &Summary, json: bool) -> an
     for gap in &summary.gaps {
         writeln!(out, "incomplete: {gap}")?;
     }
+    // The table below has the violations that were expected.
+    for finding in summary.distinct_findings().iter().filter(|finding| !finding.is_expected) {
+        write!(out, "{}", text(finding))?;
+    }
     for cell in &summary.cells {
-        // The table below has the violations that were expected.
         if cell.cell.expected_violation().is_some() && cell.verdict == Verdict::Valid {
             continue;
-        }
-        for finding in &cell.findings {
-            write!(out, "{}", text(cell, finding))?;
         }
         if let Some(thin) = cell.coverage.describe_thin() {
             writeln!(out, "  {}: {thin}", cell.cell.name)?;
@@ -122,21 +119,10 @@ fn detection(cell: &CellSummary) -> [String; 4] {
     }
 }
 
-/// A finding, with the command that repeats it.
-fn text(cell: &CellSummary, finding: &Finding) -> String {
-    let mut seeds: Vec<String> = finding.seeds.iter().take(LISTED).map(u64::to_string).collect();
-    if finding.seeds.len() > LISTED {
-        seeds.push("…".to_owned());
-    }
-    let runs = many(cell.runs(), "run");
-    format!(
-        "  {}: {} is {} in {} of {runs}, seeds {}: {}\n    to repeat: {}\n",
-        cell.cell.name,
-        finding.checker,
-        finding.verdict,
-        finding.count,
-        seeds.join(", "),
-        finding.first.why,
-        finding.first.repeat
-    )
+/// A finding with its rate, its suspected faults, and the command that reproduces it.
+fn text(finding: &DistinctFinding) -> String {
+    let mut text = format!("  {}: {}, {}\n", finding.target, finding.title(), finding.rate());
+    text += &format!("    example    {}\n", one_line(&finding.first.why));
+    text.extend(finding.suspects().map(|suspects| format!("    suspected  {suspects}\n")));
+    text + &format!("    reproduce  {}\n", finding.first.repeat)
 }
