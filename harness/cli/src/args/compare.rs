@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use clap::Args;
 use ordalia::comparison::{By, SimEnvironment};
+use ordalia_store::metrics::comparison::MIN_PAIRS;
 use ordalia_store::plan::{Mode, Seeds, TestPlan, span};
 
 use super::{BatchArgs, OutputArgs, TestArgs};
@@ -19,16 +20,15 @@ pub struct CompareArgs {
     /// Compare these stored runs; nothing is run
     #[arg(long, value_name = "RUN", num_args = 1.., conflicts_with_all = ["shard", "on"], help_heading = "Comparison")]
     pub runs: Vec<PathBuf>,
-    /// Seeds to run, B excluded; all sides get the same faults and operations from a seed
+    /// Seeds to run, B excluded; all sides get the same faults and operations from a seed [default: 0..10; 0..20 with --sim; 0..5 with --by; with --budget, until the headline metrics are decided]
     #[arg(
         long,
         value_name = "A..B",
-        default_value = "0..5",
         value_parser = Seeds::parse_range,
         help_heading = "Comparison"
     )]
-    pub seeds: Range<u64>,
-    /// Draw curves: repeat the comparison for each value of nodes, or of an option of the targets
+    pub seeds: Option<Range<u64>>,
+    /// Plot curves over nodes, concurrency, rate, keys, value-size or an option of the targets
     #[arg(long, value_name = "NAME=A,B,…", conflicts_with_all = ["runs", "warm_up", "shard", "on"], help_heading = "Comparison")]
     pub by: Option<By>,
     /// With --by, also draw one metric against another
@@ -63,6 +63,15 @@ fn two_names(text: &str) -> Result<[String; 2], String> {
 }
 
 impl CompareArgs {
+    /// The minimum number of seeds decides only very large differences. It suffices if a budget adds more, and for curves, which
+    /// decide nothing.
+    fn default_seeds(&self) -> u64 {
+        if self.by.is_some() || self.batch.limits.budget.is_some() {
+            return MIN_PAIRS as u64;
+        }
+        if self.sim { 20 } else { 10 }
+    }
+
     /// The settings that all sides share. None of them is random, not even in the simulator.
     pub fn plan(&self, catalog: &ordalia::Catalog) -> TestPlan {
         // A side that does not exist is reported later.
@@ -77,7 +86,8 @@ impl CompareArgs {
             plan = ordalia::run::with_default_rate(plan, &workload);
         }
         let plan = plan.with_real_defaults();
+        let seeds = self.seeds.clone().unwrap_or(0..self.default_seeds());
         let mode = if self.sim { Mode::Sim } else { Mode::Real };
-        TestPlan { mode, liveness: self.test.plan(mode).liveness, seeds: self.seeds.clone().into(), ..plan }
+        TestPlan { mode, liveness: self.test.plan(mode).liveness, seeds: seeds.into(), ..plan }
     }
 }

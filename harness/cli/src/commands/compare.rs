@@ -8,9 +8,8 @@ use ordalia_campaign::junit::TestCase;
 use ordalia_campaign::shard::Shards;
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::{many, one_line};
-use ordalia_store::metrics::comparison::{Comparison, Conditions, Row, Unit};
+use ordalia_store::metrics::comparison::{Comparison, Conditions, Row};
 use ordalia_store::metrics::curves::Curves;
-use ordalia_store::metrics::statistics::Difference;
 
 use crate::args::CompareArgs;
 use crate::commands::batch::{self, Outputs, Size, Submitter, print_note};
@@ -18,7 +17,7 @@ use crate::commands::interrupt;
 use crate::commands::run::show_calibration;
 use crate::commands::table::table;
 use crate::exit::Outcome;
-use crate::streams::{note, print_json, stdout};
+use crate::streams::{note, print_json, stdout, wrapped};
 use crate::view::{View, waiting};
 
 /// Runs and compares the sides, or compares stored runs, and prints the result.
@@ -39,6 +38,7 @@ pub fn compare(catalog: &Catalog, args: &CompareArgs) -> Outcome {
         results: &outputs.results,
         jobs: limits.jobs_or(if args.sim { None } else { Some(1) }),
         deadline: limits.deadline(),
+        is_sequential: args.seeds.is_none() && limits.deadline().is_some(),
         fresh: limits.fresh && args.batch.is_local(),
     };
     // Before any thread: a side may need a user namespace, which only a single thread can enter.
@@ -190,20 +190,27 @@ fn curves_text(curves: &Curves) -> String {
     text + "\n"
 }
 
-/// The verdict, the sides, and a table of the metrics.
+/// The conclusion, a table of the headline metrics, and the conditions.
 fn text(comparison: &Comparison) -> String {
-    let mut lines = vec![verdict(comparison), conditions(&comparison.conditions)];
-    for (at, side) in comparison.sides.iter().enumerate() {
-        let why = if side.why.is_empty() { String::new() } else { format!(": {}", one_line(&side.why)) };
-        let counts = format!("{} valid, {} unknown, {} invalid", side.valid, side.unknown, side.invalid);
-        lines.push(format!("side {}      {} is {} ({counts}){why}", at + 1, side.name, side.verdict));
+    let mut heads = vec!["median".to_owned()];
+    heads.extend(comparison.sides.iter().map(|side| side.name.clone()));
+    let table = table([heads].into_iter().chain(comparison.headlines().map(cells)), &[]);
+
+    let mut lines = Vec::new();
+    for side in comparison.sides.iter().filter(|side| !side.why.is_empty()) {
+        lines.push(format!("{:12}{}: {}", side.verdict.to_string(), side.name, one_line(&side.why)));
     }
+    lines.push(conditions(&comparison.conditions));
     lines.extend(comparison.notes.iter().map(|note| format!("note        {}", one_line(note))));
-    let numbers: Vec<usize> = (0..comparison.sides.len()).map(|side| (2 * side).max(1)).collect();
-    let others = (2..=comparison.sides.len())
-        .flat_map(|side| [format!("side {side}"), "(difference per seed)".to_owned()]);
-    let heads = ["median".to_owned(), "side 1".to_owned()].into_iter().chain(others).collect();
-    lines.join("\n") + "\n\n" + &table([heads].into_iter().chain(comparison.rows.iter().map(cells)), &numbers)
+    if !comparison.undecided().is_empty() {
+        lines.push(
+            "hint        --budget TIME, without --seeds, adds seeds until these metrics are decided"
+                .to_owned(),
+        );
+    }
+    let [conclusion, details] =
+        [&comparison.conclusion, &lines].map(|lines| wrapped(&(lines.join("\n") + "\n")));
+    format!("{conclusion}\n{table}\n{details}")
 }
 
 /// What all sides had in common. The throughput cannot exceed the rate that the clients offer.
@@ -218,39 +225,14 @@ fn conditions(conditions: &Conditions) -> String {
     format!("test        {}, {mode}, {nodes}, {clients} that offer {rate}", conditions.workload)
 }
 
-/// The verdict, and the sides that caused it.
-fn verdict(comparison: &Comparison) -> String {
-    let worst = comparison.verdict;
-    let names = comparison.sides.iter().filter(|side| side.verdict == worst).map(|side| side.name.as_str());
-    let names: Vec<&str> = names.collect();
-    match worst {
-        Verdict::Valid => "verdict     valid: all runs of all sides are valid".to_owned(),
-        _ if names.is_empty() => format!("verdict     {worst}: the comparison is not complete"),
-        _ => format!("verdict     {worst}: {}", names.join(", ")),
-    }
-}
-
-/// A row: the median of the first side, then the median and the difference of each other side.
+/// The title of a metric, and each side's median with its difference from the first side.
 fn cells(row: &Row) -> Vec<String> {
-    let median = |at: usize| {
-        let median = row.sides.get(at).and_then(|side| side.median);
-        median.map_or("–".to_owned(), |median| row.unit.text(median))
-    };
-    let others = row.differences.iter().enumerate();
-    let others = others.flat_map(|(at, difference)| [median(at + 1), difference_text(row.unit, difference)]);
-    [row.title.to_string(), median(0)].into_iter().chain(others).collect()
-}
-
-/// A difference with its interval, or why there is none.
-fn difference_text(unit: Unit, difference: &Difference) -> String {
-    let Some((median, interval)) = difference.median_difference.zip(difference.interval) else {
-        return String::new();
-    };
-    if difference.why_not.is_some() {
-        return "(too few pairs)".to_owned();
+    let mut cells = vec![row.title.clone()];
+    for (position, side) in row.sides.iter().enumerate() {
+        let median = side.median.map_or("–".to_owned(), |median| row.unit.text(median));
+        let difference =
+            position.checked_sub(1).and_then(|other| row.differences.get(other)?.summary(row.unit));
+        cells.push(median + &difference.map(|difference| format!(" ({difference})")).unwrap_or_default());
     }
-    if !difference.significant {
-        return "(not significant)".to_owned();
-    }
-    format!("({}; {} to {})", unit.signed(median), unit.signed(interval.low), unit.signed(interval.high))
+    cells
 }

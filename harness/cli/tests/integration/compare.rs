@@ -31,7 +31,6 @@ fn wrong_sides_are_reported_before_the_first_run() {
     refused(&["raft-kv", "raft-kv --reads dirty"], &["dirty", "read-index, lease, local"]);
     refused(&["raft-kv", "raft-kv --bug typo"], &["unknown bug of raft-kv \"typo\""]);
     refused(&["raft-kv", "raft-kv 'open"], &["a quote is not closed"]);
-    refused(&["raft-kv", " raft-kv "], &["is given twice"]);
     refused(&["raft-kv", "raft-kv --executable /no/such"], &["/no/such", "no such file"]);
     refused(&["raft-kv", "zookeeper", "--sim"], &["side \"zookeeper\"", "only runs as real processes"]);
     refused(&["raft-kv", "raft-kv --bug stale-lease", "--seeds", "5..5"], &["did you mean 5..6?"]);
@@ -129,8 +128,54 @@ fn stored_runs_with_the_same_faults_are_compared() {
     assert_eq!(compared["sides"][1]["name"], "b");
     let row = &compared["rows"][0];
     assert_eq!(row["metric"], "ok_per_s");
-    assert_eq!(row["differences"][0]["significant"], false);
-    assert!(row["differences"][0]["why_not"].as_str().unwrap().contains("too few"), "{compared:#}");
+    assert_eq!(row["differences"][0]["decision"], "undecided");
+    assert_eq!(compared["conclusion"][0], "a and b are VALID.");
+}
+
+/// The JSON of a short simulated comparison without faults.
+fn compared_with(side: &str, flags: &[&str]) -> Value {
+    let results = results();
+    let common = [
+        "compare",
+        "raft-kv",
+        side,
+        "--sim",
+        "-n",
+        "3",
+        "-t",
+        "2s",
+        "-r",
+        "50",
+        "--faults",
+        "none",
+        "--json",
+        "--results",
+    ];
+    let output = ordalia_with(&[&common[..], &[results.path().to_str().unwrap()], flags].concat());
+    assert_eq!(status(&output), 0, "{}", stderr_of(&output));
+    serde_json::from_slice(&output.stdout).unwrap()
+}
+
+#[second_tier]
+#[test]
+fn the_conclusion_names_what_differs() {
+    let compared = compared_with("raft-kv --reads lease", &["--seeds", "0..8"]);
+    assert!(
+        compared["conclusion"][1].as_str().unwrap().contains("fewer messages per operation (−"),
+        "{}",
+        compared["conclusion"]
+    );
+}
+
+#[second_tier]
+#[test]
+fn a_budget_adds_no_seeds_once_the_headline_metrics_are_decided() {
+    let compared = compared_with("raft-kv", &["--budget", "1h"]);
+    assert_eq!(compared["conditions"]["seeds"], json!([0, 1, 2, 3, 4]));
+    assert_eq!(
+        compared["conclusion"][1],
+        "Compared with raft-kv, raft-kv #2 shows no significant difference."
+    );
 }
 
 /// The paths in a JSON value with their types, one a line. The elements of a list share a path.
@@ -165,8 +210,8 @@ fn the_sides_of_a_simulated_comparison_have_the_same_faults() {
     let output = ordalia_with(&args);
     let stdout = String::from_utf8_lossy(&output.stdout).into_owned();
     assert_eq!(status(&output), 1, "{stdout}{}", stderr_of(&output));
-    assert!(stdout.starts_with("verdict     invalid: raft-kv --reads local\n"), "{stdout}");
-    assert!(stdout.contains("throughput") && stdout.contains("too few pairs"), "{stdout}");
+    assert!(stdout.starts_with("raft-kv --reads local is INVALID in "), "{stdout}");
+    assert!(stdout.contains("throughput") && stdout.contains("at least 5 seeds"), "{stdout}");
 
     let made = results.path().join("comparisons/latest");
     let compared = read(&made.join("compare.json"));
@@ -185,7 +230,7 @@ fn the_sides_of_a_simulated_comparison_have_the_same_faults() {
     }
     assert!(made.join("runs/seed-1-side-3/report/index.html").exists());
     let page = fs::read_to_string(made.join("index.html")).unwrap();
-    for part in ["raft-kv --reads local", "id=\"seed-1\"", "too few pairs", "after kill began"] {
+    for part in ["raft-kv --reads local", "id=\"seed-1\"", "undecided", "after kill began"] {
         assert!(page.contains(part), "{part}");
     }
 

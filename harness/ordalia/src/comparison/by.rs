@@ -9,15 +9,10 @@ const MAX_VALUES: usize = 100;
 /// A setting with its values: `nodes=3,5,7`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct By {
-    /// [`By::NODES`], or an option of targets.
+    /// A numeric setting of a test, or an option of targets.
     pub setting: String,
     /// The values, ascending, at least one.
     pub values: Vec<u64>,
-}
-
-impl By {
-    /// The setting for the size of the cluster.
-    pub const NODES: &str = "nodes";
 }
 
 impl FromStr for By {

@@ -53,7 +53,7 @@ impl Conditions {
         let profile = Profile { needs_failover, ..profile(&plan, sides, &mut notes)? };
         let direct = sides.iter().any(|side| !side.scope.possible.iter().any(|kind| kind.is_of_links()));
         // If one side cannot use proxies, no side does.
-        plan.direct = direct && plan.mode == Mode::Real;
+        plan.direct |= direct && plan.mode == Mode::Real;
         let mut subject = sides[0].subject(groups.clone(), plan.mode);
         subject.byzantine_nodes = plan
             .byzantine_nodes

@@ -1,6 +1,6 @@
 //! Repeats a comparison for each value of a setting.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
 use ordalia_campaign::pool;
@@ -9,7 +9,7 @@ use ordalia_judge::{Coverage, Pool};
 use ordalia_runner::Observer;
 use ordalia_store::metrics::comparison::Entry;
 use ordalia_store::metrics::curves::{CurveRun, Curves, Predicted};
-use ordalia_store::plan::{Mode, TestPlan, unknown};
+use ordalia_store::plan::{Mode, unknown};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
@@ -18,6 +18,9 @@ use super::seeds::{FinishedSeed, Progress, Step};
 use super::side::{self, Side};
 use super::{By, Directory, Sides};
 use crate::Failure;
+
+/// The settings of a test that a curve can vary.
+const NUMERIC_SETTINGS: [&str; 5] = ["nodes", "concurrency", "rate", "keys", "value-size"];
 
 /// A run of a curve with its evidence, which is pooled per side and value.
 #[derive(Clone, Serialize, Deserialize)]
@@ -83,30 +86,24 @@ impl Sides<'_> {
     /// Checks the sides with one value. A side without such an option stays as it is.
     fn step(&self, sides: &[Side], setting: &str, value: u64, notes: Vec<String>) -> Result<Step, Failure> {
         let has_option = |side: &Side| side.entry.info().options.iter().any(|option| option.name == setting);
-        let nodes = match setting {
-            By::NODES if self.plan.nodes.is_some() => {
-                return Err(Failure::usage("expected -n or --by nodes, not both"));
-            }
-            By::NODES => Some(u16::try_from(value).unwrap_or(u16::MAX)),
-            _ if sides.iter().any(has_option) => self.plan.nodes,
-            _ => {
-                let options =
-                    sides.iter().flat_map(|side| side.entry.info().options).map(|option| option.name);
-                let known: std::collections::BTreeSet<String> =
-                    options.chain([By::NODES.to_owned()]).collect();
-                return Err(Failure::usage(unknown(
-                    "setting for --by",
-                    setting,
-                    known.iter().map(String::as_str),
-                )));
-            }
-        };
-        let text = |side: &Side| match has_option(side) {
-            true => format!("{} --{setting} {value}", side.name),
-            false => side.name.clone(),
+        let mut plan = self.plan.clone();
+        if setting == "nodes" && plan.nodes.is_some() {
+            return Err(Failure::usage("expected -n or --by nodes, not both"));
+        } else if NUMERIC_SETTINGS.contains(&setting) {
+            plan.set(setting, &value.to_string()).map_err(|why| Failure::usage(format!("--by: {why}")))?;
+        } else if !sides.iter().any(has_option) {
+            let options = BTreeSet::from_iter(
+                sides.iter().flat_map(|side| side.entry.info().options).map(|option| option.name),
+            );
+            let known = NUMERIC_SETTINGS.into_iter().chain(options.iter().map(String::as_str));
+            return Err(Failure::usage(unknown("setting for --by", setting, known)));
+        }
+        let text = |side: &Side| {
+            let words = side.plan(&plan).target_words();
+            if has_option(side) { format!("{words} --{setting} {value}") } else { words }
         };
         let texts: Vec<String> = sides.iter().map(text).collect();
-        let with_value = Sides { sides: &texts, plan: TestPlan { nodes, ..self.plan.clone() }, ..*self };
+        let with_value = Sides { sides: &texts, plan, ..*self };
         let (sides, _) = side::sides(&with_value, texts.len())?;
         let conditions = Conditions::new(self.catalog, with_value.plan, &sides, notes)?;
         conditions.schedule(self.plan.seeds.get(0).unwrap_or_default())?;

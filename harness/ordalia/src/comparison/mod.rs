@@ -123,7 +123,10 @@ impl Sides<'_> {
         }
         let seeds = self.plan.seeds.range().unwrap_or_default();
         let step = Step { value: None, sides, conditions };
-        let runs = self.make_runs(&step, seeds, &directory, &mut progress, observer, interrupted)?;
+        let mut runs = self.make_runs(&step, seeds, &directory, &mut progress, observer, interrupted)?;
+        if self.is_sequential {
+            self.add_seeds(&mut runs, &step, &directory, &mut progress, observer, interrupted)?;
+        }
         let directories: Vec<RunDirectory> = runs.entries.iter().map(|(_, run)| run.clone()).collect();
         let comparison = runs.compare(&directory, self.results, Verdict::Valid)?;
         // All commands can read compressed histories.
@@ -211,6 +214,7 @@ impl Runs {
         comparison.notes = notes;
         comparison.made = ordalia_store::record::time_text();
         comparison.command = command;
+        comparison.conclusion = comparison.conclude();
         directory.write(&comparison, &sides_and_seeds.into_iter().zip(runs).collect::<Vec<_>>())?;
         directory.point_latest(results)?;
         Ok(comparison)

@@ -26,6 +26,8 @@ pub struct Sides<'a> {
     pub jobs: usize,
     /// No seed begins after this time.
     pub deadline: Option<Instant>,
+    /// Whether seeds are added to the planned ones, until the headline metrics are decided or the deadline has passed.
+    pub is_sequential: bool,
     /// True to begin anew, even if an unfinished comparison could be resumed.
     pub fresh: bool,
 }

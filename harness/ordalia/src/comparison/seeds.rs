@@ -8,7 +8,7 @@ use std::time::Instant;
 use ordalia_campaign::{Checkpoint, pool};
 use ordalia_history::verdict::text::many;
 use ordalia_runner::Observer;
-use ordalia_store::metrics::comparison::{Entry, Unit};
+use ordalia_store::metrics::comparison::{Entry, Unit, compare};
 use ordalia_store::plan::{Mode, TestPlan};
 use ordalia_store::record::RunDirectory;
 use serde::{Deserialize, Serialize};
@@ -21,6 +21,9 @@ use super::{By, Directory, Runs, Sides, entry};
 use crate::Failure;
 use crate::resume::Resume;
 use crate::run::info_of;
+
+/// A budget adds no seeds beyond this number, because each one stores a run of every side.
+const MAX_SEQUENTIAL_SEEDS: u64 = 200;
 
 /// The sides of a comparison, and what they have in common. Curves have a step for each value of their setting.
 pub(super) struct Step {
@@ -148,6 +151,35 @@ impl Sides<'_> {
         })
     }
 
+    /// Adds seeds to the planned ones until the headline metrics are decided, or the time is over.
+    pub(super) fn add_seeds(
+        &self,
+        runs: &mut Runs,
+        step: &Step,
+        directory: &Directory,
+        progress: &mut Progress,
+        observer: &dyn Observer,
+        interrupted: &watch::Receiver<bool>,
+    ) -> Result<(), Failure> {
+        let mut seeds = self.plan.seeds.range().unwrap_or_default();
+        while seeds.end - seeds.start < MAX_SEQUENTIAL_SEEDS && self.may_go_on(interrupted) {
+            let so_far = compare(&runs.names, runs.entries.iter().map(|(entry, _)| entry.clone()).collect())?;
+            let undecided = so_far.undecided();
+            if undecided.is_empty() {
+                break;
+            }
+            observer.note(&format!("adding seeds to decide: {}", undecided.join(", ")));
+            let added = seeds.end..seeds.end.saturating_add(self.jobs as u64);
+            let added = self.make_runs(step, added, directory, progress, observer, interrupted)?.entries;
+            let Some((last, _)) = added.last() else { break };
+            seeds.end = last.info.seed + 1;
+            runs.entries.extend(added);
+        }
+        let plan = TestPlan { seeds: seeds.into(), ..self.plan.clone() };
+        runs.command = Sides { plan, ..*self }.command().to_string();
+        Ok(())
+    }
+
     /// Runs each side with one seed, and returns the runs in the order of the sides. `None` if a run was interrupted.
     fn run_seed(
         &self,
@@ -173,7 +205,7 @@ impl Sides<'_> {
             observer.note(&format!(
                 "seed {seed} ({} of {}), {}",
                 position + 1,
-                self.plan.seeds.len(),
+                self.plan.seeds.len().max(position + 1),
                 side.name
             ));
             runs.push(match self.plan.mode {

@@ -112,10 +112,11 @@ pub fn sides(requested: &Sides<'_>, min_sides: usize) -> Result<(Vec<Side>, Vec<
     let mut notes: Vec<String> = Vec::new();
     for text in requested.sides {
         match Side::new(requested.catalog, &requested.plan, text)? {
-            Ok(side) if sides.iter().any(|other| other.name == side.name) => {
-                return Err(Failure::usage(format!("side {text:?} is given twice")));
-            }
-            Ok(side) => {
+            Ok(mut side) => {
+                // Comparing a target with itself shows the noise of the machine.
+                if sides.iter().any(|other| other.name == side.name) {
+                    side.name = format!("{} #{}", side.name, sides.len() + 1);
+                }
                 notes.extend(
                     side.entry
                         .note()

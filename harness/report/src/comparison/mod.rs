@@ -16,6 +16,9 @@ use crate::load::Loaded;
 use crate::plots::comparison::{Picture, SideRun, ink, pictures};
 use crate::statistics::Statistics;
 
+/// The plots of further seeds would only make the page slow.
+const MAX_PLOTTED_SEEDS: usize = 10;
+
 /// Writes the page of a comparison. Each run is given with the position of its side and its seed. Runs that cannot be
 /// read are left out of the plots.
 ///
@@ -27,7 +30,7 @@ pub fn render(
     path: &ConfinedPath,
 ) -> Result<(), ReportError> {
     let mut seeds: BTreeMap<u64, Vec<Picture>> = BTreeMap::new();
-    for seed in &comparison.conditions.seeds {
+    for seed in comparison.conditions.seeds.iter().take(MAX_PLOTTED_SEEDS) {
         seeds.insert(*seed, render_seed(comparison, runs, *seed)?);
     }
     crate::error::write(path, &page::render(comparison, &seeds).into_string())

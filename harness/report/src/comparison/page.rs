@@ -1,4 +1,4 @@
-//! The page of a comparison: first the verdicts, then performance, plots over time, recoveries and runs.
+//! The page of a comparison: the conclusion and the plots over time, then the metrics, recoveries and runs.
 
 use std::collections::BTreeMap;
 
@@ -21,17 +21,18 @@ const SCRIPT: &str = include_str!("comparison.js");
 pub(super) fn render(comparison: &Comparison, seeds: &BTreeMap<u64, Vec<Picture>>) -> Markup {
     let body = html! {
         (header(comparison))
-        p.outcome { (outcome(comparison)) }
+        div.outcome.judgement.(comparison.verdict) { @for sentence in &comparison.conclusion { p { (sentence) } } }
+        (plots(comparison, seeds))
+        section #headlines { h2 { "Headline metrics" } (table(comparison, comparison.headlines())) }
         section #verdicts.sides {
             @for (at, side) in comparison.sides.iter().enumerate() { (article(at, side)) }
         }
         @for note in &comparison.notes { p.warning { (note) } }
         section #metrics {
-            h2 { "Performance" }
-            (table(comparison, &comparison.rows))
+            h2 { "Other metrics" }
+            (table(comparison, comparison.rows.iter().filter(|row| !row.is_headline)))
             (reading(comparison))
         }
-        (plots(seeds))
         (after_faults(comparison))
         (runs(comparison))
         (command(&comparison.command))
@@ -85,24 +86,6 @@ fn seeds_text(seeds: &[u64]) -> String {
     }
 }
 
-/// The result in a sentence.
-fn outcome(comparison: &Comparison) -> Markup {
-    let named = |verdict: Verdict| {
-        let names = comparison.sides.iter().filter(|side| side.verdict == verdict);
-        names.map(|side| side.name.as_str()).collect::<Vec<_>>().join(", ")
-    };
-    html! {
-        @match comparison.verdict {
-            Verdict::Valid => { "All runs of all sides are valid. Their performance is compared below." }
-            Verdict::Invalid => {
-                strong { (named(Verdict::Invalid)) } " is invalid. If it is faster, it is faster but incorrect."
-            }
-            Verdict::Unknown if named(Verdict::Unknown).is_empty() => { "The comparison is incomplete." }
-            Verdict::Unknown => { "The verdict is unknown for " strong { (named(Verdict::Unknown)) } "." }
-        }
-    }
-}
-
 /// A side with its verdict in words.
 fn article(at: usize, side: &Side) -> Markup {
     let runs = side.valid + side.unknown + side.invalid;
@@ -128,12 +111,10 @@ fn reading(comparison: &Comparison) -> Markup {
     html! {
         p.note {
             "Each side is compared with the first one, the baseline. The runs are paired by seed: both runs of a pair have the "
-            "same operations and the same faults at the same times. A difference is the median over "
-            (format::many(pairs, "pair")) ", with its 95 % confidence interval (bootstrap, 10,000 samples). It is not significant "
-            "if the interval contains 0. About one in twenty rows looks significant by chance, so look for rows that agree."
-        }
-        @if let Some(why) = comparison.rows.iter().flat_map(|row| &row.differences).find_map(|difference| difference.why_not.as_ref()) {
-            p.note { strong { "Significance was not tested: " } (why) "." }
+            "same operations and the same faults at the same times. A difference is the mean over "
+            (format::many(pairs, "pair")) ", followed by its confidence interval. The intervals of all headline metrics hold "
+            "together with 95 % confidence, even if seeds were added after a look at the results. Equivalent means within 5 %, "
+            "or within one percentage point for a share."
         }
         p.note {
             "Each cell shows the median of the side's runs, then the minimum and the maximum. Unavailable is the total time in "
@@ -146,14 +127,15 @@ fn reading(comparison: &Comparison) -> Markup {
     }
 }
 
-fn plots(seeds: &BTreeMap<u64, Vec<Picture>>) -> Markup {
+fn plots(comparison: &Comparison, seeds: &BTreeMap<u64, Vec<Picture>>) -> Markup {
     html! {
         section #plots {
-            h2 { "Over time" }
-            p.chooser {
-                label for="seed" { "Seed " }
-                select #seed { @for seed in seeds.keys() { option value=(seed) { (seed) } } }
-                span.quiet { " The bands show the faults of the first side." }
+            p.chooser.legend {
+                @for (at, side) in comparison.sides.iter().enumerate() { span { (swatch(at)) (side.name) } }
+                span {
+                    label for="seed" { "Seed " }
+                    select #seed { @for seed in seeds.keys() { option value=(seed) { (seed) } } }
+                }
             }
             @for (at, (seed, pictures)) in seeds.iter().enumerate() {
                 div.of-seed id={ "seed-" (seed) } hidden[at > 0] {
@@ -166,6 +148,7 @@ fn plots(seeds: &BTreeMap<u64, Vec<Picture>>) -> Markup {
                     }
                 }
             }
+            p.note { "All sides have the same fault schedule. The labels name the nodes that it hit on the first side." }
         }
     }
 }

@@ -1,14 +1,13 @@
 //! The tables: a row for each metric, a column for each side.
 
 use maud::{Markup, html};
-use ordalia_store::metrics::comparison::{Better, Comparison, Middle, Row};
-use ordalia_store::metrics::statistics::Difference;
+use ordalia_store::metrics::comparison::{Better, Comparison, Decision, Middle, Row};
 
 use crate::format;
 use crate::plots::comparison::ink;
 
 /// A table of these rows, without those for which no side has a value.
-pub(super) fn table(comparison: &Comparison, rows: &[Row]) -> Markup {
+pub(super) fn table<'a>(comparison: &Comparison, rows: impl IntoIterator<Item = &'a Row>) -> Markup {
     let known = |row: &&Row| row.sides.iter().any(|side| side.median.is_some());
     html! {
         div.scroll role="region" tabindex="0" {
@@ -20,7 +19,7 @@ pub(super) fn table(comparison: &Comparison, rows: &[Row]) -> Markup {
                     }
                 } }
                 tbody {
-                    @for row in rows.iter().filter(known) {
+                    @for row in rows.into_iter().filter(known) {
                         tr {
                             th scope="row" { (row.title) }
                             @for (at, side) in row.sides.iter().enumerate() {
@@ -54,34 +53,23 @@ fn middle(row: &Row, side: &Middle) -> Markup {
 fn against_first(row: &Row, side: usize) -> Markup {
     let difference = side.checked_sub(1).and_then(|at| row.differences.get(at));
     let Some(difference) = difference else { return html! {} };
-    let Some((median, interval)) = difference.median_difference.zip(difference.interval) else {
-        return html! {};
-    };
-    let unit = row.unit;
+    let Some(summary) = difference.summary(row.unit) else { return html! {} };
     html! {
-        div class={ "difference " (tone(row.better, difference)) } {
-            @if difference.why_not.is_some() {
-                (unit.signed(median)) span.span { " too few pairs" }
-            } @else if difference.significant {
-                (unit.signed(median))
-                @if let Some(ratio) = difference.median_ratio { ", × " (format!("{ratio:.2}")) }
-                span.span { " 95 %: " (unit.signed(interval.low)) " to " (unit.signed(interval.high)) }
-            } @else {
-                "not significant"
-                span.span { " 95 %: " (unit.signed(interval.low)) " to " (unit.signed(interval.high)) }
+        div class={ "difference " (tone(row.better, difference.decision)) } {
+            (summary)
+            @if let Some(interval) = difference.interval {
+                span.span { " (" (difference.text(row.unit, interval.low)) " to " (difference.text(row.unit, interval.high)) ")" }
             }
         }
     }
 }
 
 /// The CSS class of a difference: better, worse, or neither.
-fn tone(better: Better, difference: &Difference) -> &'static str {
-    let more = difference.median_difference.unwrap_or(0.0) > 0.0;
-    match (difference.significant, better) {
-        (false, _) => "quiet",
-        (true, Better::Neither) => "",
-        (true, Better::Higher) if more => "yes",
-        (true, Better::Lower) if !more => "yes",
-        (true, _) => "no",
+fn tone(better: Better, decision: Decision) -> &'static str {
+    match (decision, better) {
+        (Decision::Equivalent | Decision::Undecided, _) => "quiet",
+        (_, Better::Neither) => "",
+        (Decision::Higher, Better::Higher) | (Decision::Lower, Better::Lower) => "yes",
+        _ => "no",
     }
 }

@@ -49,19 +49,18 @@ pub(crate) fn ink(side: usize) -> Ink {
     INKS[side % INKS.len()]
 }
 
-/// The plots: median latency, 99th percentile of latency, and throughput.
+/// The plots: throughput, median latency, and the 99th percentile of latency.
 pub(crate) fn pictures(
     side_runs: &[SideRun],
     faults: &[FaultWindow],
     end_ns: u64,
 ) -> Result<Vec<Picture>, ReportError> {
     let width = window_ns(end_ns);
-    let mut pictures = Vec::new();
+    let mut pictures = vec![rates(side_runs, faults, end_ns)?];
     if let Some(y) = span(side_runs.iter().flat_map(|side_run| extremes(&side_run.latencies))) {
         pictures.push(latency(side_runs, faults, end_ns, width, &y, ("p50 latency", |window| window.p50))?);
         pictures.push(latency(side_runs, faults, end_ns, width, &y, ("p99 latency", |window| window.p99))?);
     }
-    pictures.push(rates(side_runs, faults, end_ns)?);
     Ok(pictures)
 }
 
@@ -112,7 +111,7 @@ fn rates(side_runs: &[SideRun], faults: &[FaultWindow], end_ns: u64) -> Result<P
         Ok(())
     };
     let svg = frame.compose("comparison", y, draw, &legend(&entries(side_runs)))?;
-    Ok(Picture { title: "ok operations per second", svg: palette::with_variables(&svg) })
+    Ok(Picture { title: "throughput of successful operations", svg: palette::with_variables(&svg) })
 }
 
 fn entries(side_runs: &[SideRun]) -> Vec<(String, Ink, Mark)> {

@@ -1,12 +1,8 @@
 //! Statistics over the metrics of several runs.
 //!
-//! Two runs with the same seed and the same faults form a pair, because the seed and the faults affect both in the
-//! same way. Differences are computed within pairs. Their median is reported with a confidence interval from a
-//! percentile bootstrap (Efron, *Bootstrap Methods: Another Look at the Jackknife*, 1979): the pairs are resampled
-//! with replacement [`RESAMPLES`] times, and the outer 2.5 % of the medians on each side are cut off.
-//!
-//! With 5 pairs the interval goes from the smallest to the largest difference. It contains the true median in 15 of 16
-//! cases. With fewer pairs, 95 % cannot be reached, so below [`MIN_PAIRS`] no difference is called significant.
+//! The confidence interval of a median comes from a percentile bootstrap (Efron, *Bootstrap Methods: Another Look at the
+//! Jackknife*, 1979): the values are resampled with replacement [`RESAMPLES`] times, and the outer 2.5 % of the medians on each
+//! side are cut off.
 
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -14,9 +10,6 @@ use serde::{Deserialize, Serialize};
 
 /// The number of bootstrap samples.
 pub const RESAMPLES: usize = 10_000;
-
-/// The minimum number of pairs for a significant difference.
-pub const MIN_PAIRS: usize = 5;
 
 /// The confidence level of intervals.
 pub const LEVEL: f64 = 0.95;
@@ -43,26 +36,6 @@ impl Interval {
     pub fn contains(&self, value: f64) -> bool {
         self.low <= value && value <= self.high
     }
-}
-
-/// The difference of a metric between two sides, over pairs of runs.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Difference {
-    /// The number of pairs.
-    pub pairs: usize,
-    /// The median of the differences, second minus first, in the metric's unit. `None` without pairs.
-    pub median_difference: Option<f64>,
-    /// The confidence interval of that median. `None` without pairs.
-    pub interval: Option<Interval>,
-    /// The median of the ratios, second divided by first. `None` unless all first values are positive.
-    pub median_ratio: Option<f64>,
-    /// The confidence interval of that median.
-    pub ratio_interval: Option<Interval>,
-    /// Whether the difference is significant: its interval excludes 0, and there are enough pairs.
-    pub significant: bool,
-    /// Why significance cannot be determined, if that is so.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub why_not: Option<String>,
 }
 
 /// The median. For an even number of values, the mean of the two in the middle. `None` for an empty list. Here and
@@ -129,33 +102,6 @@ fn interval_of_median(values: &[f64], seed: u64, resamples: usize) -> Option<Int
     Some(Interval { low: at(&medians, outer)?, high: at(&medians, 1.0 - outer)?, level: LEVEL })
 }
 
-/// The difference between the second and the first values of pairs. The same pairs and seed give the same result.
-pub fn paired_difference(pairs: &[(f64, f64)], seed: u64) -> Difference {
-    let pairs: Vec<(f64, f64)> =
-        pairs.iter().copied().filter(|(first, second)| first.is_finite() && second.is_finite()).collect();
-    let differences: Vec<f64> = pairs.iter().map(|(first, second)| second - first).collect();
-    let comparable = !pairs.is_empty() && pairs.iter().all(|(first, _)| *first > 0.0);
-    let ratios: Vec<f64> = match comparable {
-        true => pairs.iter().map(|(first, second)| second / first).collect(),
-        false => Vec::new(),
-    };
-    let interval = bootstrap_median(&differences, seed);
-    let excludes_0 = interval.is_some_and(|interval| !interval.contains(0.0));
-    let why_not = (pairs.len() < MIN_PAIRS).then(|| {
-        let found = pairs.len();
-        format!("{found} pairs are too few for a significant difference; expected at least {MIN_PAIRS}")
-    });
-    Difference {
-        pairs: pairs.len(),
-        median_difference: median(&differences),
-        interval,
-        median_ratio: median(&ratios),
-        ratio_interval: bootstrap_median(&ratios, seed),
-        significant: excludes_0 && why_not.is_none(),
-        why_not,
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -168,26 +114,6 @@ mod tests {
         assert_eq!((quantile(&[1.0, 2.0], 0.0), quantile(&[1.0, 2.0], 1.0)), (Some(1.0), Some(2.0)));
         assert_eq!(median(&[]), None);
         assert_eq!(bootstrap_median(&[f64::INFINITY], 1), None);
-    }
-
-    #[test]
-    fn five_pairs_of_one_sign_are_significant_and_four_never() {
-        let pairs: Vec<(f64, f64)> = (1..=5).map(|at| (100.0, 110.0 + f64::from(at))).collect();
-        let five = paired_difference(&pairs, 7);
-        assert!(five.significant && five.why_not.is_none(), "{five:?}");
-        assert_eq!((five.median_difference, five.median_ratio), (Some(13.0), Some(1.13)));
-        assert_eq!(five.interval, Some(Interval { low: 11.0, high: 15.0, level: LEVEL }));
-        let four = paired_difference(&pairs[..4], 7);
-        assert!(!four.significant && four.why_not.is_some_and(|why| why.contains("4 pairs are too few")));
-    }
-
-    #[test]
-    fn differences_of_both_signs_are_not_significant() {
-        let found = paired_difference(&[(5.0, 4.0), (5.0, 6.0), (5.0, 6.0), (5.0, 6.0), (5.0, 6.0)], 7);
-        assert!(!found.significant && found.why_not.is_none(), "{found:?}");
-        let none = paired_difference(&[], 7);
-        assert_eq!((none.median_difference, none.interval, none.significant), (None, None, false));
-        assert_eq!(paired_difference(&[(0.0, 1.0)], 7).median_ratio, None);
     }
 
     #[test]

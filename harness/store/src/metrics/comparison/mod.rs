@@ -5,13 +5,15 @@
 //!
 //! # Differences are computed within pairs
 //! The seed and its faults usually affect a metric more than the difference between two sides, and the noise of the machine
-//! comes in phases. So all sides run each seed one after the other with one schedule. The interval is that of the median of
-//! the differences. With fewer than five pairs, no difference is called significant.
+//! comes in phases. So all sides run each seed one after the other with one schedule. See [`Difference`].
 
 mod alike;
+mod conclusion;
+mod difference;
 mod table;
 
 pub use alike::{Conditions, Entry, Unlike};
+pub use difference::{Decision, Difference, MIN_PAIRS};
 use ordalia_history::verdict::text::many;
 pub use ordalia_history::verdict::{Better, Unit};
 use ordalia_history::verdict::{TestVerdict, Verdict};
@@ -22,12 +24,12 @@ use crate::metrics::{MAX_MEDIAN_LAG, Metrics};
 use crate::record::TargetSettings;
 
 /// The version of `compare.json`.
-pub const COMPARISON_VERSION: u32 = 1;
+pub const COMPARISON_VERSION: u32 = 2;
 
 /// The comparison of several sides: `compare.json`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Comparison {
-    /// The version of the format, 1.
+    /// The version of the format: [`COMPARISON_VERSION`].
     pub version: u32,
     /// The time of the comparison, RFC 3339 in UTC.
     pub made: String,
@@ -35,6 +37,8 @@ pub struct Comparison {
     pub command: String,
     /// The worst verdict of all sides.
     pub verdict: Verdict,
+    /// The result in a few sentences, from [`Comparison::conclude`].
+    pub conclusion: Vec<String>,
     /// The common settings of all runs.
     pub conditions: Conditions,
     /// The sides. All others are compared with the first.
@@ -89,7 +93,7 @@ pub struct ComparedRun {
     pub metrics: Metrics,
 }
 
-/// Compares runs. `names` are the names of the sides, in their order. The caller sets `made` and `command`.
+/// Compares runs. `names` are the names of the sides, in their order. The caller sets `made`, `command` and `conclusion`.
 ///
 /// # Errors
 /// Fails if the runs cannot be compared. The error names two of them and the reason.
@@ -104,6 +108,7 @@ pub fn compare(names: &[String], mut entries: Vec<Entry>) -> Result<Comparison, 
         made: String::new(),
         command: String::new(),
         verdict: sides.iter().map(|side| side.verdict).max().unwrap_or(Verdict::Unknown),
+        conclusion: Vec::new(),
         conditions,
         rows,
         after_faults,

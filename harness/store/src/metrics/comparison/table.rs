@@ -7,9 +7,17 @@ use serde::{Deserialize, Serialize};
 
 use super::Unit;
 use super::alike::Entry;
+use super::difference::Difference;
 use crate::metrics::faults::Mark;
-use crate::metrics::statistics::{Difference, median, paired_difference};
+use crate::metrics::statistics::median;
 use crate::metrics::{AfterFault, Metrics, Quantiles};
+
+/// The general metrics on which the conclusion of a comparison is based.
+const HEADLINES: [&str; 5] = ["ok_per_s", "p50_us", "p99_us", "availability", "messages_per_op"];
+/// The conclusion also uses this many of the workload's own metrics.
+const WORKLOAD_HEADLINES: usize = 2;
+/// The probability that any interval of a headline metric misses its true value.
+const ERROR_RATE: f64 = 0.05;
 
 /// One metric of all sides.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -22,6 +30,8 @@ pub struct Row {
     pub unit: Unit,
     /// Whether higher or lower values are better.
     pub better: Better,
+    /// Whether the conclusion is based on this metric.
+    pub is_headline: bool,
     /// The summary of each side's runs, in the order of the sides.
     pub sides: Vec<Middle>,
     /// The difference between each further side and the first, in their order.
@@ -146,7 +156,11 @@ fn workload_rows(sides: usize, entries: &[Entry]) -> Vec<Row> {
         let value = |entry: &Entry| Some(entry.verdict.metrics.iter().find(|own| own.name == *name)?.value);
         row(sides, entries, (name.clone(), title.clone(), *unit, *better), value)
     };
-    metrics.map(of_metric).collect()
+    let mut rows = Vec::from_iter(metrics.map(of_metric));
+    for row in rows.iter_mut().take(WORKLOAD_HEADLINES) {
+        row.is_headline = true;
+    }
+    rows
 }
 
 /// The two rows for the time after one kind of fault, or after its heals.
@@ -186,13 +200,16 @@ fn row(
             own.filter_map(|entry| Some((entry.info.seed, of(entry)?))).collect()
         })
         .collect();
-    let seed = bootstrap_seed(&metric);
+    // The error rate is divided among all headline differences (Bonferroni).
+    let error_rate =
+        ERROR_RATE / ((HEADLINES.len() + WORKLOAD_HEADLINES) * sides.saturating_sub(1).max(1)) as f64;
     let difference = |other: &BTreeMap<u64, f64>| {
         let first = by_side.first().into_iter().flatten();
         let pairs = first.filter_map(|(seed, value)| Some((*value, *other.get(seed)?)));
-        paired_difference(&pairs.collect::<Vec<_>>(), seed)
+        Difference::new(&pairs.collect::<Vec<_>>(), unit, error_rate)
     };
     Row {
+        is_headline: HEADLINES.contains(&metric.as_str()),
         differences: by_side.iter().skip(1).map(difference).collect(),
         sides: by_side.iter().map(|values| Middle::new(values.values().copied())).collect(),
         metric,
@@ -200,11 +217,4 @@ fn row(
         unit,
         better,
     }
-}
-
-/// A different bootstrap seed for each metric, so that the intervals are independent (FNV-1a).
-fn bootstrap_seed(metric: &str) -> u64 {
-    metric.bytes().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
-        (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3)
-    })
 }
