@@ -1,5 +1,6 @@
 //! Targets that are files: the examples, Maelstrom programs, installed systems in namespaces, and bad input.
 
+mod applications;
 mod bad_input;
 mod blame;
 mod calibration;
