@@ -23,6 +23,7 @@ mod results;
 mod run;
 mod search;
 mod settings;
+mod short_help;
 mod shrink;
 mod sim;
 mod target;
@@ -32,7 +33,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 pub use batch::{BatchArgs, LimitArgs, On};
-pub use bench::{BenchArgs, BenchBugsArgs, BenchClaimsArgs, BenchCommand};
+pub use bench::{BenchBugsArgs, BenchClaimsArgs, BenchCommand, BenchSimArgs};
 pub use browser::{OpenArgs, ServeArgs};
 pub use campaign::CampaignArgs;
 pub use check::CheckArgs;
@@ -84,8 +85,9 @@ pub enum Command {
     Gate(GateArgs),
     /// Compare targets, or options of one target, under the same faults
     Compare(CompareArgs),
-    /// Measure the speed of a target, or how well the tests find bugs
-    Bench(BenchArgs),
+    /// Measure how well and how fast the tests find bugs
+    #[command(subcommand)]
+    Bench(BenchCommand),
     /// Write a file that describes your system, and try it step by step
     #[command(subcommand)]
     Target(TargetCommand),
@@ -100,7 +102,7 @@ pub enum Command {
     History(HistoryCommand),
     /// List, open, compare, merge and remove stored results
     Results(ResultsArgs),
-    /// Say what an anomaly, a level, a checker or a fault is
+    /// Describe an anomaly, a level, a checker, a fault, a target or a setting
     Explain {
         /// The name, such as G-single
         #[arg(allow_hyphen_values = true)]
@@ -158,7 +160,7 @@ impl Command {
             | Command::Search(SearchArgs { target, .. })
             | Command::Cluster(ClusterArgs { command: ClusterCommand::Up(UpArgs { target, .. }), .. })
             | Command::Sim(SimArgs { target, .. })
-            | Command::Bench(BenchArgs { target, .. })
+            | Command::Bench(BenchCommand::Sim(BenchSimArgs { target, .. }))
             | Command::Node(NodeArgs { target, .. }) => Some(&mut target.options),
             _ => None,
         }

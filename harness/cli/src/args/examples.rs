@@ -44,10 +44,14 @@ const COMPARE: &[Example] = &[
         "Compare with a planted bug, in the simulator",
         "compare TARGET 'TARGET --bug NAME' --sim --seeds 0..20",
     ),
+    (
+        "Measure throughput and latency without faults",
+        "compare TARGET --by concurrency=1,10,50 -r max --faults none -t 5s",
+    ),
 ];
 
 const BENCH: &[Example] = &[
-    ("Measure throughput and latency without faults", "bench TARGET"),
+    ("Measure the speed of the simulator", "bench sim TARGET"),
     ("Test the claims of a target", "bench claims TARGET"),
     ("Search for each planted bug of a target", "bench bugs TARGET"),
     (

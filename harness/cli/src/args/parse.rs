@@ -17,10 +17,10 @@ use super::{CheckArgs, Cli, Command};
 
 /// The commands that take the options of targets, each as its words.
 const WITH_OPTIONS: [&[&str]; 7] =
-    [&["run"], &["search"], &["sim"], &["bench"], &["cluster", "up"], &["target", "check"], &["node"]];
+    [&["run"], &["search"], &["sim"], &["bench", "sim"], &["cluster", "up"], &["target", "check"], &["node"]];
 
 /// The commands that test the first target of the catalog if none is given.
-const WITH_DEFAULT: [&[&str]; 5] = [&["run"], &["search"], &["sim"], &["bench"], &["cluster", "up"]];
+const WITH_DEFAULT: [&[&str]; 5] = [&["run"], &["search"], &["sim"], &["bench", "sim"], &["cluster", "up"]];
 
 /// The flags whose values may look like a target file.
 const NAME_OTHER_FILES: [&str; 5] =
@@ -36,9 +36,22 @@ pub fn parse(catalog: &Catalog, words: impl IntoIterator<Item = OsString>) -> Re
     let catalog = &file.iter().cloned().fold(catalog.clone(), Catalog::system);
     // A target and a workload may have the same name, but the target comes first.
     let named = words.iter().skip(2).find_map(|word| catalog.infos().find(|info| **word == *info.name));
-    let parser = parser(catalog, file.as_ref().map(|file| file.info()).or(named))?;
+    let mut parser = parser(catalog, file.as_ref().map(|file| file.info()).or(named))?;
+    if words.iter().any(|word| word == "-h") {
+        parser = super::short_help::shorten(parser);
+    }
     if let Some(word) = words.get(1).and_then(|word| word.to_str()) {
         refuse_nested_command(&parser, word)?;
+    }
+    if words.get(1).is_some_and(|word| word == "bench")
+        && let Some(target) = words.get(2).and_then(|word| word.to_str())
+        && (TestPlan::is_file(target) || catalog.infos().any(|info| info.name == target))
+    {
+        let why = format!(
+            "to measure a target, use `compare {} --by concurrency=1,10,50 -r max --faults none`\n",
+            printable(target)
+        );
+        return Err(clap::Error::raw(ErrorKind::InvalidSubcommand, why));
     }
     let matches = parser.try_get_matches_from(words)?;
     let mut command = Cli::from_arg_matches(&matches)?.command;
@@ -107,6 +120,9 @@ pub fn parser(catalog: &Catalog, target: Option<&Declaration>) -> Result<clap::C
     parser = parser.mut_subcommand("search", super::search::with_drawn_defaults);
     let jobs = "Number of seeds that run in parallel [default: 1; with --sim, the number of processors]";
     parser = parser.mut_subcommand("compare", |command| command.mut_arg("jobs", |flag| flag.help(jobs)));
+    let fail_fast = "Stop soon after the first violation [default, except with --deterministic]";
+    parser =
+        parser.mut_subcommand("run", |command| command.mut_arg("fail-fast", |flag| flag.help(fail_fast)));
     // A sweep honours this flag, although a single simulated test cannot.
     parser = parser.mut_subcommand("sim", |command| command.mut_arg("fail-fast", |flag| flag.hide(false)));
     Ok(parser)

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use ordalia_tiers::{needs, nightly};
+use ordalia_tiers::needs;
 
 use crate::support::{latest, ordalia_with, results, status, stderr_of};
 
@@ -79,22 +79,5 @@ fn sensors_work_with_zookeeper() {
     for f in ["measure", "wait", "increment", "lead", "posted", "configure", "counter_read"] {
         let done = |line: &&str| line.contains(&format!("\"f\":\"{f}\"")) && line.contains("\"type\":\"ok\"");
         assert!(history.lines().any(|line| done(&line)), "no {f} is ok: {said}");
-    }
-}
-
-#[needs("etcd java /usr/share/java/zookeeper.jar")]
-#[nightly]
-#[test]
-fn installed_systems_are_compared_with_a_target() {
-    for (system, reads) in [("zookeeper", ["sync", "local"]), ("etcd", ["linearizable", "serializable"])] {
-        let args =
-            ["bench", "coordination", "-n", "3", "--beside", system, "--clients", "2", "--rounds", "1"];
-        let args = [&args[..], &["-t", "2s", "--json"]].concat();
-        let (status, said) = with_system(&args);
-        assert_eq!(status, 0, "{said}");
-        for kind in reads {
-            assert!(said.contains(&format!("\"subject\": \"{system}, {kind} reads\"")), "{said}");
-        }
-        assert!(!said.contains("\"ops_per_s\": 0.0"), "{said}");
     }
 }

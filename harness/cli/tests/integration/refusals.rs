@@ -63,7 +63,7 @@ fn errors_for_unknown_names_list_the_known_ones() {
         254,
         &["unknown checker \"bag\"", "linearizable, sequential"],
     );
-    refused(&["bench", "--beside", "chubby"], 254, &["unknown system \"chubby\"", "etcd, zookeeper"]);
+    refused(&["bench", "raft-kv"], 254, &["compare raft-kv --by concurrency"]);
     refused(
         &["run", "-w", "versions"],
         254,
@@ -101,9 +101,7 @@ fn errors_for_impossible_numbers_say_what_is_possible() {
     refused(&["run", "--check-memory", "1 parrot"], 254, &["expected bytes such as"]);
     let one_node = ["no fault of \"partition\" is possible with 1 node"];
     refused(&["run", "-n", "1", "--faults", "partition"], 254, &one_node);
-    refused(&["bench", "--clients", "0"], 254, &["expected at least one client"]);
-    refused(&["bench", "--sim", "--rounds", "0"], 254, &["expected at least one round"]);
-    refused(&["bench", "--seeds", "0..4"], 254, &["--sim"]);
+    refused(&["bench", "sim", "--rounds", "0"], 254, &["--rounds"]);
     refused(&["sim", "--jobs", "65535"], 254, &["65535", "1..=256"]);
     for command in ["run", "sim"] {
         let too_long = ["21,024,000 faults in 8760h", "at most 100 MB", "--fault-interval"];

@@ -218,7 +218,7 @@ fn a_planted_bug_that_is_missed_fails_the_command() {
 
 #[test]
 fn bench_measures_the_simulator_with_the_same_tests_in_each_round() {
-    let bench = ["bench", "--sim", "--seeds", "0..2", "-t", "2s", "--rounds", "2", "--json"];
+    let bench = ["bench", "sim", "--seeds", "0..2", "-t", "2s", "--rounds", "2", "--json"];
     let output = ordalia_with(&bench);
     assert_eq!(status(&output), 0, "{}", stderr_of(&output));
     let all: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();

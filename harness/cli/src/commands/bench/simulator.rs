@@ -1,4 +1,4 @@
-//! `ordalia bench --sim`: how fast the simulator runs and checks tests.
+//! `ordalia bench sim`: how fast the simulator runs and checks tests.
 //!
 //! Each measurement is a sweep over the same seeds, as `ordalia sim` does it, including the checkers.
 
@@ -12,12 +12,13 @@ use ordalia::run::SimTests;
 use ordalia::sweep::processors;
 use ordalia_campaign::pool;
 use ordalia_checker::{Budget, Verdict};
+use ordalia_history::verdict::text::many;
 use ordalia_sim::Effort;
+use ordalia_store::metrics::statistics;
 use ordalia_store::plan::{Mode, TestPlan};
 use serde::Serialize;
 
-use super::{conditions, median};
-use crate::args::BenchArgs;
+use crate::args::BenchSimArgs;
 use crate::exit::Outcome;
 use crate::streams::{note, print_json, stdout};
 
@@ -40,7 +41,8 @@ struct Metrics {
 }
 
 /// Measures, and prints a table.
-pub fn bench(catalog: &Catalog, args: &BenchArgs) -> Outcome {
+pub fn bench(catalog: &Catalog, args: &BenchSimArgs) -> Outcome {
+    crate::commands::note_if_unoptimised();
     let all_cores = processors();
     let mut kinds = Vec::new();
     for faults in [false, true] {
@@ -62,7 +64,13 @@ pub fn bench(catalog: &Catalog, args: &BenchArgs) -> Outcome {
         print_json(&measurements)?;
         return Ok(None);
     }
-    writeln!(out, "{}, {}", args.target.target, conditions(args))?;
+    writeln!(
+        out,
+        "{}, {}, medians of {}",
+        args.target.target,
+        many(args.nodes, "node"),
+        many(args.rounds, "round")
+    )?;
     for kind in kinds {
         let of_kind = measurements.iter().filter(|metrics| (metrics.faults, metrics.cores) == kind);
         writeln!(out, "{}", typical(&of_kind.copied().collect::<Vec<_>>()).row())?;
@@ -71,7 +79,7 @@ pub fn bench(catalog: &Catalog, args: &BenchArgs) -> Outcome {
 }
 
 /// Runs and checks all seeds once.
-fn measure(catalog: &Catalog, args: &BenchArgs, faults: bool, cores: usize) -> Result<Metrics, Failure> {
+fn measure(catalog: &Catalog, args: &BenchSimArgs, faults: bool, cores: usize) -> Result<Metrics, Failure> {
     let plan = TestPlan {
         mode: Mode::Sim,
         nodes: Some(args.nodes),
@@ -95,6 +103,11 @@ fn measure(catalog: &Catalog, args: &BenchArgs, faults: bool, cores: usize) -> R
     })?;
     metrics.wall_s = started.elapsed().as_secs_f64();
     Ok(metrics)
+}
+
+/// The median; 0 if there are no values.
+fn median(values: impl Iterator<Item = f64>) -> f64 {
+    statistics::median(&values.collect::<Vec<_>>()).unwrap_or_default()
 }
 
 /// The processor time of this thread so far; 0 if the system does not report it.

@@ -54,7 +54,11 @@ fn a_file_is_a_target_of_every_command() {
         0,
         "p50",
     );
-    expect(&format!("bench '{file}' -n 2 --clients 2 --rounds 1 -t 500ms"), 0, "of direct");
+    expect(
+        &format!("compare '{file}' -n 1 --by concurrency=2 --faults none --seeds 0..1 -t 1s"),
+        0,
+        "throughput",
+    );
 }
 
 #[needs("go")]
