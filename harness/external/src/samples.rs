@@ -15,6 +15,9 @@ const ROWS: &str = "a scan must return the rows from {start_key} up to {end_key}
 const EFFECTS: &str = "check that a worker runs the job, and that `effects` returns the numbers that jobs have recorded under this key";
 const KEPT: &str = "the data did not survive the kill, and a test with kills will report that. Keep it in {data}, or leave kill out of `faults`";
 
+/// The workload never submits a job with such a high number.
+const JOB: u64 = 2_000_000_000;
+
 fn sample(request: &Value, expected: Result<Value, ErrorCode>, remedy: &'static str) -> Sample {
     let expected = expected.map(|answer| Body::new(&answer));
     Sample { request: Body::new(request), expected, outdated: Vec::new(), is_awaited: false, remedy }
@@ -28,6 +31,10 @@ pub(crate) fn requests(file: &Description, supports: &[&str]) -> Samples {
     let mut samples = if supports.contains(&"write") { store_samples(supports) } else { other_samples() };
     samples.in_order.push(succeeds(&json!({"type": "txn", "txn": [["r", 1, null]]})));
     samples.in_order.retain(|sample| supports.contains(&sample.request.kind()));
+    if supports.contains(&"submit") {
+        // The update is repeated, so it must not add to the effects that a sample expects.
+        samples.update = Some(Body::new(&json!({"type": "submit", "key": "k0", "value": JOB + 1})));
+    }
     samples.update = samples.update.or_else(|| Some(samples.in_order.first()?.request.clone()));
     if file.roles.iter().all(|role| file.leader_probe(role).is_none())
         && file.client.protocol != Protocol::Etcd
@@ -107,8 +114,6 @@ fn store_samples(supports: &[&str]) -> Samples {
 fn other_samples() -> Samples {
     /// A system that runs already keeps this lease after the check, so it is far from those that a run grants.
     const LEASE: u64 = 2_000_000_000;
-    /// The workload never submits a job with this number.
-    const JOB: u64 = 2_000_000_000;
     let requests = [
         json!({"type": "topology", "topology": {}}),
         json!({"type": "broadcast", "message": 1}),

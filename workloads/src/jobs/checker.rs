@@ -36,6 +36,8 @@ type Cases<'a> = BTreeMap<u64, (&'a Operation, &'a Operation)>;
 struct Fates<'a> {
     accepted: usize,
     anomalies: BTreeMap<&'static str, Cases<'a>>,
+    /// The last read that showed each job as pending. Only a later fault can have lost it.
+    last_pending: BTreeMap<u64, &'a Operation>,
     /// The first effect of a job that was rejected or never submitted, with its read.
     unexpected: Option<(u64, &'a Operation)>,
     /// The number of accepted jobs that no final read accounts for.
@@ -81,6 +83,7 @@ impl<'a> Fates<'a> {
     }
 
     fn add_read(&mut self, read: &'a Operation, effects: &Effects, submits: &BTreeMap<u64, &'a Operation>) {
+        self.last_pending.extend(effects.pending.iter().flatten().map(|job| (*job, read)));
         let mut seen = BTreeSet::new();
         for &job in &effects.values {
             let Some(submit) = submits.get(&job) else {
@@ -94,19 +97,28 @@ impl<'a> Fates<'a> {
     }
 }
 
-fn describe_cases(cases: &Cases<'_>, accepted: usize, what: &str) -> Message {
-    let Some((submit, read)) = cases.values().next() else { return Message::default() };
-    let share = format!("{} of {}", count(cases.len() as u64), many(accepted, "accepted job"));
-    let mut names = Vec::from_iter(cases.keys().take(MAX_NAMED).map(u64::to_string)).join(", ");
+fn describe_cases(fates: &Fates<'_>, kind: &str, what: &str) -> Option<Message> {
+    let cases = fates.anomalies.get(kind)?;
+    let (job, (submit, read)) = cases.first_key_value()?;
+    let share = format!("{} of {}", count(cases.len() as u64), many(fates.accepted, "accepted job"));
+    let mut names = Vec::from_iter(cases.keys().take(MAX_NAMED).map(|job| format!("#{job}"))).join(", ");
     if cases.len() > MAX_NAMED {
         names += " and others";
     }
-    message!(
-        "{share} {what}: {names}. The first was submitted at {}, and checked at {}",
+    let pending = match fates.last_pending.get(job) {
+        Some(read) if kind == LOST => {
+            message!(", last seen pending at {}", at(read.invoked_ns)).with([describe(read)])
+        }
+        _ => Message::default(),
+    };
+    let key = submit.key.clone().unwrap_or_default();
+    let example = message!(
+        "Job #{job} of {key} was submitted at {}{}, and checked at {}",
         at(submit.invoked_ns),
+        pending,
         at(read.invoked_ns)
-    )
-    .with([describe(submit), wrong(read)])
+    );
+    Some(message!("{share} {what}: {names}. {}", example).with([describe(submit), wrong(read)]))
 }
 
 impl Checker for JobEffects {
@@ -126,14 +138,14 @@ impl Checker for JobEffects {
         judgement.detail("accepted", fates.accepted);
         for (kind, what) in [
             (LOST, "disappeared without taking effect"),
-            (MISSING, "did not take effect within the liveness limit"),
-            (STUCK, "stayed pending beyond the liveness limit"),
+            (MISSING, "did not take effect within the time that --liveness allows"),
+            (STUCK, "stayed pending for longer than --liveness allows"),
             (DUPLICATED, "took effect more than once"),
         ] {
             let Some(cases) = fates.anomalies.get(kind) else { continue };
             judgement.detail(kind, Vec::from_iter(cases.keys().copied()));
             if kind != DUPLICATED || !self.allows_duplicates {
-                judgement.broken(kind, describe_cases(cases, fates.accepted, what));
+                judgement.broken(kind, describe_cases(&fates, kind, what).unwrap_or_default());
             }
         }
         if let Some((job, read)) = fates.unexpected {

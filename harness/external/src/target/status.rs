@@ -88,6 +88,7 @@ impl External {
                 status = etcd::status(&mut kept.client, member, within).await?
             }
             _ if leader.is_some() => {}
+            None if role.is_portless() => return Err("it has no port to report a status on".to_owned()),
             Some(hub) => hub.is_ready(place.node)?,
             None => self.deployment().demand(member, ("ready", &Probe::default()), within).await?,
         }

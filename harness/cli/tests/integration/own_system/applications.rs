@@ -29,12 +29,18 @@ fn one_client_process_responds_to_all_probes_of_a_node() {
 
 #[needs("python3")]
 #[test]
+fn target_check_sees_the_effect_of_one_job() {
+    expect_in(system().path(), "target check spool.toml", 0, "effects_ok");
+}
+
+#[needs("python3")]
+#[test]
 fn a_dropped_job_is_named() {
     expect_in(
         system().path(),
         "run spool.toml --runs 0 --liveness 2s",
         1,
-        "disappeared without taking effect: 5.",
+        "disappeared without taking effect: #5.",
     );
 }
 
