@@ -97,5 +97,6 @@ fn log_lines(tail: &[String]) -> String {
     if tail.is_empty() {
         return "; its log is empty".to_owned();
     }
-    format!("; the last lines of its log:\n    {}", tail.join("\n    "))
+    let lines = Vec::from_iter(tail.iter().map(|line| ordalia_history::verdict::text::abridge(line, 400)));
+    format!("; the last lines of its log:\n    {}", lines.join("\n    "))
 }

@@ -62,6 +62,15 @@ pub(crate) enum AccessError {
     Identity(#[from] tokio_rustls::rustls::Error),
 }
 
+/// The beginning of a secret is hidden too if it has at least this many bytes.
+const SHORTEST_PREFIX: usize = 12;
+
+fn with_unicode_escapes(text: &str, is_escaped: fn(char) -> bool) -> String {
+    let escape =
+        |c: char| String::from_iter(c.encode_utf16(&mut [0; 2]).iter().map(|unit| format!("\\u{unit:04x}")));
+    text.chars().map(|c| if is_escaped(c) { escape(c) } else { c.to_string() }).collect()
+}
+
 impl Access {
     /// Reads the secrets and certificates that the file names, with the placeholders of this node.
     pub fn load(file: &Description, member: &Member) -> Result<Self, AccessError> {
@@ -101,15 +110,32 @@ impl Access {
                 || status == 403 && self.first_forbidden.get_or_init(Instant::now).elapsed() > self.patience)
     }
 
-    /// The password, and the token or the encoded password of the header.
-    pub fn secrets(&self) -> impl Iterator<Item = &str> {
+    /// The password, and the token or the encoded password of the header, also as JSON loggers spell them.
+    pub fn secrets(&self) -> Vec<String> {
         let header = self.authorization.as_ref().and_then(|value| Some(value.split_once(' ')?.1));
-        header.into_iter().chain(self.password.as_deref()).filter(|secret| !secret.is_empty())
+        let mut spellings = Vec::new();
+        for secret in header.into_iter().chain(self.password.as_deref()).filter(|secret| !secret.is_empty()) {
+            let json = secret.replace('\\', r"\\").replace('"', "\\\"");
+            // Go also escapes the characters of HTML, Python all but ASCII, and PHP slashes.
+            let go = with_unicode_escapes(&json, |c| "<>&".contains(c));
+            let python = with_unicode_escapes(&json, |c| !c.is_ascii());
+            spellings.extend([secret.to_owned(), python.replace('/', r"\/"), python, go, json]);
+        }
+        spellings.dedup();
+        spellings
+    }
+
+    /// Removes the secrets from a successful response, unless one is so short that it could also be part of the data.
+    pub fn hide_in_data(&self, text: String) -> String {
+        if self.secrets().iter().all(|secret| secret.len() >= SHORTEST_PREFIX) {
+            self.hide(text)
+        } else {
+            text
+        }
     }
 
     /// Removes the secrets from an error message. Some servers quote the request that they refuse, or its beginning.
     pub fn hide(&self, mut text: String) -> String {
-        const SHORTEST_PREFIX: usize = 12;
         for secret in self.secrets() {
             let ends = SHORTEST_PREFIX.min(secret.len())..=secret.len();
             let found = ends.filter_map(|end| secret.get(..end)).take_while(|prefix| text.contains(prefix));
@@ -122,13 +148,17 @@ impl Access {
     /// Overwrites the secrets in a log with stars. Its length stays the same, because a run records offsets in it.
     pub fn hide_in(&self, log: &Path) -> io::Result<()> {
         const STEP: u64 = 1 << 20;
-        for secret in self.secrets().map(str::as_bytes) {
+        for secret in self.secrets().iter().map(String::as_bytes) {
             let file = fs::File::options().read(true).write(true).open(log)?;
             let mut chunk = vec![0; STEP as usize + secret.len()];
             for start in (0..file.metadata()?.len()).step_by(STEP as usize) {
                 let length = file.read_at(&mut chunk, start)?;
-                for at in memchr::memmem::find_iter(&chunk[..length], secret) {
-                    file.write_all_at(&vec![b'*'; secret.len()], start + at as u64)?;
+                let found =
+                    memchr::memmem::find_iter(&chunk[..length], &secret[..secret.len().min(SHORTEST_PREFIX)]);
+                for at in found.filter(|at| (*at as u64) < STEP) {
+                    let matching =
+                        chunk[at..length].iter().zip(secret).take_while(|(byte, own)| byte == own).count();
+                    file.write_all_at(&vec![b'*'; matching], start + at as u64)?;
                 }
             }
         }
@@ -198,5 +228,14 @@ mod tests {
         assert_eq!(access.hide("Bearer s3cret, hunter2".to_owned()), "Bearer ***, ***");
         let long = Access { password: Some("0123456789abcdefgh".to_owned()), ..Access::default() };
         assert_eq!(long.hide("found 0123456789abcd… at 0123".to_owned()), "found ***… at 0123");
+    }
+
+    #[test]
+    fn escaped_and_truncated_secrets_are_hidden_in_a_log() {
+        let access = Access { password: Some("p&ssword-0123456".to_owned()), ..Access::default() };
+        let log = tempfile::NamedTempFile::new().unwrap();
+        fs::write(&log, r"a p\u0026ssword-0123456 b p&ssword-01234 c").unwrap();
+        access.hide_in(log.path()).unwrap();
+        assert_eq!(fs::read_to_string(&log).unwrap().replace('*', ""), "a  b  c");
     }
 }

@@ -116,7 +116,7 @@ impl Http {
         let is_error = !head.status.is_success();
         let answer = Answer {
             number: Some(head.status.as_u16().into()),
-            text: if is_error { self.access.hide(text) } else { text },
+            text: if is_error { self.access.hide(text) } else { self.access.hide_in_data(text) },
             is_error,
             location: head.headers.get(LOCATION).and_then(|value| value.to_str().ok()).map(str::to_owned),
             may_be_cut: serde_json::from_slice::<serde::de::IgnoredAny>(&body)

@@ -384,12 +384,7 @@ impl Inspector for External {
     }
 
     fn secrets(&self) -> Vec<String> {
-        self.deployment()
-            .members
-            .values()
-            .flat_map(|member| member.access.secrets())
-            .map(str::to_owned)
-            .collect()
+        self.deployment().members.values().flat_map(|member| member.access.secrets()).collect()
     }
 
     fn client_kind(&self, node: NodeId) -> ClientKind {

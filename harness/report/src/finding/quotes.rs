@@ -53,9 +53,7 @@ const ALARMS: [&[&str]; 4] = [
 impl Explanation<'_> {
     /// The lines to quote, each with its node. They are shortened, and have no control characters.
     pub(super) fn quotes(&self) -> Vec<String> {
-        let quote = |node: &str, line: &str| {
-            format!("{}: {}", self.node_name(node), format::shorten(line.trim(), MAX_CHARACTERS))
-        };
+        let quote = |node: &str, line: &str| format!("{}: {}", self.node_name(node), harmless(line));
         if let Some(death) = self.death() {
             return last_words(&death.log_tail).iter().map(|line| quote(&death.node, line)).collect();
         }
@@ -82,6 +80,12 @@ impl Explanation<'_> {
         let calm_end_ns = self.loaded.windows.first().map_or(start_ns, |first| first.start_ns.min(start_ns));
         unusual(&logs.between(node, None, calm_end_ns), &logs.between(node, Some(start_ns), end_ns))
     }
+}
+
+/// A line that is short, and can neither control the terminal nor reverse the text around it.
+fn harmless(line: &str) -> String {
+    let is_bidirectional = |c| matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+    format::shorten(line.trim(), MAX_CHARACTERS).replace(is_bidirectional, " ")
 }
 
 /// The last lines before a crash. If a stack trace has pushed the reason out of those, that line replaces the first one.
@@ -179,5 +183,11 @@ mod tests {
     #[test]
     fn a_stack_trace_does_not_hide_the_reason_for_a_crash() {
         assert_eq!(last_words(&lines("ok|panic: gap|a|b||c|d")), ["panic: gap", "b", "c", "d"]);
+    }
+
+    #[test]
+    fn a_hostile_line_is_shortened_and_disarmed() {
+        let quote = harmless(&"a\x1b\r\u{202e}".repeat(1_000));
+        assert_eq!(quote.replace(' ', ""), "a".repeat(MAX_CHARACTERS / 4) + "…");
     }
 }
