@@ -15,6 +15,8 @@ use super::Effects;
 const LOST: &str = "lost-job";
 const STUCK: &str = "stuck-job";
 const MISSING: &str = "missing-job";
+/// The kind of finding for a job whose effect was read, but which a node lacks at the end.
+const LOST_EFFECT: &str = "lost-effect";
 const DUPLICATED: &str = "duplicated-job";
 
 /// The number of jobs that a finding names.
@@ -40,10 +42,22 @@ struct Fates<'a> {
     last_pending: BTreeMap<u64, &'a Operation>,
     /// The first effect of a job that was rejected or never submitted, with its read.
     unexpected: Option<(u64, &'a Operation)>,
+    /// The jobs whose effect some read has shown.
+    effective: BTreeSet<u64>,
     /// The number of accepted jobs that no final read accounts for.
     unread: usize,
-    /// The number of jobs that have taken effect and are still pending.
-    may_repeat: usize,
+    /// Whether a job that has taken effect is still pending.
+    may_repeat: bool,
+    /// Whether a final read does not say which jobs are pending.
+    lacks_pending: bool,
+}
+
+/// The last successful read of a batch at one node.
+struct LastRead<'a> {
+    read: &'a Operation,
+    effects: Effects,
+    /// When that node was last asked, even if it then failed.
+    attempted_ns: u64,
 }
 
 impl<'a> Fates<'a> {
@@ -54,36 +68,61 @@ impl<'a> Fates<'a> {
             .filter(|operation| operation.f == "submit" && operation.outcome != Outcome::Fail);
         let submits =
             BTreeMap::from_iter(submits.filter_map(|submit| Some((submit.input.as_u64()?, *submit))));
-        let mut last = None;
-        let mut is_confirmed = false;
+        let mut last_reads = BTreeMap::new();
         for &read in operations.iter().filter(|operation| operation.f == "read") {
-            is_confirmed = read.outcome == Outcome::Ok;
-            if is_confirmed && let Ok(effects) = Effects::deserialize(&read.output) {
+            if read.outcome == Outcome::Ok
+                && let Ok(effects) = Effects::deserialize(&read.output)
+            {
                 self.add_read(read, &effects, &submits);
-                last = Some((read, effects));
+                last_reads.insert(&read.node, LastRead { read, effects, attempted_ns: read.invoked_ns });
+            } else if let Some(last) = last_reads.get_mut(&read.node) {
+                last.attempted_ns = read.invoked_ns;
             }
         }
 
-        let last = last.filter(|(read, _)| read.invoked_ns >= final_ns);
+        last_reads.retain(|_, last| last.read.invoked_ns >= final_ns);
         for (job, submit) in submits.into_iter().filter(|(_, submit)| submit.outcome == Outcome::Ok) {
             self.accepted += 1;
-            let is_pending =
-                last.as_ref().and_then(|(_, effects)| Some(effects.pending.as_ref()?.contains(&job)));
-            match &last {
-                Some((_, effects)) if effects.values.contains(&job) => {
-                    self.may_repeat += usize::from(is_pending == Some(true))
-                }
-                Some((read, _)) if is_confirmed => {
-                    let kind = is_pending.map_or(MISSING, |is_pending| if is_pending { STUCK } else { LOST });
-                    self.anomalies.entry(kind).or_default().insert(job, (submit, read));
-                }
-                _ => self.unread += 1,
+            let mut is_read = false;
+            for last in last_reads.values() {
+                is_read |= self.add_final_state(job, submit, last, final_ns);
             }
+            self.unread += usize::from(!is_read);
         }
+    }
+
+    /// Records what a node's last read says about a job. Returns false if that read came too early to tell.
+    fn add_final_state(
+        &mut self,
+        job: u64,
+        submit: &'a Operation,
+        last: &LastRead<'a>,
+        final_ns: u64,
+    ) -> bool {
+        let is_pending = last.effects.pending.as_ref().map(|pending| pending.contains(&job));
+        if last.effects.values.contains(&job) {
+            self.may_repeat |= is_pending == Some(true);
+            self.lacks_pending |= is_pending.is_none();
+            return true;
+        }
+        // The job may have run while later reads failed, unless that was only a small part of the wait.
+        let failing_ns = last.attempted_ns.saturating_sub(last.read.invoked_ns);
+        if failing_ns > (last.read.invoked_ns - final_ns) / 3 {
+            return false;
+        }
+        let kind = match is_pending {
+            _ if self.effective.contains(&job) => LOST_EFFECT,
+            Some(true) => STUCK,
+            Some(false) => LOST,
+            None => MISSING,
+        };
+        self.anomalies.entry(kind).or_default().insert(job, (submit, last.read));
+        true
     }
 
     fn add_read(&mut self, read: &'a Operation, effects: &Effects, submits: &BTreeMap<u64, &'a Operation>) {
         self.last_pending.extend(effects.pending.iter().flatten().map(|job| (*job, read)));
+        self.effective.extend(&effects.values);
         let mut seen = BTreeSet::new();
         for &job in &effects.values {
             let Some(submit) = submits.get(&job) else {
@@ -113,12 +152,13 @@ fn describe_cases(fates: &Fates<'_>, kind: &str, what: &str) -> Option<Message> 
     };
     let key = submit.key.clone().unwrap_or_default();
     let example = message!(
-        "Job #{job} of {key} was submitted at {}{}, and checked at {}",
+        "Job #{job} of {key} was submitted at {}{}, and checked at {} in the {}",
         at(submit.invoked_ns),
         pending,
-        at(read.invoked_ns)
+        at(read.invoked_ns),
+        wrong(read)
     );
-    Some(message!("{share} {what}: {names}. {}", example).with([describe(submit), wrong(read)]))
+    Some(message!("{share} {what}: {names}. {}", example).with([describe(submit)]))
 }
 
 impl Checker for JobEffects {
@@ -140,6 +180,7 @@ impl Checker for JobEffects {
             (LOST, "disappeared without taking effect"),
             (MISSING, "did not take effect within the time that --liveness allows"),
             (STUCK, "stayed pending for longer than --liveness allows"),
+            (LOST_EFFECT, "took effect, but a node lacks that effect at the end"),
             (DUPLICATED, "took effect more than once"),
         ] {
             let Some(cases) = fates.anomalies.get(kind) else { continue };
@@ -163,18 +204,23 @@ impl Checker for JobEffects {
         } else if fates.accepted == 0 {
             judgement.unknown("nothing", "no job was accepted");
         }
-        if fates.may_repeat > 0 && !self.allows_duplicates {
-            let jobs = many(fates.may_repeat, "job");
+        if fates.may_repeat && !self.allows_duplicates {
             judgement.unknown(
                 "unread",
-                format!("{jobs} took effect but stayed pending, and may run again; raise --liveness"),
+                "a job took effect but stayed pending, and may run again; raise --liveness",
+            );
+        }
+        if fates.lacks_pending && !self.allows_duplicates {
+            judgement.unknown(
+                "unread",
+                "a job may still be redelivered; exactly-once needs `pending` in the response to `effects`",
             );
         }
         judgement
     }
 
     fn relies_on_recovery(&self, finding: &Finding) -> bool {
-        [LOST, MISSING, STUCK].contains(&finding.kind.as_str())
+        [LOST, MISSING, STUCK, LOST_EFFECT].contains(&finding.kind.as_str())
     }
 }
 
@@ -209,12 +255,13 @@ mod tests {
         };
         let operations = Vec::from_iter((0..).zip(submits.into_iter().chain(reads)).map(operation));
         let seen = View { events: &[], operations: operations.as_slice().into() };
-        JobEffects { allows_duplicates }.judge(&seen, &Budget::default()).kinds().join(" ")
+        let findings = JobEffects { allows_duplicates }.judge(&seen, &Budget::default()).findings;
+        Vec::from_iter(findings.into_iter().map(|finding| finding.kind)).join(" ")
     }
 
     #[test]
     fn a_late_job_is_not_lost() {
-        assert_eq!(kinds(false, &[json!({"values": []}), json!({"values": [1, 0]})]), "");
+        assert_eq!(kinds(false, &[json!({"values": []}), json!({"values": [1, 0], "pending": []})]), "");
     }
 
     #[test]
@@ -231,7 +278,10 @@ mod tests {
 
     #[test]
     fn a_second_effect_violates_only_exactly_once() {
-        assert_eq!([true, false].map(|allows| kinds(allows, &[json!({"values": [0, 0]})])), ["", DUPLICATED]);
+        assert_eq!(
+            [true, false].map(|allows| kinds(allows, &[json!({"values": [0, 0], "pending": []})])),
+            ["", DUPLICATED]
+        );
     }
 
     #[test]
@@ -242,5 +292,15 @@ mod tests {
     #[test]
     fn a_rejected_job_must_not_run() {
         assert_eq!(kinds(true, &[json!({"values": [0, 2]})]), "unexpected-job");
+    }
+
+    #[test]
+    fn exactly_once_is_unknown_if_the_client_cannot_list_pending_jobs() {
+        assert_eq!(kinds(false, &[json!({"values": [0]})]), "unread");
+    }
+
+    #[test]
+    fn an_effect_that_vanishes_is_not_blamed_on_the_queue() {
+        assert_eq!(kinds(true, &[json!({"values": [0]}), json!({"values": []})]), LOST_EFFECT);
     }
 }
