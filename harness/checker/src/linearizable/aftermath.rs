@@ -40,7 +40,8 @@ pub(super) struct Aftermath<'a, M: Model> {
 impl<M: Model> Aftermath<'_, M> {
     pub fn classify(&self, proof: Overwritten) -> Anomaly {
         let observers = self.observers();
-        if self.has_newer_state_survived(&observers) || !self.has_system_adopted_old_state(&observers) {
+        if self.has_newer_state_survived(&observers) || !self.has_system_adopted_old_state(&observers, proof)
+        {
             return Anomaly::StaleRead;
         }
         // A request can be retried for as long as it is open.
@@ -92,10 +93,14 @@ impl<M: Model> Aftermath<'_, M> {
     }
 
     /// Whether an update was based on the old state, or most of the nodes in service returned it.
-    fn has_system_adopted_old_state(&self, observers: &[usize]) -> bool {
+    fn has_system_adopted_old_state(&self, observers: &[usize], proof: Overwritten) -> bool {
         let calls = &self.key.task.calls;
         if observers.iter().any(|observer| self.model.produces(&calls[*observer].op).is_some()) {
             return true;
+        }
+        // One read suffices only at a new primary. At the node that took the write, it may have come from a cache.
+        if observers.len() == 1 && self.node(self.stuck) == self.node(proof.by) {
+            return false;
         }
         let in_service = self.nodes_in_service();
         if in_service.is_empty() {
@@ -200,5 +205,10 @@ mod tests {
     #[test]
     fn an_open_write_whose_value_returns_is_duplicated() {
         assert_eq!(kind("n1 write 1 ?, n1 read 1, n2 write 2, n1 read 1, n2 read 1"), "duplicated-write");
+    }
+
+    #[test]
+    fn one_outdated_read_of_a_single_node_is_stale() {
+        assert_eq!(kind("n1 write 1, n1 write 2, n1 read 1, n1 write 3"), "stale-read");
     }
 }
