@@ -22,7 +22,7 @@ pub use ordalia_history::verdict::{
     TestVerdict, Unit, Verdict, View, WRITING_TXN, certificate, clients, message, recoveries, wording,
 };
 pub use recorder::{Pending, Recorder, Sequential};
-pub use shutdown::abort_all_searches;
+pub use shutdown::{abort_all_searches, is_shutting_down};
 
 /// The checkers of this crate: the name in a verdict, and a short description.
 pub const CHECKERS: [(&str, &str); 4] = [

@@ -10,6 +10,7 @@ pub fn abort_all_searches() {
     IS_SHUTTING_DOWN.store(true, Ordering::Relaxed);
 }
 
-pub(crate) fn is_shutting_down() -> bool {
+/// Whether [`abort_all_searches`] has been called.
+pub fn is_shutting_down() -> bool {
     IS_SHUTTING_DOWN.load(Ordering::Relaxed)
 }

@@ -69,7 +69,10 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Con
                 .to_owned(),
         );
     }
-    lines.extend(loaded.missing.iter().map(|missing| format!("note        {}", one_line(missing))));
+    // A run that ended early has said why, which explains the files that it never wrote.
+    if loaded.info.as_ref().is_none_or(|info| info.ended_early.is_none()) {
+        lines.extend(loaded.missing.iter().map(|missing| format!("note        {}", one_line(missing))));
+    }
     if let Some(minimal) = &loaded.minimal {
         lines.push(format!("minimal     {}", minimal.display()));
     }

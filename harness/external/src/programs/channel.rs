@@ -24,6 +24,9 @@ const START_LIMIT: Duration = Duration::from_secs(60);
 /// How long a program may take for its last words.
 const GRACE: Duration = Duration::from_secs(2);
 
+/// How often a wait for a response checks for Ctrl-C.
+const INTERRUPT_PERIOD: Duration = Duration::from_millis(100);
+
 /// The most bytes of an answer.
 const LONGEST: u64 = 1 << 30;
 
@@ -110,10 +113,16 @@ impl Channel {
         let mut bytes = Vec::new();
         while bytes.last() != Some(&b'\n') {
             let left = limit.checked_sub(begun.elapsed()).ok_or(ErrorKind::TimedOut)?;
-            self.stream.get_ref().set_read_timeout(at_least_a_moment(left))?;
+            if ordalia_checker::is_shutting_down() {
+                self.signal(Signal::SIGKILL);
+                return Err(io::Error::other("it was interrupted"));
+            }
+            self.stream.get_ref().set_read_timeout(at_least_a_moment(left.min(INTERRUPT_PERIOD)))?;
             let arrived = match self.stream.fill_buf() {
                 Ok([]) => return Err(ErrorKind::UnexpectedEof.into()),
-                Err(error) if error.kind() == ErrorKind::Interrupted => continue,
+                Err(error) if matches!(error.kind(), ErrorKind::Interrupted | ErrorKind::WouldBlock) => {
+                    continue;
+                }
                 arrived => arrived?,
             };
             let length = memchr::memchr(b'\n', arrived).map_or(arrived.len(), |end| end + 1);

@@ -119,6 +119,7 @@ impl Checker for OwnChecker {
     }
 
     fn failure(&self) -> Option<String> {
-        self.failure.get().cloned()
+        // An interrupted checker has not failed, and the run still gets its verdict and its report.
+        if ordalia_checker::is_shutting_down() { None } else { self.failure.get().cloned() }
     }
 }

@@ -108,7 +108,12 @@ pub(crate) fn advise_on_unread(info: &RunInfo, reads: &NodeReads) -> String {
 
 /// The finding of a run whose final reads were stopped while they still made progress.
 pub(super) fn still_arriving(info: &RunInfo) -> Option<Finding> {
-    let why = "data was still arriving when the final reads were stopped, so what is missing may only be late; raise --liveness";
+    let why = match info.ended_early {
+        Some(_) => "the final reads were interrupted, so what is missing may only be late",
+        None => {
+            "data was still arriving when the final reads were stopped, so what is missing may only be late; raise --liveness"
+        }
+    };
     info.final_reads.as_ref()?.was_cut_off.then(|| Finding::new(Verdict::Unknown, "still-arriving", why))
 }
 

@@ -31,7 +31,7 @@ pub(super) fn judge_liveness(
         return judgement;
     }
     let Some(heal) = &info.heal else {
-        judgement.unknown("ended-early", "the run ended before the faults were healed");
+        judgement.unknown("ended-early", "the run ended before its recovery could be judged");
         return judgement;
     };
 

@@ -160,7 +160,15 @@ impl Test<'_> {
         let events = ServiceEvents::default();
         let service = self.start_service(&events).await?;
         let url = service.as_ref().map(|server| format!("http://{}", server.address()));
-        let mut world = World::new(self.target, self.settings, &self.directory, url.as_deref()).await?;
+        // Creating the world includes the build of the target, which can take minutes.
+        let mut world = tokio::select! {
+            biased;
+            () = wrap_up::interrupted(self.interrupt.clone()), if self.target.info().site.is_here() => {
+                self.note_interrupt();
+                return self.end_without_load(Vec::new());
+            }
+            world = World::new(self.target, self.settings, &self.directory, url.as_deref()) => world?,
+        };
         self.observer.secrets(self.target.inspector().secrets());
         let outcome = Box::pin(self.run_in(&mut world, service, &events)).await;
 
