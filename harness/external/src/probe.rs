@@ -38,6 +38,8 @@ pub(crate) enum ProbeError {
     Address(String),
     #[error("no answer within {0:?}")]
     Timeout(Duration),
+    #[error("the client program did not respond within {0:?}; its errors are in the node's clients.log")]
+    ClientTimeout(Duration),
     #[error("{0}: {1}")]
     Io(SocketAddr, io::Error),
 }
@@ -65,7 +67,8 @@ impl Deployment {
 
     /// Whether one of the probes of the node times out.
     pub async fn ignores_probes(&self, member: &Member, within: Duration) -> bool {
-        for probe in self.probes_of(member) {
+        // A client program that hangs says nothing about the node.
+        for probe in self.probes_of(member).into_iter().filter(|probe| probe.client.is_none()) {
             if matches!(self.probe(member, probe, within).await, Err(ProbeError::Timeout(_))) {
                 return true;
             }
@@ -98,9 +101,13 @@ impl Deployment {
         let address = member.render(probe.tcp.as_deref().unwrap_or("{client}"));
         let address: SocketAddr = address.parse().map_err(|_| ProbeError::Address(address))?;
         let within = if probe.command.is_some() { COMMAND_LIMIT } else { within };
-        let answer = timeout(within, self.ask(kept, member, probe, address))
-            .await
-            .map_err(|_| ProbeError::Timeout(within))?;
+        let answer = timeout(within, self.ask(kept, member, probe, address)).await.map_err(|_| {
+            if probe.client.is_some() {
+                ProbeError::ClientTimeout(within)
+            } else {
+                ProbeError::Timeout(within)
+            }
+        })?;
         let answer = answer.inspect_err(|error| self.note(member, &"a probe", error));
         let Answer { text, is_error, .. } = answer.map_err(|error| ProbeError::Io(address, error))?;
         let part = probe
