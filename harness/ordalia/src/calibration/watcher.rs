@@ -19,6 +19,8 @@ pub(super) struct Watcher<'a> {
 struct Steps {
     total: usize,
     begun: usize,
+    /// The time from `started` until the latest fault began.
+    begun_after: Duration,
     /// The label of the fault in force.
     fault: Option<String>,
     started: Instant,
@@ -38,8 +40,14 @@ impl Observer for Watcher<'_> {
 
     fn schedule(&self, schedule: &Schedule) {
         let now = Instant::now();
-        *lock(&self.steps) =
-            Some(Steps { total: schedule.faults.len(), begun: 0, fault: None, started: now, reported: now });
+        *lock(&self.steps) = Some(Steps {
+            total: schedule.faults.len(),
+            begun: 0,
+            begun_after: Duration::ZERO,
+            fault: None,
+            started: now,
+            reported: now,
+        });
     }
 
     fn progress(&self, progress: &Progress) {
@@ -48,7 +56,10 @@ impl Observer for Watcher<'_> {
         let fault = progress.faults.first().cloned();
         let is_new = fault.is_some() && fault != steps.fault;
         steps.fault = fault;
-        steps.begun += usize::from(is_new);
+        if is_new {
+            steps.begun += 1;
+            steps.begun_after = steps.started.elapsed();
+        }
         if is_new || steps.reported.elapsed() >= PERIOD {
             steps.reported = Instant::now();
             self.phase(&steps.describe(steps.started.elapsed()));
@@ -64,7 +75,8 @@ impl Steps {
             return format!("waiting for the first write ({seconds} s so far)");
         };
         let activity = self.fault.as_deref().unwrap_or("waiting for the recovery");
-        let left = (seconds * self.total.saturating_sub(done)).checked_div(done);
+        let expected = (self.begun_after.as_secs() as usize * self.total).checked_div(done);
+        let left = expected.and_then(|expected| expected.checked_sub(seconds));
         let estimate = left.map(|left| format!(", about {left} s left")).unwrap_or_default();
         format!("{activity} (fault {} of {}, {seconds} s so far{estimate})", self.begun, self.total)
     }
@@ -77,11 +89,17 @@ mod tests {
     #[test]
     fn the_estimate_extrapolates_from_the_finished_faults() {
         let now = Instant::now();
-        let steps =
-            Steps { total: 3, begun: 2, fault: Some("kill n2".to_owned()), started: now, reported: now };
+        let steps = Steps {
+            total: 3,
+            begun: 2,
+            begun_after: Duration::from_secs(15),
+            fault: Some("kill n2".to_owned()),
+            started: now,
+            reported: now,
+        };
         assert_eq!(
             steps.describe(Duration::from_secs(20)),
-            "kill n2 (fault 2 of 3, 20 s so far, about 40 s left)"
+            "kill n2 (fault 2 of 3, 20 s so far, about 25 s left)"
         );
     }
 }
