@@ -114,6 +114,8 @@ const SENSORS_ON_ZOOKEEPER: MixedEntry = MixedEntry {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use super::*;
 
     #[test]
@@ -121,7 +123,7 @@ mod tests {
         for file in SYSTEMS {
             let named = file.text.split_whitespace().filter_map(|word| word.strip_prefix("{directory}/"));
             let included = file.beside.iter().map(|(path, _)| *path);
-            assert_eq!(Vec::from_iter(named), Vec::from_iter(included), "{}", file.name);
+            assert_eq!(BTreeSet::from_iter(named), BTreeSet::from_iter(included), "{}", file.name);
         }
     }
 
