@@ -296,12 +296,13 @@ fn recovery(loaded: &Loaded) -> Option<String> {
     let skipped = loaded.windows.iter().filter(|window| window.end_ns == Some(window.start_ns));
     without_effect.extend(skipped.map(|window| window.fault));
     let verdict = loaded.verdict.as_ref()?;
-    // These times end when any node responds, so they would contradict a node that never recovered.
-    if verdict.checkers.get(LIVENESS).is_some_and(|liveness| liveness.valid == verdict::Verdict::Invalid) {
-        return None;
-    }
+    // The measured times end when any node responds, so they would contradict a node that never recovered.
+    let is_live =
+        verdict.checkers.get(LIVENESS).is_none_or(|liveness| liveness.valid != verdict::Verdict::Invalid);
     let mut recoveries = recoveries(verdict);
-    recoveries.retain(|recovery| !without_effect.contains(&recovery.fault));
+    recoveries.retain(|recovery| {
+        !without_effect.contains(&recovery.fault) && (is_live || recovery.recovery_ns.is_none())
+    });
     if recoveries.is_empty() {
         return None;
     }

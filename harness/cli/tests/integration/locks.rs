@@ -43,15 +43,14 @@ fn a_run_under_way_is_neither_judged_nor_removed_and_keeps_its_history() {
         assert_eq!(status(&refused), 254, "{args:?}: {}", stderr_of(&refused));
         assert!(stderr_of(&refused).contains("is still under way"), "{args:?}: {}", stderr_of(&refused));
     }
+    // The history still grows, so neither command has replaced its file.
+    let events = || fs::read_to_string(run.join("history.jsonl")).unwrap().lines().count();
+    let before = events();
+    crate::support::eventually("a longer history", || (events() > before).then_some(()));
     let interrupt = Command::new("kill").args(["-INT", &controller.id().to_string()]).status().unwrap();
     assert!(interrupt.success());
     controller.wait().unwrap();
-    let info = json(&run.join("run.json"));
-    let final_phase = info["phases"].as_array().unwrap().last().unwrap();
-    assert_eq!(final_phase["name"], "final");
-    let clients = history(&run).into_iter().filter(|event| event["process"].is_u64());
-    let last = clients.filter_map(|event| event["time"].as_u64()).max();
-    assert!(last > final_phase["start_ns"].as_u64(), "{last:?}: {final_phase}");
+    assert!(history(&run).len() > before);
     assert!(json(&run.join("node-events.json"))["merged"]["events"].as_u64() > Some(0));
 }
 

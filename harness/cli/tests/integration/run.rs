@@ -97,7 +97,7 @@ fn stale_local_reads_are_found_and_explained() {
     let text = String::from_utf8_lossy(&output.stdout);
     assert_eq!(status(&output), 1, "{text}");
     // The violation is a stale read, or an operation that depends on one.
-    assert!(text.contains("linearizable (invalid)") && text.contains("happened    Key"), "{text}");
+    assert!(text.contains("(linearizable)") && text.contains("happened    Key"), "{text}");
     assert_same_verdict_again(&latest(results.path()));
     let page = fs::read_to_string(latest(results.path()).join("report/index.html")).unwrap();
     assert!(page.contains("INVALID") || page.contains("invalid"));

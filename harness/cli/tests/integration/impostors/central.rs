@@ -52,6 +52,11 @@ impl Central {
             "change" => self.changes.change(request),
             "watch_changes" => self.changes.watch(request),
             "compact" => json!({}),
+            "submit" => {
+                self.logs.entry(request["key"].to_string()).or_default().push(request["value"].clone());
+                json!({})
+            }
+            "effects" => json!({"values": self.logs.entry(request["key"].to_string()).or_default()}),
             "send" => {
                 let log = self.logs.entry(request["key"].as_str().unwrap().to_owned()).or_default();
                 log.push(json!([log.len(), request["msg"]]));
@@ -100,7 +105,7 @@ impl Node for Central {
 
     const INFO: NodeInfo = NodeInfo {
         name: "central",
-        about: "logs, identifiers, revisions and leases on one node",
+        about: "logs, jobs, identifiers, revisions and leases on one node",
         supports: &[
             "generate",
             "send",
@@ -110,6 +115,8 @@ impl Node for Central {
             "change",
             "watch_changes",
             "compact",
+            "submit",
+            "effects",
             "grant_lease",
             "keep_alive",
             "read_lease",

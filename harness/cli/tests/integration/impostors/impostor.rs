@@ -13,7 +13,7 @@ use crate::impostors::amnesia::ask_new_cluster;
 
 /// The types of request that change no data. Any other type counts as a write.
 const READS: &str = "read get GET exists children LIST sync events heartbeat WATCH watch_log watch_changes total holders members leader \
-    cluster_leader ledger lookup poll list_committed_offsets topology echo count_words read_lease scan";
+    cluster_leader ledger lookup poll list_committed_offsets topology echo count_words read_lease scan effects";
 
 /// How an impostor cheats. It is given as the only bug of the target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -28,7 +28,7 @@ fn from_a_new_file_to_a_violation_and_its_repair() {
     expect("sim my-kv.toml", 254, "only runs as real processes");
     // n2 has only those keys in its cache that were used before the cut, so the rate is too low for them to be replaced.
     let cut = "run my-kv.toml --schedule cut.json -t 5s -r 60 --keys 2 --seed 2";
-    expect(cut, 1, "linearizable (invalid)");
+    expect(cut, 1, "(linearizable)");
     assert_eq!(json(&here.join("results/latest/run.json"))["target"]["name"], "my-kv");
     take("fixed.py");
     expect("run --repeat results/latest", 0, "VALID");
@@ -75,7 +75,7 @@ fn the_go_server_loses_writes_and_its_twin_does_not() {
 fn the_cas_of_the_javascript_server_is_not_atomic_and_that_of_its_twin_is() {
     // A cas expects the value of the write before it. At a higher rate, a busy machine has not finished that write, and no cas succeeds.
     let command = "run ROOT/harness/examples/js-kv/js-kv.toml --faults none -r 40 -c 4 -t 5s --client-timeout 10s --seed 1";
-    expect(command, 1, "linearizable (invalid)");
+    expect(command, 1, "(linearizable)");
     expect(&format!("{command} --server fixed.js"), 0, "VALID");
 }
 

@@ -36,7 +36,7 @@ fn the_deterministic_engine_also_leaves_connections_half_open() {
 #[nightly]
 #[test]
 fn a_slow_link_splits_messages() {
-    expect_finding("one-read", "delay", "linearizable (invalid)");
+    expect_finding("one-read", "delay", "(linearizable)");
 }
 
 #[needs("namespaces python3")]

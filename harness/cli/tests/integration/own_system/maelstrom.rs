@@ -24,11 +24,7 @@ fn the_example_passes_its_workloads() {
 #[nightly]
 #[test]
 fn weak_services_and_lost_messages_are_found() {
-    expect(
-        &format!("run --bin {NODE} seq-kv -w lin-kv -c 3n -n 3 -t 2 --keys 1"),
-        1,
-        "linearizable (invalid)",
-    );
+    expect(&format!("run --bin {NODE} seq-kv -w lin-kv -c 3n -n 3 -t 2 --keys 1"), 1, "(linearizable)");
     expect(
         &format!("run --maelstrom '\"{NODE}\" lww-kv' -w kafka -c 3n -n 2 -t 2 --keys 1"),
         1,
@@ -36,7 +32,7 @@ fn weak_services_and_lost_messages_are_found() {
     );
     let flags =
         "-w broadcast -n 3 -t 3 --topology line --nemesis partition:one --nemesis-interval 1 --seed 1";
-    expect(&format!("run --maelstrom {NODE} {flags}"), 1, "set-full (invalid)");
+    expect(&format!("run --maelstrom {NODE} {flags}"), 1, "(set-full)");
 }
 
 #[needs("python3")]
@@ -47,7 +43,7 @@ fn committed_offsets_that_are_too_high_are_found() {
     let wrong = correct.replace("max(offset,", "max(offset + 5,");
     fs::write(directory.path().join("high.py"), wrong).unwrap();
     let command = "run --bin 'python3 high.py' -w kafka -n 1 -t 2 -r 100 --seed 1";
-    expect_in(directory.path(), command, 1, "committed-offsets (invalid)");
+    expect_in(directory.path(), command, 1, "(committed-offsets)");
 }
 
 #[needs("python3")]

@@ -109,7 +109,7 @@ const CUT_IN_TURN: &str =
 #[nightly]
 #[test]
 fn serializable_reads_of_etcd_are_stale() {
-    finding("etcd", ["--reads serializable", "--reads linearizable"], CUT_LEADER, "linearizable (invalid)");
+    finding("etcd", ["--reads serializable", "--reads linearizable"], CUT_LEADER, "(linearizable)");
 }
 
 #[needs("namespaces etcd etcdctl iptables-nft")]
@@ -126,7 +126,7 @@ fn etcd_replaces_a_member_during_a_partition() {
 #[test]
 fn reads_at_followers_of_zookeeper_need_a_sync() {
     let home = Home::new();
-    home.find(&format!("run zookeeper --reads local {CUT_IN_TURN}"), "linearizable (invalid)");
+    home.find(&format!("run zookeeper --reads local {CUT_IN_TURN}"), "(linearizable)");
     let (status, said) = home.run(&format!("run zookeeper --reads sync {CUT_IN_TURN} --seed 1"));
     assert!(status == 0 || status == 1 && home.needs_a_read_at_the_leader(), "{said}");
 }
@@ -135,7 +135,7 @@ fn reads_at_followers_of_zookeeper_need_a_sync() {
 #[test]
 fn direct_gets_of_nats_are_stale() {
     let home = Home::new();
-    home.find(&format!("run nats --reads direct {CUT_IN_TURN}"), "linearizable (invalid)");
+    home.find(&format!("run nats --reads direct {CUT_IN_TURN}"), "(linearizable)");
     let (status, said) =
         home.run("run nats --reads leader -w plain-register --faults none -t 3s -r max --keys 1 --seed 1");
     assert_eq!(status, 0, "{said}");

@@ -88,7 +88,7 @@ fn a_merged_campaign_is_that_of_one_machine_and_has_its_failing_runs() {
     assert!(
         fs::read_to_string(merged.join("index.html")).unwrap().contains(&link) && merged.join(link).is_file()
     );
-    expect_in(here, &format!("sim --repeat results/{run} --results again"), 1, "invalid");
+    expect_in(here, &format!("sim --repeat results/{run} --results again"), 1, "INVALID");
     expect_in(here, &format!("results show {run}"), 0, "ack-before-commit");
     let listed = expect_in(here, "results list --json", 0, run);
 
