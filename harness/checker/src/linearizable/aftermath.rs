@@ -92,7 +92,7 @@ impl<M: Model> Aftermath<'_, M> {
         false
     }
 
-    /// Whether an update was based on the old state, or most of the nodes in service returned it.
+    /// Whether an update was based on the old state, or all nodes in service returned it.
     fn has_system_adopted_old_state(&self, observers: &[usize], proof: Overwritten) -> bool {
         let calls = &self.key.task.calls;
         if observers.iter().any(|observer| self.model.produces(&calls[*observer].op).is_some()) {
@@ -107,7 +107,8 @@ impl<M: Model> Aftermath<'_, M> {
             return observers.len() >= FINAL_OBSERVATIONS && observers.last() == Some(&(calls.len() - 1));
         }
         let outdated = BTreeSet::from_iter(observers.iter().filter_map(|observer| self.node(*observer)));
-        2 * outdated.intersection(&in_service).count() > in_service.len()
+        // A majority would not do, because all followers may lag at once.
+        outdated.is_superset(&in_service)
     }
 
     fn node(&self, call: usize) -> Option<&str> {
@@ -177,18 +178,18 @@ mod tests {
     }
 
     #[test]
-    fn a_write_that_most_nodes_lack_is_lost() {
-        assert_eq!(kind("n1 write 1, n1 write 2, n2 read 1, n3 read 1"), "lost-write");
+    fn a_write_that_all_nodes_lack_is_lost() {
+        assert_eq!(kind("n1 write 1, n1 write 2, n2 read 1, n1 read 1"), "lost-write");
     }
 
     #[test]
     fn a_write_that_is_read_later_is_not_lost() {
-        assert_eq!(kind("n1 write 1, n1 write 2, n2 read 1, n3 read 1, n1 read 2"), "stale-read");
+        assert_eq!(kind("n1 write 1, n1 write 2, n2 read 1, n1 read 1, n1 read 2"), "stale-read");
     }
 
     #[test]
-    fn one_outdated_node_is_no_evidence_of_a_loss() {
-        assert_eq!(kind("n1 write 1, n2 write 2, n3 read 1, n1 write 3"), "stale-read");
+    fn outdated_followers_are_no_evidence_of_a_loss() {
+        assert_eq!(kind("n1 write 1, n1 write 2, n2 read 1, n3 read 1, n1 write 3"), "stale-read");
     }
 
     #[test]
