@@ -114,7 +114,7 @@ fn a_comparison_names_the_side_that_loses_writes() {
     let command =
         "compare raft-kv 'raft-kv --bug forget-log' -n 3 -r 100 -t 4s --schedule schedule.json --seeds 1..2";
     let output = expect_in(directory.path(), command, 1, "forget-log is INVALID");
-    assert!(output.contains("raft-kv is valid"), "{output}");
+    assert!(output.contains("raft-kv is VALID"), "{output}");
 }
 
 #[test]
