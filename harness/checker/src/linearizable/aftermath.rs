@@ -39,6 +39,10 @@ pub(super) struct Aftermath<'a, M: Model> {
 
 impl<M: Model> Aftermath<'_, M> {
     pub fn classify(&self, proof: Overwritten) -> Anomaly {
+        // If only a read suggests that the state was overwritten, that read may be the stale one.
+        if self.model.produces(&self.key.task.calls[proof.by].op).is_none() {
+            return Anomaly::StaleRead;
+        }
         let observers = self.observers();
         if self.has_newer_state_survived(&observers) || !self.has_system_adopted_old_state(&observers, proof)
         {
@@ -211,5 +215,10 @@ mod tests {
     #[test]
     fn one_outdated_read_of_a_single_node_is_stale() {
         assert_eq!(kind("n1 write 1, n1 write 2, n1 read 1, n1 write 3"), "stale-read");
+    }
+
+    #[test]
+    fn a_read_of_an_older_concurrent_write_is_no_evidence_of_a_loss() {
+        assert_eq!(kind("n1 write 1 ?, n1 write 2, n2 read 1, n1 cas [2,3]"), "stale-read");
     }
 }
