@@ -233,7 +233,10 @@ impl<'a> Shrink<'a> {
                 Err(reason) => stop = Some(reason),
             }
         }
-        trials.clean_up(&strategy.smallest)?;
+        // The strategy has not seen the finished trials of an interrupted round, and one of them may become the smallest test.
+        if !matches!(stop, Some(Stop::Interrupted)) {
+            trials.clean_up(&strategy.smallest)?;
+        }
         let end = match stop {
             None => End::Complete,
             Some(Stop::OutOfTime) => End::OutOfTime,
