@@ -26,7 +26,7 @@ pub(super) async fn interrupted(mut interrupt: watch::Receiver<bool>) {
 impl Test<'_> {
     /// Returns a future that completes when the remaining phases must be abandoned.
     pub(super) fn wrap_up_deadline(&self) -> impl Future<Output = ()> + use<> {
-        // Stopping the cluster undoes all faults, except those of the user and those in a system that keeps running.
+        // Stopping the cluster undoes all faults, except custom faults and faults in a system that keeps running.
         let has_custom_faults = self
             .schedule
             .faults
