@@ -78,25 +78,10 @@ impl Trials<'_> {
         }
 
         observer.phase("trying other seeds, because the native runs did not fail");
-        let mut passes = 0;
-        for offset in 1..=2 * OTHER_SEEDS {
-            let other = self.with_seed(offset)?;
-            match self.run(other.clone())? {
-                Verdict::Valid => passes += 1,
-                // A frequent real bug may have escaped the native runs only because they all had the same schedule.
-                Verdict::Invalid if self.run_natively(other)? == Verdict::Invalid => {
-                    return Ok(CrossCheck::Confirmed);
-                }
-                Verdict::Invalid | Verdict::Unknown => {}
-            }
-            if passes > 1 {
-                return Ok(CrossCheck::Rare);
-            }
-            if offset == OTHER_SEEDS && passes == 0 {
-                break;
-            }
-        }
-        Ok(CrossCheck::OnlyInEngine)
+        try_other_seeds(
+            |offset| self.run(self.with_seed(offset)?),
+            |offset| self.run_natively(self.with_seed(offset)?),
+        )
     }
 
     fn run_natively(&self, mut settings: TestSettings) -> Result<Verdict, Failure> {
@@ -137,5 +122,57 @@ impl Trials<'_> {
 
     fn check_interruption(&self) -> Result<(), Failure> {
         if *self.interrupted.borrow() { Err(anyhow::anyhow!("it was interrupted").into()) } else { Ok(()) }
+    }
+}
+
+/// Classifies a finding whose own seed passes natively. Both functions run the seed at an offset from that one.
+fn try_other_seeds(
+    in_engine: impl Fn(u64) -> Result<Verdict, Failure>,
+    natively: impl Fn(u64) -> Result<Verdict, Failure>,
+) -> Result<CrossCheck, Failure> {
+    let mut passes = 0;
+    for offset in 1..=2 * OTHER_SEEDS {
+        match in_engine(offset)? {
+            Verdict::Valid => passes += 1,
+            // A frequent real bug may have escaped the native runs only because they all had the same schedule.
+            Verdict::Invalid if natively(offset)? == Verdict::Invalid => return Ok(CrossCheck::Confirmed),
+            Verdict::Invalid | Verdict::Unknown => {}
+        }
+        if passes > 1 {
+            return Ok(CrossCheck::Rare);
+        }
+        if offset == OTHER_SEEDS && passes == 0 {
+            break;
+        }
+    }
+    Ok(CrossCheck::OnlyInEngine)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Each text has one character per seed, and `x` is a failure.
+    fn classify(in_engine: &str, natively: &str) -> CrossCheck {
+        let verdict = |seeds: &str, offset| match seeds.as_bytes()[offset as usize - 1] {
+            b'x' => Ok(Verdict::Invalid),
+            _ => Ok(Verdict::Valid),
+        };
+        try_other_seeds(|offset| verdict(in_engine, offset), |offset| verdict(natively, offset)).unwrap()
+    }
+
+    #[test]
+    fn a_native_failure_of_another_seed_confirms_a_frequent_bug() {
+        assert_eq!(classify("xxxx", "..x."), CrossCheck::Confirmed);
+    }
+
+    #[test]
+    fn one_passing_seed_does_not_clear_the_engine() {
+        assert_eq!(classify("x.xxxxxx", "........"), CrossCheck::OnlyInEngine);
+    }
+
+    #[test]
+    fn two_passing_seeds_clear_the_engine() {
+        assert_eq!(classify("x.xxxx.", "......."), CrossCheck::Rare);
     }
 }
