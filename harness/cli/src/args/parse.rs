@@ -120,7 +120,7 @@ pub fn parser(catalog: &Catalog, target: Option<&Declaration>) -> Result<clap::C
     parser = parser.mut_subcommand("search", super::search::with_drawn_defaults);
     let jobs = "Number of seeds that run in parallel [default: 1; with --sim, the number of processors]";
     parser = parser.mut_subcommand("compare", |command| command.mut_arg("jobs", |flag| flag.help(jobs)));
-    let fail_fast = "Stop soon after the first violation [default, except with --deterministic]";
+    let fail_fast = "Stop soon after the first violation [default]";
     parser =
         parser.mut_subcommand("run", |command| command.mut_arg("fail-fast", |flag| flag.help(fail_fast)));
     // A sweep honours this flag, although a single simulated test cannot.

@@ -30,8 +30,9 @@ pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
         Some(directory) => repeated_plan(catalog, directory, args)?,
         None => args.plan().with_seed(args.seed.unwrap_or_else(random_seed)),
     };
-    // In the deterministic engine, the live check would be part of the execution that a seed reproduces.
-    if !plan.deterministic || args.no_fail_fast {
+    // An exact replay must end as its original did.
+    let is_replay = plan.deterministic && args.repeat.is_some();
+    if !is_replay || args.no_fail_fast {
         plan.fail_fast = !args.no_fail_fast;
     }
     if let Some(seeds) = &args.seeds {

@@ -39,7 +39,8 @@ fn latest(directory: &Path, file: &str) -> String {
 fn a_finding_is_proven_and_its_repeat_has_the_same_history_and_logs() {
     let directory = results();
     let here = directory.path();
-    expect_in(here, STALE_READ, 1, "repeated exactly");
+    let output = expect_in(here, STALE_READ, 1, "repeated exactly");
+    assert!(output.contains("stopped soon after the violation"), "{output}");
     let records = || ["history.jsonl", "nodes/n1/log"].map(|file| latest(here, file));
     let first = records();
     let merged = latest(here, "report/merged.log");
@@ -239,4 +240,16 @@ fn the_trace_has_the_sometimes_assertions_that_have_passed() {
     }
     let events = traced_events(&program);
     assert_eq!(Vec::from_iter(events.iter().filter(|event| event.starts_with("it "))), ["it snows"]);
+}
+
+#[needs("namespaces")]
+#[test]
+fn failing_fast_does_not_change_a_valid_run() {
+    let directory = results();
+    let history = |flag| {
+        let command = format!("run raft-kv -n 3 --faults none -r 50 -t 2s --seed 1 --deterministic {flag}");
+        expect_in(directory.path(), &command, 0, "VALID");
+        latest(directory.path(), "history.jsonl")
+    };
+    assert_eq!(history("--fail-fast"), history("--no-fail-fast"));
 }

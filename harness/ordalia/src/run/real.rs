@@ -377,11 +377,10 @@ fn choose_schedule(
 /// The plan that reproduces a test. It has no time limit if the faults decide when the load ends.
 fn plan_to_repeat(given: &TestPlan, plan: &TestPlan, schedule: &Schedule) -> TestPlan {
     let is_ended_by_faults = given.time_limit.is_none() && schedule.tail_ms.is_some();
-    // `run` fails fast by default, except in the deterministic engine.
-    let fail_fast = plan.fail_fast && plan.deterministic;
     TestPlan {
         time_limit: if is_ended_by_faults { None } else { plan.time_limit },
-        fail_fast,
+        // This is the default of `run`, so it needs no flag.
+        fail_fast: false,
         ..plan.clone()
     }
 }

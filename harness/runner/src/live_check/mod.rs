@@ -16,8 +16,12 @@ use ordalia_history::{Paired, Pairing};
 use tail::Tail;
 use tokio::sync::watch;
 
-/// The shortest time between two reports of the thread.
-const PERIOD: Duration = Duration::from_millis(100);
+/// The bounds of the pause between two reports of the thread.
+const MIN_PERIOD: Duration = Duration::from_millis(100);
+const MAX_PERIOD: Duration = Duration::from_secs(1);
+
+/// The maximum number of events between two reports.
+const BATCH: usize = 10_000;
 
 /// Work that is repeated is followed by a rest that is so many times as long, which leaves the processors to the nodes.
 const REST: u32 = 4;
@@ -33,6 +37,18 @@ pub struct LiveCheck {
     pub notes: Vec<String>,
 }
 
+/// How much work the live check does.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Effort {
+    /// Only online checkers, once per second. In the deterministic engine, each poll costs intercepted calls, and virtual time
+    /// cannot limit the check of a prefix.
+    Minimal,
+    /// Only online checkers.
+    Online,
+    /// What no online checker decides is checked too, in growing prefixes of the history.
+    Thorough,
+}
+
 /// Whether a checker can judge a test that is still running. The events of nodes join the history only at its end.
 fn is_live(checker: &dyn Checker) -> bool {
     checker.judges_prefixes() && checker.scope() == Scope::Clients
@@ -40,8 +56,7 @@ fn is_live(checker: &dyn Checker) -> bool {
 
 /// Starts to follow a history. The thread ends at the first violation, or when all receivers are dropped.
 ///
-/// With `is_thorough`, what no online checker decides is checked too, in ever longer prefixes of the history. Without it, the
-/// result is `None` if no checker works online.
+/// Returns `None` if no checker can follow a history with this effort.
 ///
 /// # Errors
 /// Fails if the thread cannot be started.
@@ -49,8 +64,10 @@ pub(crate) fn start(
     mut checkers: Vec<Box<dyn Checker>>,
     history: &Path,
     budget: Budget,
-    is_thorough: bool,
+    effort: Effort,
 ) -> io::Result<Option<watch::Receiver<LiveCheck>>> {
+    let is_thorough = effort == Effort::Thorough;
+    let period = if effort == Effort::Minimal { MAX_PERIOD } else { MIN_PERIOD };
     checkers
         .retain(|checker| is_live(checker.as_ref()) && (is_thorough || checker.online(&budget).is_some()));
     if checkers.is_empty() {
@@ -60,7 +77,9 @@ pub(crate) fn start(
     let history = history.to_owned();
     thread::Builder::new().name("live check".to_owned()).spawn(move || {
         let follower = |checker| Follower::new(Box::as_ref(checker), &history, budget, is_thorough);
-        if let Err(error) = follow(&mut Vec::from_iter(checkers.iter().map(follower)), &history, &sender) {
+        if let Err(error) =
+            follow(&mut Vec::from_iter(checkers.iter().map(follower)), &history, period, &sender)
+        {
             let note =
                 format!("the history is checked only at the end, because it cannot be read now: {error}");
             sender.send_modify(|check| check.notes.push(note));
@@ -72,6 +91,7 @@ pub(crate) fn start(
 fn follow(
     followers: &mut [Follower<'_>],
     history: &Path,
+    period: Duration,
     sender: &watch::Sender<LiveCheck>,
 ) -> io::Result<()> {
     let mut tail = Tail::open(history)?;
@@ -81,7 +101,7 @@ fn follow(
         let has_caught_up = feed(followers, &mut tail, &mut pairing)?;
         let begun = Instant::now();
         followers.iter_mut().for_each(Follower::catch_up);
-        let rest = PERIOD.max(begun.elapsed() * REST).min(10 * PERIOD);
+        let rest = (begun.elapsed() * REST).clamp(period, MAX_PERIOD);
         check.checked = u64::MAX;
         for follower in followers.iter_mut() {
             follower.report(&mut check)?;
@@ -94,10 +114,9 @@ fn follow(
     Ok(())
 }
 
-/// Passes new events to the followers for one period at most. Returns whether there are no more.
+/// Passes a batch of new events to the followers. Returns whether there are no more.
 fn feed(followers: &mut [Follower<'_>], tail: &mut Tail, pairing: &mut Pairing) -> io::Result<bool> {
-    let begun = Instant::now();
-    while begun.elapsed() < PERIOD {
+    for _ in 0..BATCH {
         let Some((event, _)) = tail.next_event()? else { return Ok(true) };
         match pairing.push(&event).map_err(io::Error::other)? {
             Paired::Invoked(_, operation) if operation.is_client() => {

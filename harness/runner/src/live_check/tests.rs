@@ -68,7 +68,8 @@ fn started(
 ) -> (tempfile::NamedTempFile, watch::Receiver<LiveCheck>) {
     let mut file = tempfile::NamedTempFile::new().unwrap();
     file.write_all(lines).unwrap();
-    let receiver = start(vec![Box::new(Objects { is_online })], file.path(), budget, true).unwrap().unwrap();
+    let receiver =
+        start(vec![Box::new(Objects { is_online })], file.path(), budget, Effort::Thorough).unwrap().unwrap();
     (file, receiver)
 }
 

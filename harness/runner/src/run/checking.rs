@@ -6,7 +6,8 @@ use std::time::Duration;
 use ordalia_history::verdict::Finding;
 
 use super::Test;
-use crate::{LiveCheck, RunError, live_check};
+use crate::live_check::{self, Effort};
+use crate::{LiveCheck, RunError};
 
 /// The operations in this time after a violation show whether a write was lost or a read was stale.
 const LOAD_AFTER_VIOLATION: Duration = Duration::from_secs(1);
@@ -15,11 +16,18 @@ impl Test<'_> {
     /// Starts the live check, if the test needs it or the observer shows it.
     pub(super) fn start_live_check(&mut self, history: &Path) -> Result<(), RunError> {
         let plan = &self.settings.plan;
-        if !plan.fail_fast && !self.observer.shows_live_check() {
+        let effort = if plan.deterministic {
+            // The check is part of the execution, which must not depend on whether the test fails fast.
+            Effort::Minimal
+        } else if plan.fail_fast {
+            Effort::Thorough
+        } else if self.observer.shows_live_check() {
+            Effort::Online
+        } else {
             return Ok(());
-        }
+        };
         let checkers = self.workload.criteria(plan.claim.as_deref(), &self.info.target.options).checkers;
-        let started = live_check::start(checkers, history, plan.budget(), plan.fail_fast);
+        let started = live_check::start(checkers, history, plan.budget(), effort);
         self.live_check =
             started.map_err(RunError::system("the check of the running test cannot be started"))?;
         Ok(())

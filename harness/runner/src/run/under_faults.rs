@@ -107,13 +107,18 @@ impl Test<'_> {
             obeyed.await.map_err(recording(&faults))
         };
 
+        // The polling is part of a deterministic execution, so it happens even if a crash does not end the load.
+        let crashing = async {
+            driver.wait_for_crash().await;
+            self.settings.is_calibration || plan.draw || plan.fail_fast
+        };
         // An interrupt only ends the load, which then ends the faults. So may a violation or a crash.
         let interrupting = async {
             let mut interrupt = self.interrupt.clone();
             tokio::select! {
                 biased;
                 Ok(_) = interrupt.wait_for(|is_interrupted| *is_interrupted) => {}
-                () = driver.wait_for_crash(), if self.settings.is_calibration || plan.draw || plan.fail_fast => {}
+                true = crashing => {}
                 () = self.wait_for_violation() => {}
             }
             ending.end_load.send_replace(true);

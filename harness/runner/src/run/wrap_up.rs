@@ -35,14 +35,15 @@ impl Test<'_> {
         let must_heal = has_custom_faults || self.is_adopted();
         let mut has_healed = self.has_healed.subscribe();
         let interrupt = self.interrupt.clone();
-        let live_check = if self.settings.plan.fail_fast { self.live_check.clone() } else { None };
+        let live_check = self.live_check.clone();
+        let fail_fast = self.settings.plan.fail_fast;
 
         let after_interrupt = async {
             interrupted(interrupt).await;
             sleep(AFTER_INTERRUPT).await;
         };
-        let after_violation = async {
-            live_check?.wait_for(|check| check.violation.is_some()).await.ok()?;
+        let after_violation = async move {
+            live_check?.wait_for(|check| fail_fast && check.violation.is_some()).await.ok()?;
             sleep(AFTER_VIOLATION).await;
             Some(())
         };
