@@ -163,7 +163,7 @@ impl Test<'_> {
         // Creating the world includes the build of the target, which can take minutes.
         let mut world = tokio::select! {
             biased;
-            () = wrap_up::interrupted(self.interrupt.clone()), if self.target.info().site.is_here() => {
+            () = wrap_up::interrupted(self.interrupt.clone()) => {
                 self.note_interrupt();
                 return self.end_without_load(Vec::new());
             }
