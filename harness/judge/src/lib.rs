@@ -36,5 +36,5 @@ pub use evidence::{Stats, WriteCounts, WriteDetails, judge_opaque_keys, require_
 pub use run::{
     ASSERTIONS, CLIENTS, ClientExceptions, FailingKinds, FaultLimits, JUDGEMENTS, LIVENESS,
     REQUIRED_AVAILABILITY, Recorded, STATUS, STORE_FULL, StatusGaps, Suspects, find_shortfall, judge,
-    judge_claim, judge_directory,
+    judge_claim, judge_directory, withdraw_unconverged,
 };

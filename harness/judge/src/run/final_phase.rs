@@ -106,15 +106,17 @@ pub(crate) fn advise_on_unread(info: &RunInfo, reads: &NodeReads) -> String {
     format!("{shortfall} ({}); {change}", shorten(&one_line(&error.to_string()), ERROR_LENGTH))
 }
 
-/// The finding of a run whose final reads were stopped while they still made progress.
+/// The finding of a run whose final reads were abandoned, or stopped while they still made progress.
 pub(super) fn still_arriving(info: &RunInfo) -> Option<Finding> {
-    let why = match info.ended_early {
-        Some(_) => "the final reads were interrupted, so what is missing may only be late",
-        None => {
-            "data was still arriving when the final reads were stopped, so what is missing may only be late; raise --liveness"
-        }
+    if !info.was_cut_short && !info.final_reads.as_ref()?.was_cut_off {
+        return None;
+    }
+    let why = if info.was_cut_short || info.ended_early.is_some() {
+        "the final reads were interrupted, so what is missing may only be late"
+    } else {
+        "data was still arriving when the final reads were stopped, so what is missing may only be late; raise --liveness"
     };
-    info.final_reads.as_ref()?.was_cut_off.then(|| Finding::new(Verdict::Unknown, "still-arriving", why))
+    Some(Finding::new(Verdict::Unknown, "still-arriving", why))
 }
 
 /// Checks that the replicas converged. Whether the data is right is left to the workload's checkers.

@@ -26,6 +26,7 @@ mod weaker;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+pub use blame::withdraw_unconverged;
 pub use capacity::STORE_FULL;
 pub use clients::ClientExceptions;
 pub use directory::{find_shortfall, judge_directory};
@@ -165,7 +166,7 @@ fn judge_properties(
     add_findings(run.info, &mut verdict);
 
     // All findings are known now. Revise those that the circumstances of the run explain, and add their context.
-    blame::withdraw_unconverged(run, checkers, &mut verdict);
+    withdraw_unconverged(run.info, checkers, &mut verdict);
     blame::withdraw_explained(run, checkers, &mut verdict);
     early::account_for_early_end(run.info, checkers, &mut verdict);
     interference::doubt_violations(run.info, &mut verdict);

@@ -11,6 +11,7 @@ use ordalia_history::verdict::text::{many, value};
 use ordalia_history::{
     Dropped, Event, Outcome, PackedEvents, PairError, ReadError, Recorded, Streamed, Value, too_large,
 };
+use ordalia_store::record::{ConfinedPath, RunInfo};
 
 use super::{Check, flags, keys};
 
@@ -59,6 +60,11 @@ fn observed(check: &Check, recorded: Recorded) -> Source {
 /// which has its events in their true order. Such a history is recognized by the `run.json` beside it.
 pub fn has_ties(file: &Path) -> bool {
     ![file.with_file_name("run.json"), file.join("run.json")].iter().any(|run| run.is_file())
+}
+
+/// The record of the Ordalia run to which a history belongs, if any.
+pub fn run_info(history: &Path) -> Option<RunInfo> {
+    RunInfo::read(&ConfinedPath::new(history.with_file_name("run.json"))).ok()
 }
 
 /// The initial value that a file implies for registers and keys, if the user has named none.

@@ -292,7 +292,11 @@ impl<'a> Checks<'a> {
         } else {
             history.listed()
         };
-        Found { linearizable, others: properties::judge(&self.others, &budget, &listed, &self.progress) }
+        let mut others = properties::judge(&self.others, &budget, &listed, &self.progress);
+        if let Some(info) = input::run_info(&self.check.file) {
+            ordalia_judge::withdraw_unconverged(&info, &self.others, &mut others);
+        }
+        Found { linearizable, others }
     }
 
     /// Checks the history again, with no order among events that have equal times. `tied` holds the results for the order

@@ -11,6 +11,7 @@ mod tests;
 use cause::{Cause, Evidence, Unanswered};
 use ordalia_history::verdict::wording::span;
 use ordalia_history::verdict::{Checker, Finding, Interval, Judgement, TestVerdict, Verdict, message};
+use ordalia_store::record::RunInfo;
 
 use super::completion::NETWORK_NOT_HEALED;
 use super::liveness::{NOT_SETTLED, SETTLED_LATE};
@@ -58,13 +59,9 @@ pub(super) fn withdraw_explained(
     verdict.valid = verdict.checkers.values().map(|judgement| judgement.valid).max().unwrap_or(verdict.valid);
 }
 
-/// Withdraws the findings about missing data if the final reads were stopped while data was still arriving.
-pub(super) fn withdraw_unconverged(
-    run: &Replayed<'_>,
-    checkers: &[Box<dyn Checker>],
-    verdict: &mut TestVerdict,
-) {
-    let Some(finding) = super::final_phase::still_arriving(run.info) else { return };
+/// Withdraws the findings about missing data if a run's final reads were skipped, or stopped while data was still arriving.
+pub fn withdraw_unconverged(info: &RunInfo, checkers: &[Box<dyn Checker>], verdict: &mut TestVerdict) {
+    let Some(finding) = super::final_phase::still_arriving(info) else { return };
     for checker in checkers {
         let Some(judgement) = verdict.checkers.get_mut(checker.name()) else { continue };
         let before = judgement.findings.len();

@@ -78,7 +78,7 @@ fn reviewed(info: &RunInfo, history: &History, (property, kind): (&str, &str), m
     judgement.broken(kind, message);
     let mut verdict = TestVerdict::compose([(property.to_owned(), judgement.with_property(property))].into());
     let run = Replayed { info, schedule: &Schedule::empty(2), faults: &[], history, is_torn: false };
-    withdraw_unconverged(&run, &[Box::new(Progress)], &mut verdict);
+    withdraw_unconverged(run.info, &[Box::new(Progress)], &mut verdict);
     withdraw_explained(&run, &[Box::new(Progress)], &mut verdict);
     let [finding] = &verdict.checkers[property].findings[..] else { panic!("{verdict:?}") };
     assert_eq!(verdict.valid, finding.valid);
