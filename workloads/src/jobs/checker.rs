@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ordalia_checker::wording::{at, by_key, describe, wrong};
 use ordalia_checker::{Budget, Checker, Judgement, Message, Verdict, View, message};
 use ordalia_history::verdict::Finding;
-use ordalia_history::verdict::text::{count, many};
+use ordalia_history::verdict::text::{count, many, time};
 use ordalia_history::{Operation, Outcome};
 use serde::Deserialize;
 
@@ -24,6 +24,9 @@ const MAX_NAMED: usize = 10;
 
 pub(super) struct JobEffects {
     pub allows_duplicates: bool,
+    /// A job without an effect is reported only if it was read this long after the last submission. A run needs no such
+    /// limit, because it records whether its final phase was complete.
+    pub min_wait_ns: u64,
 }
 
 impl JobEffects {
@@ -50,6 +53,10 @@ struct Fates<'a> {
     may_repeat: bool,
     /// Whether a final read does not say which jobs are pending.
     lacks_pending: bool,
+    /// The accepted jobs that some read has shown as neither pending nor done.
+    unlisted: BTreeSet<u64>,
+    /// A job that took effect although it was unlisted, which proves that the client's `pending` is incomplete.
+    overlooked: Option<u64>,
 }
 
 /// The last successful read of a batch at one node.
@@ -120,9 +127,45 @@ impl<'a> Fates<'a> {
         true
     }
 
+    fn note_unlisted(&mut self, read: &Operation, effects: &Effects, submits: &BTreeMap<u64, &Operation>) {
+        let Some(pending) = &effects.pending else { return };
+        for (job, submit) in submits {
+            // Another node may not have heard of the job yet.
+            let is_known = submit.outcome == Outcome::Ok
+                && submit.node == read.node
+                && submit.completed_ns < Some(read.invoked_ns);
+            if is_known && !pending.contains(job) && !self.effective.contains(job) {
+                self.unlisted.insert(*job);
+            }
+        }
+    }
+
+    /// Why a job may still take effect a second time, after the end of the history.
+    fn risk_of_duplicates(&self) -> Option<String> {
+        if self.may_repeat {
+            return Some(
+                "a job took effect but stayed pending, and may run again; raise --liveness".to_owned(),
+            );
+        }
+        if self.lacks_pending {
+            return Some(
+                "a job may still be redelivered; exactly-once needs `pending` in the response to `effects`"
+                    .to_owned(),
+            );
+        }
+        let job = self.overlooked?;
+        Some(format!(
+            "job #{job} took effect after the client had omitted it from `pending`, so a redelivery could go unnoticed; list running jobs too"
+        ))
+    }
+
     fn add_read(&mut self, read: &'a Operation, effects: &Effects, submits: &BTreeMap<u64, &'a Operation>) {
         self.last_pending.extend(effects.pending.iter().flatten().map(|job| (*job, read)));
+        if let Some(job) = effects.values.iter().find(|job| self.unlisted.contains(job)) {
+            self.overlooked.get_or_insert(*job);
+        }
         self.effective.extend(&effects.values);
+        self.note_unlisted(read, effects, submits);
         let mut seen = BTreeSet::new();
         for &job in &effects.values {
             let Some(submit) = submits.get(&job) else {
@@ -185,7 +228,16 @@ impl Checker for JobEffects {
         ] {
             let Some(cases) = fates.anomalies.get(kind) else { continue };
             judgement.detail(kind, Vec::from_iter(cases.keys().copied()));
-            if kind != DUPLICATED || !self.allows_duplicates {
+            let waited_ns =
+                cases.values().map(|(_, read)| read.invoked_ns.saturating_sub(final_ns)).max().unwrap_or(0);
+            if kind != DUPLICATED && waited_ns < self.min_wait_ns {
+                let jobs = many(cases.len(), "job");
+                let why = format!(
+                    "{jobs} may only be late, because the reads ended {} after the last submission",
+                    time(waited_ns)
+                );
+                judgement.unknown("still-arriving", why);
+            } else if kind != DUPLICATED || !self.allows_duplicates {
                 judgement.broken(kind, describe_cases(&fates, kind, what).unwrap_or_default());
             }
         }
@@ -204,17 +256,10 @@ impl Checker for JobEffects {
         } else if fates.accepted == 0 {
             judgement.unknown("nothing", "no job was accepted");
         }
-        if fates.may_repeat && !self.allows_duplicates {
-            judgement.unknown(
-                "unread",
-                "a job took effect but stayed pending, and may run again; raise --liveness",
-            );
-        }
-        if fates.lacks_pending && !self.allows_duplicates {
-            judgement.unknown(
-                "unread",
-                "a job may still be redelivered; exactly-once needs `pending` in the response to `effects`",
-            );
+        if !self.allows_duplicates
+            && let Some(why) = fates.risk_of_duplicates()
+        {
+            judgement.unknown("unread", why);
         }
         judgement
     }
@@ -233,6 +278,10 @@ mod tests {
 
     /// The findings after job 0 was accepted, job 1 timed out and job 2 was rejected. A read of null has failed.
     fn kinds(allows_duplicates: bool, reads: &[Value]) -> String {
+        kinds_of(&JobEffects { allows_duplicates, min_wait_ns: 0 }, reads)
+    }
+
+    fn kinds_of(checker: &dyn Checker, reads: &[Value]) -> String {
         let submits =
             [Outcome::Ok, Outcome::Info, Outcome::Fail].map(|outcome| ("submit", outcome, Value::Null));
         let reads = reads.iter().map(|result| {
@@ -255,7 +304,7 @@ mod tests {
         };
         let operations = Vec::from_iter((0..).zip(submits.into_iter().chain(reads)).map(operation));
         let seen = View { events: &[], operations: operations.as_slice().into() };
-        let findings = JobEffects { allows_duplicates }.judge(&seen, &Budget::default()).findings;
+        let findings = checker.judge(&seen, &Budget::default()).findings;
         Vec::from_iter(findings.into_iter().map(|finding| finding.kind)).join(" ")
     }
 
@@ -302,5 +351,17 @@ mod tests {
     #[test]
     fn an_effect_that_vanishes_is_not_blamed_on_the_queue() {
         assert_eq!(kinds(true, &[json!({"values": [0]}), json!({"values": []})]), LOST_EFFECT);
+    }
+
+    #[test]
+    fn exactly_once_is_unknown_if_the_client_omits_a_pending_job() {
+        let reads = [json!({"values": [], "pending": []}), json!({"values": [0], "pending": []})];
+        assert_eq!([true, false].map(|allows| kinds(allows, &reads)), ["", "unread"]);
+    }
+
+    #[test]
+    fn the_backlog_of_a_truncated_history_is_not_a_violation() {
+        let checker = (super::super::CHECKERS[0].make)(&Value::Null);
+        assert_eq!(kinds_of(checker.as_ref(), &[json!({"values": [], "pending": [0]})]), "still-arriving");
     }
 }

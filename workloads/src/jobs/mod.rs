@@ -30,9 +30,11 @@ pub(crate) const REQUIRES: &[&str] = &["submit", "effects"];
 pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
     name: JobEffects::NAME,
     about: "each accepted job eventually takes effect, and no other job does",
-    make: |_| Box::new(JobEffects { allows_duplicates: true }),
+    make: |_| Box::new(JobEffects { allows_duplicates: true, min_wait_ns: MIN_WAIT_NS }),
 }];
 
+/// How long a history without its run must have waited for a job before that job is reported.
+const MIN_WAIT_NS: u64 = 60_000_000_000;
 /// Operations per second, unless a rate is given.
 const DEFAULT_RATE: f64 = 100.0;
 /// The number of jobs that share a key.
@@ -160,7 +162,7 @@ impl Workload for Jobs {
 
     fn claims(&self) -> Vec<ClaimInfo> {
         let claim = |name, about, allows_duplicates| {
-            ClaimInfo::new(name, about, vec![Box::new(JobEffects { allows_duplicates })])
+            ClaimInfo::new(name, about, vec![Box::new(JobEffects { allows_duplicates, min_wait_ns: 0 })])
         };
         vec![
             claim("exactly-once", "each accepted job eventually takes effect exactly once", false)
