@@ -106,6 +106,9 @@ impl<M: Model> Aftermath<'_, M> {
         if observers.len() == 1 && self.node(self.stuck) == self.node(proof.by) {
             return false;
         }
+        if self.may_be_replaying(observers, proof) {
+            return false;
+        }
         let in_service = self.nodes_in_service();
         if in_service.is_empty() {
             return observers.len() >= FINAL_OBSERVATIONS && observers.last() == Some(&(calls.len() - 1));
@@ -113,6 +116,23 @@ impl<M: Model> Aftermath<'_, M> {
         let outdated = BTreeSet::from_iter(observers.iter().filter_map(|observer| self.node(*observer)));
         // A majority would not do, because all followers may lag at once.
         outdated.is_superset(&in_service)
+    }
+
+    /// Whether only the node that took the write returned the old state, and only while it acknowledged no writes. A node that
+    /// serves reads while it replays its log does that.
+    fn may_be_replaying(&self, observers: &[usize], proof: Overwritten) -> bool {
+        let last = observers.last().copied().unwrap_or(self.stuck);
+        let is_final = last + 1 == self.key.task.calls.len();
+        if is_final || observers.iter().any(|observer| self.node(*observer) != self.node(proof.by)) {
+            return false;
+        }
+        let end_ns = self.operations.at(self.key.sources[last]).completed_ns;
+        !(self.key.sources[self.stuck]..self.key.sources[last]).any(|position| {
+            let operation = self.operations.at(position);
+            operation.outcome == Outcome::Ok
+                && operation.completed_ns <= end_ns
+                && !only_reads(&operation.f, &operation.input)
+        })
     }
 
     fn node(&self, call: usize) -> Option<&str> {
@@ -144,27 +164,30 @@ impl<M: Model> Aftermath<'_, M> {
 
 #[cfg(test)]
 mod tests {
-    use ordalia_history::{Operation, Process, Value};
+    use ordalia_history::{OpError, Operation, Process, Value};
 
     use super::*;
     use crate::models::Register;
     use crate::{Budget, Checker, Linearizable, View};
 
-    /// The kind of finding in a sequence of operations such as `n1 write 2`. A final `?` marks an unknown outcome.
+    /// The kind of finding in a sequence of operations such as `n1 write 2`. A final `?` marks an unknown outcome, and
+    /// `!` a refusal. A prefix such as `y: ` selects another key.
     fn kind(history: &str) -> String {
         let mut operations = Vec::new();
         for (step, text) in (0..).zip(history.split(", ")) {
+            let (key, text) = text.split_once(": ").unwrap_or(("x", text));
             let words = Vec::from_iter(text.split(' '));
             let value: Value = words[2].parse().unwrap();
             let end = if text.ends_with('?') { None } else { Some(2 * step + 1) };
+            let is_refused = text.ends_with('!');
             operations.push(Operation {
                 process: Process::Client(step),
                 f: words[1].into(),
-                key: None,
+                key: Some(key.into()),
                 input: if words[1] == "read" { Value::Null } else { value.clone() },
                 output: value,
-                outcome: end.map_or(Outcome::Info, |_| Outcome::Ok),
-                error: None,
+                outcome: if is_refused { Outcome::Fail } else { end.map_or(Outcome::Info, |_| Outcome::Ok) },
+                error: is_refused.then(|| OpError::new("precondition-failed")),
                 node: Some(words[0].into()),
                 invoked_ns: 2 * step,
                 intended_ns: None,
@@ -220,5 +243,28 @@ mod tests {
     #[test]
     fn a_read_of_an_older_concurrent_write_is_no_evidence_of_a_loss() {
         assert_eq!(kind("n1 write 1 ?, n1 write 2, n2 read 1, n1 cas [2,3]"), "stale-read");
+    }
+
+    #[test]
+    fn outdated_reads_before_the_first_write_of_a_restarted_node_are_stale() {
+        assert_eq!(kind("n1 write 1, n1 write 2, n1 read 1, n1 read 1, n1 write 3"), "stale-read");
+    }
+
+    #[test]
+    fn later_reads_explain_a_refused_update() {
+        assert_eq!(kind("n1 write 1, n1 write 2, n1 cas [2,3] !, n1 read 1, n2 read 1"), "lost-write");
+    }
+
+    #[test]
+    fn a_refused_update_whose_value_appears_is_duplicated() {
+        assert_eq!(kind("n1 write 1, n1 cas [1,2] !, n2 read 2"), "duplicated-write");
+    }
+
+    #[test]
+    fn only_a_simultaneous_loss_of_another_key_explains_an_outdated_read() {
+        let outdated = "n1 write 1, n1 write 2, n2 read 1, n2 write 3";
+        let writes = "y: n1 write 1, y: n1 write 2";
+        assert_eq!(kind(&format!("{writes}, {outdated}, y: n2 cas [1,3]")), "lost-write");
+        assert_eq!(kind(&format!("{outdated}, {writes}, y: n2 cas [1,3]")), "stale-read");
     }
 }

@@ -31,6 +31,8 @@ pub(super) struct Diagnosis<'a> {
     /// The call that produced the last state of `prefix`.
     pub setter: Option<usize>,
     pub cause: Cause<'a>,
+    /// If there is no specific cause, as for a refused cas: what is wrong with one of the next observations.
+    pub sequel: Option<Cause<'a>>,
 }
 
 /// The most specific reason why a call cannot be placed. `state` is the text of the state that the call observed.
@@ -70,6 +72,11 @@ impl<'a> Diagnosis<'a> {
             Some(cause) => cause,
             None => Cause::Other(model.why(calls, stuck, &key.values).map(Box::new)),
         };
+        let sequel = if matches!(cause, Cause::Other(None)) {
+            next_misread(model, key, operations, stuck)
+        } else {
+            None
+        };
         Self {
             stuck,
             prefix: &counterexample.prefix,
@@ -81,6 +88,7 @@ impl<'a> Diagnosis<'a> {
             legal,
             setter: setter(model, key, counterexample),
             cause,
+            sequel,
         }
     }
 }
@@ -90,6 +98,22 @@ fn setter<M: Model>(model: &M, key: &KeyTask<M>, counterexample: &Counterexample
     let state = counterexample.states.first()?;
     let produces_state = |call: &usize| model.produces(&key.task.calls[*call].op).as_ref() == Some(state);
     counterexample.prefix.iter().copied().rfind(produces_state)
+}
+
+/// Explains the first wrong observation among the few that follow the stuck call.
+fn next_misread<'a, M: Model>(
+    model: &M,
+    key: &KeyTask<M>,
+    operations: Operations<'a>,
+    stuck: usize,
+) -> Option<Cause<'a>> {
+    /// A later observation is likely to have another cause.
+    const MAX_OBSERVATIONS: usize = 5;
+
+    let calls = &key.task.calls;
+    let observers = (stuck + 1..calls.len())
+        .filter(|call| calls[*call].complete.is_some() && model.observes(&calls[*call].op).is_some());
+    observers.take(MAX_OBSERVATIONS).find_map(|call| misread(model, key, operations, call))
 }
 
 /// Explains the state that the stuck call observed by the calls that wrote or overwrote that state.

@@ -83,13 +83,35 @@ impl<'a> FailureContext<'a> {
                 self.with_aftermath(*anomaly, self.overwritten(&brief(state), *proof, *by_write))
             }
             Cause::Other(Some(reason)) => (Failure::UNEXPLAINED, Message::clone(reason)),
-            Cause::Other(None) => (Failure::UNEXPLAINED, self.every_order()),
+            Cause::Other(None) => self.with_sequel(self.every_order()),
         };
         let observed = self.diagnosis.observed.as_ref().unwrap_or(&stuck.output);
         let legal = self.diagnosis.state_values.iter().map(expected);
         let message =
             message!("{}{} {claim}, but {}", key_prefix(self.key.key().as_ref()), wrong(stuck), why);
         Finding::new(Verdict::Invalid, kind, message.with([found(observed)]).with(legal))
+    }
+
+    /// The kind and the reason of a failure that only a later observation can explain.
+    fn with_sequel(&self, why: Message) -> (&'static str, Message) {
+        match &self.diagnosis.sequel {
+            Some(Cause::NeverWritten { state, failed: Some(failed) }) if failed.is_answered() => {
+                let state = brief(state);
+                let why = message!(
+                    "{}; the refused value {state} appeared later, as it would if it were applied twice",
+                    why
+                );
+                (Failure::DUPLICATED_WRITE, why)
+            }
+            Some(Cause::Overwritten { state, anomaly, .. }) => {
+                let state = brief(state);
+                self.with_aftermath(
+                    *anomaly,
+                    message!("{}; a later operation observed the overwritten value {state}", why),
+                )
+            }
+            _ => (Failure::UNEXPLAINED, why),
+        }
     }
 
     /// The kind of an anomaly, and its reason with what the later operations show.

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ordalia_history::verdict::details::{
     FailureKinds, FailureSurroundings, FirstFailure, KeyCounts, OperationCount,
 };
+use ordalia_history::verdict::{Finding, Part, text};
 use ordalia_history::{Operations, Value};
 use serde_json::json;
 
@@ -51,15 +52,19 @@ pub(super) fn conclude(
     }
     let failing = failing(keys);
     let mut failures = vec![None; keys.len()];
-    for &at in failing.iter().take(MAX_EXPLAINED) {
+    // The first failure is explained last, because the others may show its kind.
+    for &at in failing.iter().take(MAX_EXPLAINED).rev() {
         let key = &*keys[at];
         let Some(diagnosis) = key.diagnose(operations) else { continue };
         let context = FailureContext { object, key, operations, diagnosis };
+        let mut failure = context.failure();
         if at == failing[0] {
+            infer_loss(&mut failure.finding, &failures);
+            judgement.add(failure.finding.clone());
             let names = Vec::from_iter(failing.iter().map(|at| keys[*at].key()));
             explain_first(&context, &names, judgement);
         }
-        failures[at] = Some(context.failure());
+        failures[at] = Some(failure);
     }
     list_kinds(&failures, judgement);
     let mut counts = KeyCounts {
@@ -74,6 +79,26 @@ pub(super) fn conclude(
     judgement.set(&counts);
     judgement.set(&OperationCount { operations: calls as u64 });
     failures
+}
+
+/// Turns a stale read into a lost write if another key lost a write at the same time. A busy key is often overwritten before its
+/// own history can show the difference.
+fn infer_loss(finding: &mut Finding, others: &[Option<Failure>]) {
+    let (Failure::STALE_READ, Some(own)) = (finding.kind.as_str(), finding.facts.interval) else { return };
+    for Failure { finding: other, .. } in others.iter().flatten() {
+        let (Some(interval), Some(key)) = (other.facts.interval, &other.facts.key) else { continue };
+        if other.kind == Failure::LOST_WRITE
+            && interval.start_ns <= own.end_ns
+            && own.start_ns <= interval.end_ns
+        {
+            finding.kind.clone_from(&other.kind);
+            finding.message.push(Part::Text(format!(
+                "; key {} shows that writes were lost at that time",
+                text::value(key)
+            )));
+            return;
+        }
+    }
 }
 
 /// Only the first failure is a finding. The kinds of the others are a detail, so that a new defect cannot hide behind a known one.
@@ -99,7 +124,6 @@ pub(super) const MAX_EXPLAINED: usize = 50;
 
 /// Explains the first failure in time. `failing` lists its key, and then the other keys that fail.
 fn explain_first(context: &FailureContext<'_>, failing: &[&Option<Value>], judgement: &mut Judgement) {
-    judgement.add(context.finding());
     if failing.len() > 1 {
         judgement.broken(Failure::UNEXPLAINED, also_failing(failing[1..].iter().copied()));
     }
