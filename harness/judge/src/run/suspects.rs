@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use ordalia_history::verdict::{Failure, Finding};
-use ordalia_history::{FaultEffect, FaultWindow, Operation};
+use ordalia_history::{FaultEffect, FaultPhase, FaultWindow, Operation};
 use ordalia_nemesis::{FaultRecord, Injection, ReachedPoint};
 use ordalia_node::NodeId;
 use serde::Deserialize;
@@ -69,7 +69,15 @@ impl<'a> Suspects<'a> {
             let negligible = self.negligible_power_losses(&faults, write);
             faults.sort_by_cached_key(|fault| {
                 let is_involved = self.affects(fault, write.node.as_deref());
-                (is_mild(fault), negligible.contains(&fault.fault), distance(fault, write), !is_involved)
+                // A node that was already down had nothing of the write to lose.
+                let was_down =
+                    fault.has(FaultEffect::KeepsDown) && self.injected_ns(fault) < write.invoked_ns;
+                (
+                    is_mild(fault),
+                    was_down || negligible.contains(&fault.fault),
+                    distance(fault, write),
+                    !is_involved,
+                )
             });
         }
         faults
@@ -77,6 +85,12 @@ impl<'a> Suspects<'a> {
 
     fn records_of(&self, fault: &FaultWindow) -> impl Iterator<Item = &'a FaultRecord> {
         self.records.iter().filter(|record| record.fault == fault.fault)
+    }
+
+    /// The time by which the fault had taken effect.
+    fn injected_ns(&self, fault: &FaultWindow) -> u64 {
+        let started = self.records_of(fault).find(|record| record.phase == FaultPhase::Started);
+        started.map_or(fault.start_ns, |record| record.time)
     }
 
     /// Whether the fault is a crash whose nodes never reached a crash point.
@@ -174,6 +188,11 @@ mod tests {
     /// The position of the prime suspect among power losses that follow each other, between a write at n1 and a read at n2. Each
     /// has its node and the bytes that it discarded.
     fn suspect(kind: &str, losses: &[(&str, u64)]) -> u64 {
+        suspect_of_write_at(0, kind, losses).unwrap()
+    }
+
+    /// The power losses last from 10 to 15 ns, from 20 to 25 ns, and so on.
+    fn suspect_of_write_at(write_ns: u64, kind: &str, losses: &[(&str, u64)]) -> Option<u64> {
         let mut windows = Vec::new();
         let mut records = Vec::new();
         for (fault, (node, bytes)) in (0..).zip(losses) {
@@ -181,13 +200,18 @@ mod tests {
             let both = json!({"fault": fault, "kind": "power-loss", "label": "", "nodes": [node], "start_ns": start_ns,
                 "end_ns": start_ns + 5, "time": start_ns, "phase": "started",
                 "evidence": [{"node": node, "lost": {"bytes": bytes, "names": 0}}]});
-            windows.push(FaultWindow::deserialize(&both).unwrap());
+            let effects = vec![FaultEffect::EndsProcess, FaultEffect::KeepsDown];
+            windows.push(FaultWindow { effects, ..FaultWindow::deserialize(&both).unwrap() });
             records.push(FaultRecord::deserialize(&both).unwrap());
         }
         let mut finding = Finding::violation("linearizable", kind, "");
-        finding.facts.wrong = Some(100);
+        let cited = [&operation("n1", write_ns), &operation("n2", write_ns + 100)];
+        for operation in cited {
+            finding.facts.add_operation(operation);
+        }
+        finding.facts.wrong = Some(write_ns + 100);
         let suspects = Suspects { windows: &windows, records: &records, nodes: 3 };
-        suspects.rank(&finding, &[&operation("n1", 0), &operation("n2", 100)])[0].fault
+        suspects.rank(&finding, &cited).first().map(|suspect| suspect.fault)
     }
 
     #[test]
@@ -208,5 +232,10 @@ mod tests {
     #[test]
     fn a_stale_read_is_attributed_to_a_fault_of_its_node() {
         assert_eq!(suspect(Failure::STALE_READ, &[("n3", 0), ("n2", 0), ("n1", 0)]), 1);
+    }
+
+    #[test]
+    fn a_node_that_was_down_during_the_write_has_not_lost_it() {
+        assert_eq!(suspect_of_write_at(12, Failure::LOST_WRITE, &[("n3", 500), ("n2", 500)]), Some(1));
     }
 }
