@@ -24,7 +24,7 @@ use crate::shared::settings::{reads_value, with_general};
 
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = &["read", "write"];
-/// The number of faults that the verdict names.
+/// The number of groups of lost writes that the verdict describes.
 const NAMED: usize = 5;
 /// For this long after the last write, a read that misses a key counts only if it is the key's last read.
 const SETTLE_NS: u64 = 1_000_000_000;
@@ -271,12 +271,11 @@ fn first_fault(write: &Operation, read_ns: u64, faults: &[FaultWindow]) -> Optio
 }
 
 /// Describes lost writes that went to one node and have the same [`first_fault`]. Each has the read that misses it.
-fn lost_group(writes: &[(&Operation, &Operation)], fault: Option<&FaultWindow>) -> Message {
+/// That fault need not be the cause, so it is not named.
+fn lost_group(writes: &[(&Operation, &Operation)]) -> Message {
     let Some((first, read)) = writes.first() else { return Message::default() };
-    let when = fault.map_or("with no fault from then on".to_owned(), |fault| {
-        let relation = if first.invoked_ns < fault.start_ns { "before" } else { "during" };
-        format!("{relation} the fault “{}” at {}", fault.label, time(fault.start_ns))
-    });
+    let last_ns = writes.iter().map(|(write, _)| write.invoked_ns).max().unwrap_or(first.invoked_ns);
+    let until = time(last_ns);
     let number = count(writes.len() as u64);
     let node = first.node.as_deref().unwrap_or("a node");
     let missed = message!(", which the final {} did not find", wrong(read));
@@ -287,7 +286,8 @@ fn lost_group(writes: &[(&Operation, &Operation)], fault: Option<&FaultWindow>) 
         at(first.invoked_ns),
         missed
     );
-    message!("{number} of them went to {node} {when}. The first: {}", example).with([expected(&first.input)])
+    message!("{number} of them went to {node}, the last at {until}. The first: {}", example)
+        .with([expected(&first.input)])
 }
 
 /// Says how many acknowledged writes were not read, and why the last read that failed did so.
@@ -328,14 +328,14 @@ impl Checker for LostWrites {
         // Report the largest groups. Only the first reason has the totals.
         let mut groups = Vec::from_iter(groups);
         groups.sort_by_key(|(_, writes)| std::cmp::Reverse(writes.len()));
-        for (nth, ((fault, _), writes)) in groups.iter().take(NAMED).enumerate() {
+        for (nth, (_, writes)) in groups.iter().take(NAMED).enumerate() {
             let totals = format!(
                 "{} of {} lost; ",
                 count(lost.len() as u64),
                 many(acknowledged, "acknowledged write")
             );
             let head = if nth == 0 { totals.as_str() } else { "" };
-            let group = lost_group(writes, fault.map(|at| &faults[at]));
+            let group = lost_group(writes);
             judgement.broken("lost", message!("{head}{}", group));
         }
 
