@@ -4,14 +4,13 @@ use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::path::Path;
 
+use ordalia_store::record::{ConfinedPath, last_lines};
+
 /// The beginning of the line between two incarnations in a log.
 pub const RESTART_MARK: &str = "--- ordalia: started again";
 
 /// The number of log lines that are shown with an error.
 pub(crate) const SHOWN_LINES: usize = 12;
-
-/// At most this many bytes at the end of a log are read.
-const TAIL_BYTES: u64 = 256 * 1024;
 
 /// Opens a log for appending. From the second incarnation on, a line marks the start.
 pub(crate) fn open(path: &Path, incarnation: u32) -> io::Result<File> {
@@ -41,17 +40,9 @@ fn ends_in_newline(file: &mut File) -> io::Result<bool> {
 /// The last lines of a log, oldest first. Invalid UTF-8 is replaced. The frames of a backtrace are left out: there are
 /// often a hundred, and the message that says what happened stands before them.
 pub(crate) fn tail(path: &Path, lines: usize) -> io::Result<Vec<String>> {
-    let mut file = File::open(path)?;
-    let length = file.metadata()?.len();
-    let start = length.saturating_sub(TAIL_BYTES);
-    file.seek(SeekFrom::Start(start))?;
-    let mut bytes = Vec::new();
-    file.take(TAIL_BYTES).read_to_end(&mut bytes)?;
-    let text = String::from_utf8_lossy(&bytes);
-    // The first line is probably incomplete.
-    let whole = text.lines().skip(usize::from(start > 0)).filter(|line| !is_frame(line));
-    let whole_lines: Vec<&str> = whole.collect();
-    Ok(whole_lines[whole_lines.len().saturating_sub(lines)..].iter().map(|line| (*line).to_owned()).collect())
+    let mut tail = last_lines(&ConfinedPath::new(path), u64::MAX, usize::MAX).map_err(io::Error::other)?;
+    tail.retain(|line| !is_frame(line));
+    Ok(tail.split_off(tail.len().saturating_sub(lines)))
 }
 
 /// Whether a line belongs to a frame of a backtrace, as Rust (`  12: main`, `      at src/main.rs:3:5`) and Java

@@ -3,7 +3,8 @@
 //! A file may be damaged, or come from somewhere else. So it is never read without a limit: a few kilobytes can
 //! decompress to gigabytes.
 
-use std::io::{BufRead, Read, Seek, SeekFrom};
+use std::fs::File;
+use std::io::{self, BufRead, Read, Seek, SeekFrom};
 use std::path::Path;
 
 use serde::de::DeserializeOwned;
@@ -165,23 +166,64 @@ pub fn each_line(
     }
 }
 
-/// The last lines of a file before the byte `end`, from at most its last megabyte.
+/// The last lines of a file before the byte `end`, among those that end in its last megabyte. A huge line that starts earlier is
+/// truncated. Invalid UTF-8 is replaced.
 ///
 /// # Errors
 /// Fails if the file cannot be read.
 pub fn last_lines(path: &ConfinedPath, end: u64, lines: usize) -> Result<Vec<String>, RecordError> {
-    let mut tail = Vec::new();
-    let read = path.open().and_then(|mut file| {
-        let end = end.min(file.metadata()?.len());
-        let start = file.seek(SeekFrom::Start(end.saturating_sub(bytes(1))))?;
-        file.take(end - start).read_to_end(&mut tail)
-    });
-    read.map_err(RecordError::at(path))?;
+    let tail = path.open().and_then(|file| read_tail(&file, end)).map_err(RecordError::at(path))?;
     let mut last: Vec<String> =
         String::from_utf8_lossy(&tail).lines().rev().take(lines).map(str::to_owned).collect();
     last.reverse();
     Ok(last)
 }
+
+fn read_tail(file: &File, end: u64) -> io::Result<Vec<u8>> {
+    /// The maximum size of the first line.
+    const HEAD_BYTES: u64 = 4096;
+
+    let end = end.min(file.metadata()?.len());
+    let start = end.saturating_sub(bytes(1));
+    let tail = read_range(file, start, end)?;
+    if start == 0 {
+        return Ok(tail);
+    }
+
+    // The window starts inside a line, whose beginning is more informative than its end.
+    let rest = tail.iter().position(|byte| *byte == b'\n').unwrap_or(tail.len());
+    let line_end = start + rest as u64;
+    let line_start = find_line_start(file, start)?;
+    let mut text = read_range(file, line_start, line_end.min(line_start + HEAD_BYTES))?;
+    if line_end - line_start > HEAD_BYTES {
+        // A part of a secret would escape redaction, so the cut is between words.
+        text.truncate(text.iter().rposition(u8::is_ascii_whitespace).unwrap_or(0));
+        text.extend(" …".as_bytes());
+    }
+    text.extend(&tail[rest..]);
+    Ok(text)
+}
+
+/// The offset of the line that contains the byte at `offset`. The search stops after [`max_file_bytes`].
+fn find_line_start(file: &File, mut offset: u64) -> io::Result<u64> {
+    let limit = offset.saturating_sub(max_file_bytes());
+    while offset > limit {
+        let start = offset.saturating_sub(bytes(1));
+        if let Some(newline) = read_range(file, start, offset)?.iter().rposition(|byte| *byte == b'\n') {
+            return Ok(start + newline as u64 + 1);
+        }
+        offset = start;
+    }
+    Ok(offset)
+}
+
+fn read_range(mut file: &File, start: u64, end: u64) -> io::Result<Vec<u8>> {
+    let mut content = Vec::new();
+    file.seek(SeekFrom::Start(start))?;
+    file.take(end - start).read_to_end(&mut content)?;
+    Ok(content)
+}
+
 #[cfg(test)]
 mod tests {
     use std::fs;
@@ -230,5 +272,13 @@ mod tests {
         assert!(fs::metadata(&path).unwrap().len() < 100_000);
         let error = read_json_lines::<u64>(&path, "a number").unwrap_err().to_string();
         assert!(error.contains("trace.jsonl.zst: expected at most 256 MiB"), "{error}");
+    }
+
+    #[test]
+    fn a_huge_line_keeps_its_first_words() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = ConfinedPath::new(directory.path()).join("log");
+        fs::write(&path, format!("up\nfatal: bad entry {}\nexit\n", "x".repeat(3 << 20))).unwrap();
+        assert!(last_lines(&path, u64::MAX, 2).unwrap() == ["fatal: bad entry …", "exit"]);
     }
 }
