@@ -104,12 +104,12 @@ fn last_words(tail: &[String]) -> Vec<String> {
 
 /// The most alarming of `lines` whose form is not among the `usual` ones, in their original order.
 fn unusual(usual: &[String], lines: &[String]) -> Vec<String> {
-    let usual = BTreeSet::from_iter(usual.iter().map(|line| template(&readable(line))));
+    let usual = BTreeSet::from_iter(messages(usual).iter().map(|line| template(line)));
+    let lines = messages(lines);
     // For each form: its alarm rank, its number of lines, and the position of the first one.
     let mut forms = BTreeMap::new();
     for (position, line) in lines.iter().enumerate() {
-        let line = readable(line);
-        let form = template(&line);
+        let form = template(line);
         if !usual.contains(&form)
             && let Some(rank) = alarm_rank(&form)
         {
@@ -120,7 +120,19 @@ fn unusual(usual: &[String], lines: &[String]) -> Vec<String> {
     let ranked = BTreeSet::from_iter(forms.into_values());
     let chosen =
         BTreeSet::from_iter(ranked.into_iter().take(LINES_PER_NODE).map(|(_, _, position)| position));
-    chosen.into_iter().map(|position| readable(&lines[position])).collect()
+    chosen.into_iter().map(|position| lines[position].clone()).collect()
+}
+
+/// The [readable] form of each line. A banner such as `=ERROR REPORT==== … ===` is joined with the line that it introduces.
+fn messages(lines: &[String]) -> Vec<String> {
+    let mut messages: Vec<String> = Vec::new();
+    for line in lines {
+        match messages.last_mut() {
+            Some(banner) if banner.ends_with("===") => *banner += &format!(" {line}"),
+            _ => messages.push(readable(line)),
+        }
+    }
+    messages
 }
 
 fn alarm_rank(line: &str) -> Option<usize> {
@@ -189,5 +201,13 @@ mod tests {
     fn a_hostile_line_is_shortened_and_disarmed() {
         let quote = harmless(&"a\x1b\r\u{202e}".repeat(1_000));
         assert_eq!(quote.replace(' ', ""), "a".repeat(MAX_CHARACTERS / 4) + "…");
+    }
+
+    #[test]
+    fn a_banner_is_quoted_with_its_message() {
+        assert_eq!(
+            unusual(&[], &lines("=ERROR===|n3 is not responding|done")),
+            ["=ERROR=== n3 is not responding"]
+        );
     }
 }
