@@ -75,7 +75,12 @@ fn show(progress: Progress<'_>, elapsed: Duration, budget: Duration) {
                 "test {count}: {size}{origin}, try {tries}: {outcome} · {elapsed} so far, up to {left} left"
             )
         }
-        Progress::Blaming(size) => note!("repeating the smallest test, {size}, and then without each fault"),
+        Progress::Blaming { size, estimate } => {
+            let estimate = span::text(Duration::from_secs(estimate.as_secs()));
+            note!(
+                "repeating the smallest test, {size}, and then without each fault; this needs about {estimate}"
+            )
+        }
         Progress::Confirming => note!("trying the smallest test with ordinary processes"),
     }
 }

@@ -78,7 +78,12 @@ pub enum Progress<'a> {
         undecided: Option<&'a str>,
     },
     /// The smallest test is repeated from now on.
-    Blaming(Size),
+    Blaming {
+        /// The size of that test.
+        size: Size,
+        /// The expected duration of the repetitions, unless their first results are inconclusive.
+        estimate: Duration,
+    },
     /// The smallest test of a deterministic run is tried with ordinary processes from now on.
     Confirming,
 }
@@ -221,7 +226,9 @@ impl<'a> Shrink<'a> {
         trials.deadline = begun.checked_add(time.mul_f64(MINIMIZING));
         let mut stop = strategy.minimize(&mut trials).err();
         if matches!(stop, None | Some(Stop::OutOfTime)) {
-            on_progress(Progress::Blaming((&strategy.test).into()));
+            let per_round = trials.overhead + Duration::from_millis(strategy.test.time_limit_ms);
+            let estimate = per_round.saturating_mul(strategy.rounds_to_blame(self.jobs));
+            on_progress(Progress::Blaming { size: (&strategy.test).into(), estimate });
             trials.deadline = begun.checked_add(time);
             stop = strategy.blame(&mut trials).err().or(stop);
         }

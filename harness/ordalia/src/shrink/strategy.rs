@@ -246,6 +246,12 @@ impl Strategy {
         self.controls.clear();
     }
 
+    /// The minimum number of rounds of `jobs` parallel trials that [`Self::blame`] still needs.
+    pub(super) fn rounds_to_blame(&self, jobs: usize) -> u32 {
+        let tests = self.test.faults.len() + usize::from(self.repeats == Repeats::default());
+        (tests * usize::from(REPEATS).div_ceil(jobs)) as u32
+    }
+
     /// Repeats the smallest test with all of its faults, and without each.
     pub(super) fn blame(&mut self, trials: &mut dyn Trials) -> Result<(), Stop> {
         self.controls = vec![Repeats::default(); self.test.faults.len()];

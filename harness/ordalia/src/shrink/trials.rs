@@ -50,6 +50,8 @@ pub(super) struct RealTrials<'a> {
     known: BTreeMap<(String, u8), Outcome>,
     /// No trial begins after this time.
     pub deadline: Option<Instant>,
+    /// How much longer than its load the last round of trials took.
+    pub overhead: Duration,
     /// Whether the trials of a deterministic run are now made with ordinary processes.
     is_ordinary: bool,
     interrupted: watch::Receiver<bool>,
@@ -80,6 +82,7 @@ impl<'a> RealTrials<'a> {
             journal,
             known,
             deadline: None,
+            overhead: Duration::ZERO,
             is_ordinary: false,
             interrupted,
             on_progress,
@@ -256,7 +259,10 @@ impl Trials for RealTrials<'_> {
             if self.deadline.is_some_and(|deadline| Instant::now() >= deadline) {
                 return Err(Stop::OutOfTime);
             }
+            let started = Instant::now();
             self.run_new(&new).map_err(Stop::Broken)?;
+            let load_ms = new.iter().map(|(test, _)| test.time_limit_ms).max().unwrap_or(0);
+            self.overhead = started.elapsed().saturating_sub(Duration::from_millis(load_ms));
         }
         let known = |&(test, number): &Trial<'_>| match self.known.get(&(self.key(test), number)) {
             // With such a line, tests would not become smaller, and there would be no end.
