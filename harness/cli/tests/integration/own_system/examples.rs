@@ -55,7 +55,9 @@ fn a_file_is_a_target_of_every_command() {
         "p50",
     );
     expect(
-        &format!("compare '{file}' -n 1 --by concurrency=2 --faults none --seeds 0..1 -t 1s"),
+        &format!(
+            "compare '\"{file}\" --server fixed.py' -n 2 --by concurrency=2 --faults none --seeds 0..1 -t 1s"
+        ),
         0,
         "throughput",
     );
