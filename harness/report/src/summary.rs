@@ -84,6 +84,8 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Con
 fn headline(loaded: &Loaded, explanation: Option<&Explanation<'_>>) -> String {
     match (&loaded.verdict, explanation) {
         (None, _) => "none: the run was not judged".to_owned(),
+        // An invariant has only this kind of finding.
+        (_, Some(told)) if told.finding.kind == "broken" => format!("INVALID: violation of {}", told.checker),
         (_, Some(told)) => format!("INVALID: {} ({})", told.finding.kind, told.checker),
         (Some(verdict), _) if verdict.valid == verdict::Verdict::Valid => {
             format!("VALID: {}", what_held(loaded, verdict))

@@ -204,7 +204,7 @@ fn text(comparison: &Comparison) -> String {
     lines.extend(comparison.notes.iter().map(|note| format!("note        {}", one_line(note))));
     if !comparison.undecided().is_empty() {
         lines.push(
-            "hint        --budget TIME, without --seeds, adds seeds until these metrics are decided"
+            "hint        a longer --budget, without --seeds, adds seeds until these metrics are decided"
                 .to_owned(),
         );
     }

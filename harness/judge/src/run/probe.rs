@@ -146,8 +146,12 @@ impl<'a> Shortfall<'a> {
         let example =
             if nodes.len() > 1 { message!("at {}, ", node(&first.name)) } else { Message::default() };
         let tried = failures(&attempts(first, self.kind), probed);
-        let mut text =
-            message!("{} served no {what} at the end, with no fault in force: {}{}", names, example, tried);
+        let mut text = message!(
+            "{} served no {what} at the end, after all faults were healed: {}{}",
+            names,
+            example,
+            tried
+        );
         if let Some(last) = last_success(history, sent_to(first, self.kind)) {
             text.push(message!(". {}", last));
         }
