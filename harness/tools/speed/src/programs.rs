@@ -130,7 +130,7 @@ impl Program {
             (Convention::Ordalia, Property::Model(model)) => vec!["check", "--model", model],
             (Convention::Ordalia, Property::Level(level)) => vec!["check", "--level", level],
             (Convention::Porcupine, Property::Model(model)) => vec![model],
-            (Convention::Awdit, Property::Level(level @ "read-committed")) => {
+            (Convention::Awdit, Property::Level(level @ ("read-committed" | "read-atomic" | "causal"))) => {
                 // Its default stack, of 32 MiB, overflows on a million transactions.
                 vec!["check", "--stack-size", "1024", "--isolation", level]
             }

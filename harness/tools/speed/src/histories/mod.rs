@@ -117,6 +117,14 @@ pub fn transactions(count: u64, path: &Path) -> anyhow::Result<()> {
     }
 }
 
+/// Writes a causal history that is not serializable, in the format of Plume.
+///
+/// # Errors
+/// Fails if the file cannot be written.
+pub fn causal_transactions(count: usize, path: &Path) -> anyhow::Result<()> {
+    write(path, |out| transactions::stale_snapshots(count, out))
+}
+
 fn write(path: &Path, fill: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> anyhow::Result<()> {
     let written = File::create(path).and_then(|file| {
         let mut out = BufWriter::with_capacity(1 << 20, file);

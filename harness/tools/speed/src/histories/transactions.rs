@@ -1,4 +1,4 @@
-//! Strict serializable histories of transactions. Each transaction takes effect when it is invoked.
+//! Histories of transactions. Each transaction takes effect when it is invoked, so all but [`stale_snapshots`] are strict serializable.
 
 use std::fmt::Write as _;
 use std::io::{self, Write};
@@ -117,6 +117,36 @@ pub(super) fn registers(count: u64, out: &mut dyn Write) -> io::Result<()> {
                 if is_write { 'w' } else { 'r' },
                 values[key]
             )?;
+        }
+    }
+    Ok(())
+}
+
+/// Writes a causal history that is not serializable, in the format of Plume. Each transaction reads from a recent snapshot.
+pub(super) fn stale_snapshots(count: usize, out: &mut dyn Write) -> io::Result<()> {
+    const SESSIONS: usize = 100;
+    const KEYS: usize = 1_000;
+    const STEPS: usize = 6;
+    const MAX_LAG: usize = 50;
+
+    let mut rng = ChaCha8Rng::seed_from_u64(1);
+    // A transaction writes its own number, and a snapshot is the number of the last transaction in it.
+    let mut writers = vec![Vec::new(); KEYS];
+    let mut oldest_snapshots = [0; SESSIONS];
+    for transaction in 1..=count {
+        let session = rng.random_range(0..SESSIONS);
+        let snapshot =
+            transaction.saturating_sub(rng.random_range(1..=MAX_LAG)).max(oldest_snapshots[session]);
+        oldest_snapshots[session] = snapshot;
+        for key in rand::seq::index::sample(&mut rng, KEYS, STEPS) {
+            if rng.random_bool(0.6) {
+                let value = writers[key].iter().rfind(|writer| **writer <= snapshot).unwrap_or(&0);
+                writeln!(out, "r({key},{value},{session},{transaction})")?;
+            } else {
+                writers[key].push(transaction);
+                oldest_snapshots[session] = transaction;
+                writeln!(out, "w({key},{transaction},{session},{transaction})")?;
+            }
         }
     }
     Ok(())

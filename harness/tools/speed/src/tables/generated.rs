@@ -64,6 +64,19 @@ pub(super) fn large(mut table: Table, seed: u64, directory: &Path) -> anyhow::Re
     Ok(table)
 }
 
+/// Measures the weak isolation levels, on histories that violate the stronger ones.
+pub(super) fn weak(mut table: Table, directory: &Path) -> anyhow::Result<Table> {
+    let file = directory.join("history.txt");
+    for thousands in [20, 40] {
+        histories::causal_transactions(thousands * 1_000, &file)?;
+        for level in ["read-committed", "read-atomic", "causal"] {
+            let row = table.measure(Property::Level(level), &file, Verdict::Valid)?;
+            table.add(&format!("{thousands},000 transactions, {level}"), vec![row]);
+        }
+    }
+    Ok(table)
+}
+
 fn objects(table: &mut Table, size: &str, shape: &Shape, directory: &Path) -> anyhow::Result<()> {
     let file = directory.join("history.jsonl");
     let model = shape.kind.model();

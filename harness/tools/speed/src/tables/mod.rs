@@ -25,13 +25,15 @@ enum Name {
     Corpus,
     /// Millions of operations and transactions, beside the baseline and AWDIT
     Large,
+    /// Weak isolation levels, beside AWDIT
+    Weak,
 }
 
 /// The arguments of `tables`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// Tables to measure; the others stay as they are
-    #[arg(default_values = ["grid", "corpus", "large"])]
+    #[arg(default_values = ["grid", "corpus", "large", "weak"])]
     tables: Vec<Name>,
     /// The program to measure
     #[arg(long, value_name = "FILE", default_value = "target/release/ordalia")]
@@ -85,6 +87,7 @@ fn measure(name: Name, args: &Args) -> anyhow::Result<Option<Table>> {
             crate::say("ORDALIA_CORPUS is not set, so the table of the corpus stays as it is");
             return Ok(None);
         }
+        (Name::Weak, _) => generated::weak(short(vec![Program::awdit()]), directory.path())?,
         (Name::Large, _) => {
             let table = table(vec![Program::baseline(), Program::awdit()], LARGE_SECONDS, LARGE_SECONDS);
             generated::large(table, args.seed, directory.path())?
@@ -106,7 +109,7 @@ mod tests {
     #[test]
     fn the_page_has_a_place_for_each_table() {
         let page = include_str!("../../../../docs/appendix/checking.md");
-        for marker in ["grid", "corpus", "large"] {
+        for marker in ["grid", "corpus", "large", "weak"] {
             assert!(!page[between(page, marker).unwrap()].contains("<!--"), "{marker}");
         }
     }
