@@ -36,9 +36,6 @@ const RULES: &[Rule] = &[
             && !shape.writes_lists
             && shape.read.is_array()
     }),
-    ("job-effects", "jobs are submitted (a job may take effect more than once)", |shape| {
-        shape.has(&["submit"], &["read"]) && shape.read["values"].is_array()
-    }),
     ("echo", "the only operation is echo", |shape| shape.has(&["echo"], &[])),
     ("unique-ids", "the only operation is generate", |shape| shape.has(&["generate"], &[])),
     ("set-full", "messages are broadcast and read", |shape| shape.has(&["broadcast"], &["read", "topology"])),

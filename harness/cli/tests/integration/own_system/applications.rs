@@ -37,14 +37,6 @@ fn target_check_sees_the_effect_of_one_job() {
 
 #[needs("python3")]
 #[test]
-fn check_recognizes_a_history_of_jobs() {
-    let directory = system();
-    expect_in(directory.path(), "run spool.toml", 0, "VALID");
-    expect_in(directory.path(), "check results/latest", 0, "using the checker job-effects");
-}
-
-#[needs("python3")]
-#[test]
 fn a_dropped_job_is_named() {
     expect_in(
         system().path(),
