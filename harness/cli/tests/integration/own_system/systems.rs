@@ -154,7 +154,7 @@ fn redis_loses_a_second_of_writes_at_a_power_loss() {
 #[test]
 fn a_primary_of_redis_that_is_cut_off_loses_writes() {
     let test = "--schedule schedules/cut-primary.json -t 12s -r 200";
-    finding("redis-sentinel", ["--wait none", "--wait all"], test, "of them went to n1");
+    finding("redis-sentinel", ["--wait none", "--wait all"], test, "the leader n1 was cut off");
 }
 
 #[needs("namespaces mariadbd")]
