@@ -62,7 +62,7 @@ impl Division {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct CampaignSettings {
     name: String,
-    require_points: bool,
+    require_coverage: bool,
     check_time: Option<Duration>,
     check_memory: Option<u64>,
     /// Each cell without its seeds, and their ranges. A list of a million seeds would have megabytes.
@@ -79,7 +79,7 @@ impl CampaignSettings {
         let compact = |cell: &Cell| (with_seeds(cell, Seeds::default()), cell.plan.seeds.ranges().to_vec());
         let name = plan.name.clone();
         let cells = plan.cells.iter().map(compact).collect();
-        Self { name, require_points: plan.require_points, check_time, check_memory, cells }
+        Self { name, require_coverage: plan.require_coverage, check_time, check_memory, cells }
     }
 
     /// The name of the campaign.
@@ -100,7 +100,7 @@ impl CampaignSettings {
         }
         let cells = self.cells.iter();
         let cells = cells.map(|(cell, ranges)| with_seeds(cell, ranges.iter().cloned().flatten().collect()));
-        Ok(Plan { require_points: self.require_points, ..Plan::new(&self.name, cells.collect()) })
+        Ok(Plan { require_coverage: self.require_coverage, ..Plan::new(&self.name, cells.collect()) })
     }
 }
 

@@ -44,7 +44,7 @@ pub struct Plan {
     /// Whether the campaign ends early after a failure.
     pub fail_fast: FailFast,
     /// Whether the campaign is valid only if its runs together reach every coverage point that the nodes declare.
-    pub require_points: bool,
+    pub require_coverage: bool,
     /// How the campaign runs on a scheduler.
     pub schedulers: Schedulers,
     /// The cells, in the order of the file's lists, at least one.
@@ -66,7 +66,7 @@ impl Plan {
             real_jobs: 1,
             budget: None,
             fail_fast: FailFast::Never,
-            require_points: false,
+            require_coverage: false,
             schedulers: Schedulers::default(),
             cells,
         }

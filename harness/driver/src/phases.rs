@@ -5,7 +5,7 @@ use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use ordalia_generator::{
-    AimedReads, Convergence, FinalReads, MAX_COPIES, Probe, SuspendedLoad, Workload, generators,
+    Convergence, FinalReads, MAX_COPIES, Probe, SuspendedLoad, TargetedReads, Workload, generators,
 };
 use ordalia_history::nanos;
 use ordalia_nemesis::Schedule;
@@ -108,8 +108,8 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
         self.engine.show_activity("load and faults");
         let now_ns = self.engine.now_ns();
         self.engine.interpreter().begin(self.workload.load(), now_ns);
-        if self.engine.info().plan.aimed_reads {
-            let reads = AimedReads::new(Group::for_clients(&self.groups), self.engine.last_known_leader());
+        if self.engine.info().plan.targeted_reads {
+            let reads = TargetedReads::new(Group::for_clients(&self.groups), self.engine.last_known_leader());
             self.engine.interpreter().aim(reads);
         }
         self.engine.run_load().await?;
@@ -150,7 +150,7 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
 
         let start_ns = self.engine.now_ns();
         let reads = self.run_final_operations(None).await?;
-        if self.engine.info().plan.leaders_in_turn && self.has_recovered() {
+        if self.engine.info().plan.rotate_leaders && self.has_recovered() {
             self.rotate_leaders(&reads).await?;
         }
         self.record_phase(Phase::FINAL, start_ns);
@@ -163,7 +163,7 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
         &mut self,
         only_node: Option<NodeId>,
     ) -> Result<FinalReads, E::Error> {
-        if self.engine.info().plan.leaders_in_turn {
+        if self.engine.info().plan.rotate_leaders {
             self.engine.interpreter().track_reads();
         }
         self.is_silent = false;

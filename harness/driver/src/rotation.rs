@@ -211,7 +211,7 @@ mod tests {
 
     fn rotating() -> FakeEngine {
         let mut engine = FakeEngine::new();
-        engine.info.plan.leaders_in_turn = true;
+        engine.info.plan.rotate_leaders = true;
         engine
     }
 

@@ -9,7 +9,9 @@ use ordalia_history::verdict::{FinalReadResults, Probed, operation_kind};
 use ordalia_history::{Event, EventType, Process, Value};
 use ordalia_node::NodeId;
 
-use crate::{AimedReads, Completion, Context, Convergence, FinalReads, Generator, Next, Op, Probe, Thread};
+use crate::{
+    Completion, Context, Convergence, FinalReads, Generator, Next, Op, Probe, TargetedReads, Thread,
+};
 
 /// What the driver must do now.
 #[derive(Clone, Debug, PartialEq)]
@@ -93,7 +95,7 @@ pub struct Interpreter<'g> {
     /// The generator of the current phase.
     source: Option<Source<'g>>,
     /// Reads that come before the operations of the source.
-    aim: Option<AimedReads>,
+    aim: Option<TargetedReads>,
     /// The keys that were read. `None` unless [`Interpreter::track_reads`] was called.
     reads: Option<FinalReads>,
     /// True if the phase invokes no more operations. Its generator still gets the completions.
@@ -159,12 +161,12 @@ impl<'g> Interpreter<'g> {
     }
 
     /// Adds aimed reads to the phase that has begun.
-    pub fn aim(&mut self, reads: AimedReads) {
+    pub fn aim(&mut self, reads: TargetedReads) {
         self.aim = Some(reads);
     }
 
     /// The aimed reads of this phase, if it has any. The driver tells them of each request and each acknowledged write.
-    pub fn aimed_reads(&mut self) -> Option<&mut AimedReads> {
+    pub fn targeted_reads(&mut self) -> Option<&mut TargetedReads> {
         self.aim.as_mut()
     }
 
@@ -376,14 +378,14 @@ mod tests {
     }
 
     #[test]
-    fn aimed_reads_come_first_and_end_with_their_phase() {
+    fn targeted_reads_come_first_and_end_with_their_phase() {
         let old = NodeId::new(2);
         let new = NodeId::new(1);
         let mut interpreter = Interpreter::new(2);
         interpreter.begin(Box::new(Writes(0)), 0);
-        interpreter.aim(AimedReads::new(NodeId::all(2), Some(old)));
+        interpreter.aim(TargetedReads::new(NodeId::all(2), Some(old)));
         let read = Op { f: "read", key: None, value: Value::Null };
-        interpreter.aimed_reads().unwrap().note_write(0, &read, Some(new));
+        interpreter.targeted_reads().unwrap().note_write(0, &read, Some(new));
         let Poll::Invoke(first) = interpreter.poll(0) else { panic!("expected an invocation") };
         assert_eq!((first.op, first.thread, first.node), (read, 1, Some(old)));
         interpreter.begin(Box::new(Writes(0)), 0);

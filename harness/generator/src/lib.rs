@@ -8,7 +8,6 @@
 //! operations, whatever the cluster replies. Only the client and the time of an operation can differ. The exception is a
 //! generator for each client, such as [`generators::per_client`], whose operations follow from the results of earlier ones.
 
-mod aimed_reads;
 mod convergence;
 mod final_reads;
 mod generator;
@@ -17,9 +16,9 @@ mod interpreter;
 mod probe;
 mod routing;
 mod shape;
+mod targeted_reads;
 mod workload;
 
-pub use aimed_reads::AimedReads;
 pub use convergence::{Agreement, Backlog, Convergence, MAX_COPIES};
 pub use final_reads::FinalReads;
 pub use generator::{Context, Generator, Next, Op, Thread};
@@ -27,4 +26,5 @@ pub use interpreter::{Interpreter, Invocation, Poll, SuspendedLoad};
 pub use probe::Probe;
 pub use routing::Routing;
 pub use shape::{Bursts, LoadShape, MAX_KEYS, MAX_TXN_LENGTH, MAX_WRITES_PER_KEY};
+pub use targeted_reads::TargetedReads;
 pub use workload::{Completion, DEFAULT_CLAIM, Reply, Workload, WorkloadInfo, WorkloadSettings, unsupported};

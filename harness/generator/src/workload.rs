@@ -258,7 +258,7 @@ pub trait Workload: Send + Sync {
     }
 
     /// The read that shows the effect of this operation, if it is a write and the checkers allow more reads at any time.
-    /// Only such a workload has [`AimedReads`](crate::AimedReads).
+    /// Only such a workload has [`TargetedReads`](crate::TargetedReads).
     fn read_back(&self, op: &Op) -> Option<Op> {
         let _ = op;
         None

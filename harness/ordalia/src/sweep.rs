@@ -391,7 +391,7 @@ impl Swept {
             for (seed, checker, why) in list.iter().take(MAX_DESCRIBED) {
                 let command = tests.test(*seed).command.unwrap_or_default();
                 let title = format!("{checker} is {verdict} with seed {seed}");
-                case.add_problem(verdict, &title, &format!("{why}\nto repeat: {command}"));
+                case.add_problem(verdict, &title, &format!("{why}\nto reproduce: {command}"));
             }
         }
         if self.failures.is_empty() {

@@ -59,7 +59,7 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Con
     lines.extend(recovery(loaded));
     lines.extend(messages(loaded));
     lines.extend(loaded.info.as_ref().and_then(final_leaders));
-    lines.extend(loaded.info.as_ref().and_then(|info| info.reads_aimed).map(aimed_reads));
+    lines.extend(loaded.info.as_ref().and_then(|info| info.reads_aimed).map(targeted_reads));
     lines.extend(loaded.verdict.as_ref().map(fault_limits).unwrap_or_default());
     lines.extend(loaded.verdict.as_ref().and_then(not_compared));
     lines.extend(loaded.verdict.as_ref().map(checker_notes).unwrap_or_default());
@@ -180,12 +180,12 @@ fn final_leaders(info: &RunInfo) -> Option<String> {
     let names = Vec::from_iter(info.final_leaders.iter().map(ToString::to_string));
     let led = names.len();
     let names = if names.is_empty() { "none".to_owned() } else { names.join(", ") };
-    info.plan.leaders_in_turn.then(|| {
+    info.plan.rotate_leaders.then(|| {
         format!("leaders     the final reads were answered under {led} of {} nodes: {names}", info.nodes)
     })
 }
 
-fn aimed_reads(count: u64) -> String {
+fn targeted_reads(count: u64) -> String {
     match count {
         0 => "note        no read was aimed: no node lagged, or the workload cannot read a write back"
             .to_owned(),

@@ -43,7 +43,7 @@ pub use interactive::{Done, Order, OrderError, Orders, Remote};
 pub use live_check::LiveCheck;
 pub use ordalia_supervisor::FilePatterns;
 pub use recording::recorder::Recorder;
-pub use run::check::{check_leaders_in_turn, check_test};
+pub use run::check::{check_rotate_leaders, check_test};
 pub use run::node_state::{Health, NodeState};
 pub use run::observer::{Observer, Progress, Silent};
 pub use run::settings::TestSettings;

@@ -128,10 +128,10 @@ pub struct SimSettings {
     /// Whether each node leads in turn after the final reads, and these are repeated. It needs an election timeout, and final
     /// operations that are all reads.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub leaders_in_turn: bool,
-    /// Whether the load has [aimed reads](ordalia_generator::AimedReads) after each change of the leader.
+    pub rotate_leaders: bool,
+    /// Whether the load has [aimed reads](ordalia_generator::TargetedReads) after each change of the leader.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub aimed_reads: bool,
+    pub targeted_reads: bool,
     /// The options of the target that the seed drew, by name. The others were given.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub drawn: BTreeSet<String>,
@@ -156,8 +156,8 @@ impl SimSettings {
             claim: None,
             invariants: true,
             invariant: None,
-            leaders_in_turn: false,
-            aimed_reads: false,
+            rotate_leaders: false,
+            targeted_reads: false,
             drawn: BTreeSet::new(),
         }
     }
@@ -197,8 +197,8 @@ impl SimSettings {
             time_limit: Some(self.time_limit),
             client_timeout: Some(self.client_timeout),
             liveness: Some(self.liveness),
-            leaders_in_turn: self.leaders_in_turn,
-            aimed_reads: self.aimed_reads,
+            rotate_leaders: self.rotate_leaders,
+            targeted_reads: self.targeted_reads,
             claim: self.claim.clone(),
             invariant: self.invariant.clone(),
             no_invariants: !self.invariants,

@@ -35,7 +35,7 @@ const KEYS: [&str; 13] = [
     "real-jobs",
     "budget",
     "fail-fast",
-    "require-points",
+    "require-coverage",
     "defaults",
     "matrix",
     "exclude",
@@ -146,8 +146,8 @@ impl<'i> File<'_, 'i> {
             checked.map_err(|error| defined.wrong(self.reader.source, &error))?;
         }
         let cells = cells.into_iter().map(|defined| defined.cell).collect();
-        let require_points = self.require_points()?;
-        Ok(Plan { name, jobs, real_jobs, budget, fail_fast, require_points, schedulers, cells })
+        let require_coverage = self.require_coverage()?;
+        Ok(Plan { name, jobs, real_jobs, budget, fail_fast, require_coverage, schedulers, cells })
     }
 
     /// Checks that the tests of a cell are possible, and that the checkers which it expects exist.
@@ -175,12 +175,12 @@ impl<'i> File<'_, 'i> {
         Ok(schedulers)
     }
 
-    fn require_points(&self) -> Result<bool, FileError> {
-        let Some(value) = self.table.get("require-points") else { return Ok(false) };
+    fn require_coverage(&self) -> Result<bool, FileError> {
+        let Some(value) = self.table.get("require-coverage") else { return Ok(false) };
         value
             .get_ref()
             .as_bool()
-            .ok_or_else(|| self.reader.unexpected(value, "require-points", "true or false"))
+            .ok_or_else(|| self.reader.unexpected(value, "require-coverage", "true or false"))
     }
 
     fn name(&self) -> Result<String, FileError> {

@@ -44,7 +44,7 @@ fn top_level(key: &str) -> Value {
             let values = json!({"anyOf": [{"type": "boolean"}, {"enum": FailFast::ALL.map(FailFast::name)}]});
             described("Which verdict stops the campaign", values)
         }
-        "require-points" => described(
+        "require-coverage" => described(
             "Whether a coverage point that no run reaches makes the result unknown",
             json!({"type": "boolean"}),
         ),

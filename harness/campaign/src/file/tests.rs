@@ -114,7 +114,7 @@ fn real_tests_can_be_drawn_within_a_budget() {
     );
     assert_eq!((plan.budget, plan.fail_fast), (Some(Duration::from_secs(300)), FailFast::Cell));
     assert_eq!(cell_names(&plan), ["real kv · register · draw", "real kv · register"]);
-    assert_eq!(plan.cells.iter().map(|cell| cell.plan.draw).collect::<Vec<_>>(), [true, false]);
+    assert_eq!(plan.cells.iter().map(|cell| cell.plan.randomize).collect::<Vec<_>>(), [true, false]);
 }
 
 #[test]
@@ -202,7 +202,7 @@ fn invalid_values_are_refused_with_what_is_expected() {
     refused(&with("time-limit = \"10\""), 4, &["time-limit: expected a duration such as", "found \"10\""]);
     refused(&with("concurrency = 0"), 4, &["concurrency: expected 1 to 10000 clients"]);
     refused(&with("schedule = \"/no/such.json\""), 4, &["/no/such.json"]);
-    refused(&with("draw = \"yes\""), 4, &["draw: expected true or false", "found \"yes\""]);
+    refused(&with("randomize = \"yes\""), 4, &["randomize: expected true or false", "found \"yes\""]);
     refused("jobs = 0\n[matrix]", 1, &["expected"]);
     refused("budget = \"5\"\n[matrix]", 1, &["budget: expected a duration", "found \"5\""]);
     refused("name = \"Night ly\"\n[matrix]\ntarget = \"kv\"\nseeds = 1", 1, &["name: expected", "Night ly"]);

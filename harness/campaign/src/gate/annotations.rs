@@ -16,7 +16,7 @@ pub fn annotations(report: &GateReport) -> Vec<String> {
 fn annotation(concern: &Concern) -> String {
     let words = Words::new(concern);
     let level = if concern.verdict() == Verdict::Invalid { "error" } else { "warning" };
-    let repeat = words.repeat.map(|command| format!("\nto repeat: {command}")).unwrap_or_default();
+    let repeat = words.repeat.map(|command| format!("\nto reproduce: {command}")).unwrap_or_default();
     let message = format!("{}: {}{repeat}", concern.cell(), short(&words.why, 1000));
     format!("::{level} title={}::{}", property(&words.title), data(&message))
 }
@@ -43,7 +43,7 @@ mod tests {
             lines,
             [concat!(
                 "::error title=linearizable found a violation::sim raft-kv: key k: 50 %25 stale (seed 7, 1 of 3 runs)",
-                "%0Ato repeat: ordalia sim raft-kv --seed 7"
+                "%0Ato reproduce: ordalia sim raft-kv --seed 7"
             )]
         );
     }

@@ -27,7 +27,7 @@ pub fn test_cases(report: &GateReport) -> Vec<TestCase> {
             let words = Words::new(concern);
             let mut details = words.why;
             if let Some(command) = words.repeat {
-                details += &format!("\nto repeat: {command}");
+                details += &format!("\nto reproduce: {command}");
             }
             if let Some(link) = report.link(concern) {
                 details += &format!("\nreport: {link}");

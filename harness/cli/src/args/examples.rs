@@ -27,14 +27,14 @@ const RUN: &[Example] = &[
         "Test a program for Maelstrom, with its flags",
         "run --maelstrom ./program -w g-set --nemesis partition",
     ),
-    ("Repeat the newest run with the same faults", "run --repeat results/latest"),
+    ("Repeat the newest run with the same faults", "run --replay results/latest"),
 ];
 
 const SIM: &[Example] = &[
     ("Run 1000 tests; shrink and store the first failure", "sim TARGET --seeds 0..1000"),
     ("Run one test and store its trace and report", "sim TARGET --seed 7"),
     ("Run as many tests as fit into an hour", "sim TARGET --budget 1h"),
-    ("Repeat a stored run exactly", "sim --repeat results/latest"),
+    ("Repeat a stored run exactly", "sim --replay results/latest"),
 ];
 
 const COMPARE: &[Example] = &[

@@ -246,9 +246,9 @@ mod tests {
         );
         let words = "run x --bug b -w w -n 3 -t 1.5s -c 2n -r max --keys 3 --value-size 64 \
                      --max-txn-length 9 --max-writes-per-key 5 \
-                     --client-timeout 300ms --faults kill --fault-interval 2s --liveness 9s --check-time 1m --check-memory 5 --seed 7 --direct --draw";
+                     --client-timeout 300ms --faults kill --fault-interval 2s --liveness 9s --check-time 1m --check-memory 5 --seed 7 --direct --randomize";
         let real = plan(&words.split_whitespace().collect::<Vec<_>>());
-        for plan in [TestPlan { mode: Mode::Sim, direct: false, draw: false, ..real.clone() }, real] {
+        for plan in [TestPlan { mode: Mode::Sim, direct: false, randomize: false, ..real.clone() }, real] {
             let written = shlex_words(&plan.command("ordalia").to_string());
             let written: Vec<&str> = written.iter().skip(1).map(String::as_str).collect();
             assert_eq!(self::plan(&written), plan);

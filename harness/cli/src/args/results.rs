@@ -104,7 +104,7 @@ pub struct GcArgs {
     pub yes: bool,
     /// Ignore runs started within this time, because they may still be in progress
     #[arg(long, value_name = "AGE", default_value = "1m", value_parser = span::parse)]
-    pub spare: Duration,
+    pub min_age: Duration,
 }
 
 /// The arguments of `results diff`.

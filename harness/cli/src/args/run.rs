@@ -24,9 +24,9 @@ pub struct RunArgs {
     pub seeds: Option<Range<u64>>,
     /// Repeat a stored run with its settings and its faults; --seeds then draw only its operations
     #[arg(long, value_name = "RUN", conflicts_with = "seed", help_heading = "Test")]
-    pub repeat: Option<PathBuf>,
+    pub replay: Option<PathBuf>,
     /// Stop the repeat of a deterministic run at this time of the load, or at the finding, and leave core files and the nodes' files
-    #[arg(long, value_name = "TIME|finding", requires = "repeat", conflicts_with_all = ["seeds", "dry_run"], help_heading = "Test")]
+    #[arg(long, value_name = "TIME|finding", requires = "replay", conflicts_with_all = ["seeds", "dry_run"], help_heading = "Test")]
     pub stop_at: Option<StopAt>,
     /// Run the whole test, even if a violation is already certain
     #[arg(long, help_heading = "Test")]

@@ -50,7 +50,7 @@ pub(super) fn with_drawn_defaults(command: clap::Command) -> clap::Command {
         let Some(setting) = Setting::find(flag.get_id().as_str()) else { return flag };
         let default = match setting.spec.name {
             // A search always draws.
-            "draw" => return flag.hide(true),
+            "randomize" => return flag.hide(true),
             "time-limit" => "8s for each test, or what a slow system needs",
             "workload" => "the target file's; sampled for a built-in target",
             "nodes" => "as in the target file; sampled if it names none",

@@ -21,25 +21,25 @@ pub struct SimArgs {
         long,
         value_name = "A..B",
         value_parser = Seeds::parse_open_range,
-        conflicts_with_all = ["seed", "repeat"],
+        conflicts_with_all = ["seed", "replay"],
         help_heading = "Seeds"
     )]
     pub seeds: Option<Range<u64>>,
     /// Run one seed, and store its trace and report
-    #[arg(long, conflicts_with_all = ["repeat", "budget", "junit", "shard", "on"], help_heading = "Seeds")]
+    #[arg(long, conflicts_with_all = ["replay", "budget", "junit", "shard", "on"], help_heading = "Seeds")]
     pub seed: Option<u64>,
     /// Repeat a stored simulated run exactly; give its directory or its sim.json
     #[arg(long, value_name = "RUN", conflicts_with_all = ["budget", "junit", "shard", "on"], help_heading = "Seeds")]
-    pub repeat: Option<PathBuf>,
+    pub replay: Option<PathBuf>,
     /// Count the sweep as unknown if its runs did not reach every coverage point of the nodes
-    #[arg(long, conflicts_with_all = ["seed", "repeat"], help_heading = "Seeds")]
-    pub require_points: bool,
+    #[arg(long, conflicts_with_all = ["seed", "replay"], help_heading = "Seeds")]
+    pub require_coverage: bool,
     /// Run each seed twice and compare all events
     #[arg(long, help_heading = "Seeds")]
     pub check_determinism: bool,
     #[command(flatten)]
     pub batch: BatchArgs,
-    /// Shrink the test of --repeat or --seed if it fails, as a sweep does
+    /// Shrink the test of --replay or --seed if it fails, as a sweep does
     #[arg(long, help_heading = "Failures")]
     pub shrink: bool,
     /// Time limit for shrinking the first failing test; 1ms disables shrinking

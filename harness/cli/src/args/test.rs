@@ -35,11 +35,11 @@ impl TargetArgs {
     /// Fails if it names one that is not the default.
     pub fn check_is(&self, stored: &str, default: &str) -> Result<(), Failure> {
         let why =
-            || format!("--repeat takes one run, and uses its target {stored}; leave out {}", self.target);
+            || format!("--replay takes one run, and uses its target {stored}; leave out {}", self.target);
         if self.target == stored || self.target == default { Ok(()) } else { Err(Failure::usage(why())) }
     }
 
-    /// Checks that a plan sets nothing but its target, for `--repeat`.
+    /// Checks that a plan sets nothing but its target, for `--replay`.
     ///
     /// # Errors
     /// Fails if the plan has other settings.
@@ -50,7 +50,7 @@ impl TargetArgs {
         match without_limits == alone {
             true => Ok(()),
             false => Err(Failure::usage(
-                "--repeat uses the settings of the stored run; leave out all other settings, or name the target with \
+                "--replay uses the settings of the stored run; leave out all other settings, or name the target with \
                  --schedule RUN/schedule.json to keep only its faults",
             )),
         }

@@ -26,12 +26,12 @@ use crate::view::{Notes, View, waiting};
 
 /// Runs one test, or with `--seeds` one test for each seed. Several tests are judged together, as a batch.
 pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
-    let mut plan = match &args.repeat {
+    let mut plan = match &args.replay {
         Some(directory) => repeated_plan(catalog, directory, args)?,
         None => args.plan().with_seed(args.seed.unwrap_or_else(random_seed)),
     };
     // An exact replay must end as its original did.
-    let is_replay = plan.deterministic && args.repeat.is_some();
+    let is_replay = plan.deterministic && args.replay.is_some();
     if !is_replay || args.no_fail_fast {
         plan.fail_fast = !args.no_fail_fast;
     }
@@ -103,20 +103,20 @@ fn run_remaining(
     Ok(Some(pooled.verdict()))
 }
 
-/// Returns the plan of the stored run that `--repeat` names.
+/// Returns the plan of the stored run that `--replay` names.
 ///
-/// Flags may move the test to another executable or other hosts, and may add `--fail-fast`, `--leaders-in-turn`,
-/// `--aimed-reads` or `--deterministic`. They may also change the limits of the checkers.
+/// Flags may move the test to another executable or other hosts, and may add `--fail-fast`, `--rotate-leaders`,
+/// `--targeted-reads` or `--deterministic`. They may also change the limits of the checkers.
 fn repeated_plan(catalog: &Catalog, directory: &Path, args: &RunArgs) -> Result<TestPlan, Failure> {
     let given = args.plan();
 
-    // Clear the settings that may accompany `--repeat`, so that only the others are refused.
+    // Clear the settings that may accompany `--replay`, so that only the others are refused.
     args.target.check_alone(&TestPlan {
         executable: None,
         hosts: Vec::new(),
         fail_fast: false,
-        leaders_in_turn: false,
-        aimed_reads: false,
+        rotate_leaders: false,
+        targeted_reads: false,
         deterministic: false,
         ..given.clone()
     })?;
@@ -134,10 +134,10 @@ fn repeated_plan(catalog: &Catalog, directory: &Path, args: &RunArgs) -> Result<
     Ok(plan)
 }
 
-/// Opens the deterministic run that `--repeat` names, if it does, and says what has changed since that run.
+/// Opens the deterministic run that `--replay` names, if it does, and says what has changed since that run.
 fn open_original(args: &RunArgs, plan: &TestPlan) -> Result<Option<Original>, Failure> {
     const MAX_SHOWN: usize = 10;
-    let Some(directory) = &args.repeat else { return Ok(None) };
+    let Some(directory) = &args.replay else { return Ok(None) };
     let Some(original) = Original::open(directory, plan)? else { return Ok(None) };
     let changes = original.changes();
     if changes.is_empty() {
@@ -232,7 +232,7 @@ fn run_one(
     test: &RealTest,
     interrupted: &watch::Receiver<bool>,
 ) -> Result<RunVerdict, Failure> {
-    note!("seed {}; to repeat: {}", test.settings().seed(), test.settings().command);
+    note!("seed {}; to reproduce: {}", test.settings().seed(), test.settings().command);
     if let Some(note) = test.note() {
         note!("{note}");
     }
@@ -251,7 +251,7 @@ fn run_one(
     let stored_schedule = read_json::<Schedule>(&directory.schedule(), "a schedule");
     if stored_schedule.is_ok_and(|schedule| schedule.faults.len() > planned_faults) {
         let command =
-            Command::new([catalog.program(), "run", "--repeat", &directory.root().display().to_string()]);
+            Command::new([catalog.program(), "run", "--replay", &directory.root().display().to_string()]);
         note!("to reproduce it with the added faults: {command}");
     }
 

@@ -118,7 +118,7 @@ fn print(catalog: &Catalog, shrunk: &Shrunk, original: &Path) -> Result<(), Fail
         let why = if *end == End::Interrupted { "it was interrupted" } else { "the time is over" };
         lines.push(format!("unfinished  {why}; to go on: {}", command(&["shrink"], original)));
     }
-    lines.push(format!("repeat      {}", command(&["run", "--repeat"], run)));
+    lines.push(format!("repeat      {}", command(&["run", "--replay"], run)));
     lines.push(format!("report      {}\n", smallest.report().join("index.html").display()));
     write!(stdout(), "{}", wrapped(&lines.join("\n")))?;
     print_script(catalog, &smallest)

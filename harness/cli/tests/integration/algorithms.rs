@@ -62,7 +62,7 @@ fn the_failures_in_the_documents_happen() {
     assert!(examples.len() >= 8);
     for (command, sentence) in examples {
         // The paths in the documents are relative to the root, and the test runs elsewhere.
-        let command = command.replace("--repeat ", &format!("--repeat {ROOT}/"));
+        let command = command.replace("--replay ", &format!("--replay {ROOT}/"));
         let output = run(&format!("sim {command}"), 1);
         // The story of a finding begins with a capital.
         assert!(

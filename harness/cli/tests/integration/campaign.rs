@@ -282,10 +282,10 @@ fn a_campaign_that_demands_all_coverage_points_is_unknown_without_them() {
         campaign(directory.path(), &file(directory.path(), &format!("{head}\n{matrix}")), &["--fresh"])
     };
     assert_eq!(with("").status.code(), Some(0));
-    assert_eq!(with("require-points = true").status.code(), Some(2));
+    assert_eq!(with("require-coverage = true").status.code(), Some(2));
     let summary = fs::read_to_string(newest(directory.path()).join("summary.json")).unwrap();
     assert!(summary.contains("raft-kv: a follower truncated a conflict"), "{summary}");
-    assert_eq!(with("require-points = 1").status.code(), Some(254));
+    assert_eq!(with("require-coverage = 1").status.code(), Some(254));
 }
 
 /// Runs two seeds of a target with these expectations. Returns the status and the JUnit XML.

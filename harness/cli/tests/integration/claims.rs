@@ -20,7 +20,7 @@ fn a_stored_run_keeps_its_claim() {
     for command in [
         "sim raft-kv -w register --claim sequential --faults none -n 3 -r 200 -t 1s --seed 1",
         "results report results/latest",
-        "sim --repeat results/latest",
+        "sim --replay results/latest",
     ] {
         expect_in(directory.path(), command, 0, "claim       sequential: ");
     }

@@ -48,7 +48,7 @@ fn a_finding_is_proven_and_its_repeat_has_the_same_history_and_logs() {
     assert!(latest(here, "trace.jsonl").contains("\"received\""), "the trace has the traffic between nodes");
     assert!(latest(here, "report/index.html").contains("repeated exactly"));
 
-    expect_in(here, "run --repeat results/latest --plain", 1, "repeated exactly");
+    expect_in(here, "run --replay results/latest --plain", 1, "repeated exactly");
     assert_eq!(records(), first);
 }
 
@@ -60,7 +60,7 @@ fn a_repeat_stops_at_the_finding_with_a_core_file_of_each_node() {
     expect_in(here, STALE_READ, 1, "INVALID");
     let output = expect_in(
         here,
-        "run --repeat results/latest --stop-at finding",
+        "run --replay results/latest --stop-at finding",
         0,
         "has repeated exactly until then",
     );
@@ -83,7 +83,7 @@ fn a_repeat_names_the_program_that_has_changed() {
     let here = directory.path();
     expect_in(here, "run log-kv.toml --faults none -t 2s -r 30 --seed 1 --deterministic", 0, "run once");
     prepend(here, "# changed");
-    expect_in(here, "run --repeat results/latest", 0, "server.py has changed");
+    expect_in(here, "run --replay results/latest", 0, "server.py has changed");
 }
 
 #[needs("python3 namespaces")]
@@ -95,7 +95,7 @@ fn a_run_that_does_not_repeat_is_unknown_and_names_the_first_difference() {
     prepend(here, "import os; print(os.access('marker', os.F_OK), flush=True)");
     expect_in(here, "run log-kv.toml --faults none -t 2s -r 30 --seed 1 --deterministic", 0, "VALID");
     fs::write(here.join("marker"), "").unwrap();
-    let output = expect_in(here, "run --repeat results/latest", 2, "the run did not repeat");
+    let output = expect_in(here, "run --replay results/latest", 2, "the run did not repeat");
     assert!(output.contains("(n1, thread") && output.contains("calls write"), "{output}");
 }
 

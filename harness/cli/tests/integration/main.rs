@@ -2,7 +2,6 @@
 
 #![allow(clippy::unwrap_used, reason = "a test may fail by panicking")]
 
-mod aimed_reads;
 mod algorithms;
 mod campaign;
 mod check;
@@ -21,7 +20,6 @@ mod gate;
 mod grpc;
 mod impostors;
 mod isolation;
-mod leaders_in_turn;
 mod limits;
 mod live;
 mod locks;
@@ -34,11 +32,13 @@ mod report;
 mod requests;
 mod results;
 mod resuming;
+mod rotate_leaders;
 mod run;
 mod scripts;
 mod shards;
 mod sim;
 mod support;
+mod targeted_reads;
 mod transactions;
 mod verify;
 mod viewing;

@@ -48,7 +48,7 @@ fn errors_for_unknown_names_list_the_known_ones() {
     refused(&["run", "-w", "shop"], 254, &["unknown workload \"shop\"", "register"]);
     refused(&["run", "--faults", "kill,fire"], 254, &["fire", "partition", "kill"]);
     refused(&["run", "echo", "--faults", "kill,power-loss"], 254, &["power-loss faults", "store nothing"]);
-    refused(&["run", "echo", "--draw", "--faults", "disk"], 254, &["disk faults are not supported"]);
+    refused(&["run", "echo", "--randomize", "--faults", "disk"], 254, &["disk faults are not supported"]);
     refused(
         &["sim", "raft-kv", "--faults", "disk:wipe"],
         254,
@@ -244,7 +244,7 @@ fn a_run_in_the_format_of_another_version_is_an_error() {
     fs::write(directory.path().join("history.jsonl"), "").unwrap();
     let other = r#"{"format":99,"version":"99.0.0","settings":[]}"#;
     fs::write(directory.path().join("run.json"), other).unwrap();
-    for command in [&["run", "--repeat", run][..], &["results", "report", run], &["compare", "--runs", run]] {
+    for command in [&["run", "--replay", run][..], &["results", "report", run], &["compare", "--runs", run]] {
         refused(command, 254, &["run.json: this run is in another format", "Ordalia 99.0.0"]);
     }
     assert_eq!(fs::read_to_string(directory.path().join("run.json")).unwrap(), other);
@@ -265,7 +265,7 @@ fn a_simulated_run_of_an_unknown_version_is_an_error() {
     for version in ["0", "99", "\"new\""] {
         fs::write(&file, format!("{{\"version\":{version},\"anything\":1}}")).unwrap();
         refused(
-            &["sim", "--repeat", file.to_str().unwrap()],
+            &["sim", "--replay", file.to_str().unwrap()],
             254,
             &["sim.json: expected version 1", version],
         );

@@ -122,7 +122,7 @@ fn a_run_is_shown_and_two_are_compared() {
     let first = sim("1", &[]);
     let second = sim("2", &["-r", "50"]);
     let shown = stdout_of(&run_in(root, &["show"]));
-    assert!(shown.contains("to repeat: ordalia sim raft-kv") && shown.contains("VALID"), "{shown}");
+    assert!(shown.contains("to reproduce: ordalia sim raft-kv") && shown.contains("VALID"), "{shown}");
     let shown: serde_json::Value =
         serde_json::from_slice(&run_in(root, &["show", "--json", first.to_str().unwrap()]).stdout).unwrap();
     assert_eq!(shown["settings"], json(&first.join("run.json")));

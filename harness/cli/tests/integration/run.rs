@@ -46,7 +46,7 @@ fn a_run_stores_all_its_files_and_its_verdict() {
     let asserted = &json(&run.join("run.json"))["assertions"];
     assert!(asserted.as_object().is_some_and(|points| !points.is_empty()), "the nodes wrote no assertions");
     assert!(
-        stderr_of(&output).starts_with("seed 7; to repeat: ordalia run raft-kv "),
+        stderr_of(&output).starts_with("seed 7; to reproduce: ordalia run raft-kv "),
         "{}",
         stderr_of(&output)
     );
@@ -173,10 +173,10 @@ fn a_seed_draws_the_options_of_the_simulator_and_the_same_test_again() {
     };
     let same = ["raft-kv", "-w", "register", "-n", "3", "-t", "1s", "--seed", "5", "--results", directory];
     let (simulated, ..) = run(&[&["sim"][..], &same].concat());
-    let (drawn, faults, command) = run(&[&["run", "--draw"][..], &same].concat());
+    let (drawn, faults, command) = run(&[&["run", "--randomize"][..], &same].concat());
     assert_eq!(drawn[..3], simulated[..3]);
     let words: Vec<&str> = command.split(' ').skip(1).collect();
-    assert!(words.contains(&"--draw") && !words.contains(&"-r"), "{command}");
+    assert!(words.contains(&"--randomize") && !words.contains(&"-r"), "{command}");
     assert_eq!(run(&words), (drawn, faults, command.clone()));
 }
 
@@ -188,7 +188,7 @@ fn a_stored_run_is_repeated_with_the_same_settings_and_faults() {
     let first = ["run", "--reads", "lease", "-n", "3", "-t", "1s", "--seed", "5", "--results", directory];
     assert_ne!(status(&ordalia_with(&first)), 254);
     let run = fs::canonicalize(latest(results.path())).unwrap();
-    let again = ordalia_with(&["run", "--repeat", run.to_str().unwrap(), "--results", directory]);
+    let again = ordalia_with(&["run", "--replay", run.to_str().unwrap(), "--results", directory]);
     assert_ne!(status(&again), 254, "{}", stderr_of(&again));
     let repeated = fs::canonicalize(latest(results.path())).unwrap();
     assert_ne!(run, repeated);
@@ -207,7 +207,7 @@ fn a_stored_run_is_repeated_with_the_same_settings_and_faults() {
         );
     }
     assert_eq!(json(&run.join("schedule.json")), json(&repeated.join("schedule.json")));
-    let more = ordalia_with(&["run", "--repeat", run.to_str().unwrap(), "-n", "5"]);
+    let more = ordalia_with(&["run", "--replay", run.to_str().unwrap(), "-n", "5"]);
     assert_eq!((status(&more), stderr_of(&more).contains("leave out")), (254, true));
 }
 

@@ -45,7 +45,7 @@ fn the_same_seed_gives_the_same_run() {
         "the same seed gave different runs"
     );
     assert_eq!(json(&run.join("verdict.json")), json(&stored(second.path()).join("verdict.json")));
-    let repeat = ["--repeat", run.to_str().unwrap()];
+    let repeat = ["--replay", run.to_str().unwrap()];
     let repeated = sim(third.path(), &repeat);
     assert_eq!((status(&repeated), drew(&repeated)), (0, drew(&output)));
     assert!(
@@ -122,12 +122,12 @@ fn a_planted_bug_is_found_shrunk_and_repeated() {
         stderr_of(&output)
     );
     assert!(
-        stderr_of(&output).contains("to repeat it exactly: ordalia sim --repeat"),
+        stderr_of(&output).contains("to repeat it exactly: ordalia sim --replay"),
         "{}",
         stderr_of(&output)
     );
     assert_eq!(json(&run.join("verdict.json"))["valid"], false);
-    assert_eq!(status(&sim(results().path(), &["--repeat", run.to_str().unwrap()])), 1);
+    assert_eq!(status(&sim(results().path(), &["--replay", run.to_str().unwrap()])), 1);
 }
 
 #[test]
@@ -193,7 +193,7 @@ fn wrong_arguments_are_wrong_usage() {
             stderr_of(&output)
         );
     }
-    assert_eq!(status(&sim(directory.path(), &["--repeat", "/no/such/run"])), 254);
+    assert_eq!(status(&sim(directory.path(), &["--replay", "/no/such/run"])), 254);
 }
 
 #[test]

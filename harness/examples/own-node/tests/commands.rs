@@ -26,5 +26,5 @@ fn an_external_crate_can_use_all_commands() {
         run(&["sim", "--bug", "forgets-starts", "--seeds", "0..20", "--fail-fast", "--faults", "kill"]);
     assert_eq!(found.status.code(), Some(1));
     let repeat = String::from_utf8_lossy(&found.stderr).into_owned();
-    assert!(repeat.contains("own-node sim --repeat "), "expected the name of this program: {repeat}");
+    assert!(repeat.contains("own-node sim --replay "), "expected the name of this program: {repeat}");
 }

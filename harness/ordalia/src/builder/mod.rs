@@ -91,7 +91,7 @@ impl<Driver> Test<Driver> {
         self.plan(|plan| plan.bugs.push(name.to_owned()))
     }
 
-    /// Sets any setting by the name and the value of its flag: `set("client-timeout", "300ms")`, `set("aimed-reads", true)`.
+    /// Sets any setting by the name and the value of its flag: `set("client-timeout", "300ms")`, `set("targeted-reads", true)`.
     ///
     /// # Panics
     /// Panics if there is no such setting, or if it cannot have this value.

@@ -337,7 +337,7 @@ impl RealTest {
             // The script ends the load long before this.
             time_limit: Some(limit.saturating_mul(20)),
             client_timeout: Some(timeout),
-            patient_timeout: Some(timeout.max(self.calibration_limit() / 3)),
+            long_timeout: Some(timeout.max(self.calibration_limit() / 3)),
             recovery_time: Some(limit),
             liveness: plan.liveness.or(Some(limit.max(min_liveness(own)))),
             fail_fast: own.fail_fast,

@@ -14,7 +14,7 @@ use crate::run::info_of;
 use crate::{Catalog, Failure};
 
 impl InvalidCalibration {
-    /// Moves an invalid run among the runs in `results`, where `run --repeat` and `shrink` expect it, and writes its report.
+    /// Moves an invalid run among the runs in `results`, where `run --replay` and `shrink` expect it, and writes its report.
     pub(crate) fn publish(
         catalog: &Catalog,
         run: &Path,
@@ -35,7 +35,7 @@ impl InvalidCalibration {
 
         // No seed generates the schedule of a calibration, so the command names the stored run.
         let mut command = Command::new([catalog.program(), "run"]);
-        command.flag("--repeat", root.display());
+        command.flag("--replay", root.display());
         let run = RunDirectory::open(&root)?.locked()?;
         let mut info = info_of(&run)?;
         info.command = command.to_string();

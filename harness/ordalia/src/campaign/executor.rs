@@ -184,7 +184,7 @@ impl<'a> LocalExecutor<'a> {
             not_reached: None,
             coverage: Some(test.verdict.coverage().clone()),
         };
-        if self.campaign.plan.require_points {
+        if self.campaign.plan.require_coverage {
             result.not_reached = Some(test.assertions.missing().map(|(point, _)| point.to_owned()).collect());
         }
         // A checker that has not judged the run has shown nothing.

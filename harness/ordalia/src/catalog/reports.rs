@@ -43,9 +43,9 @@ impl Catalog {
         } else if let Ok(plan) = repeated(run.root()) {
             let path = run.root().display().to_string();
             let verb = if interactive { "repeat the faults under a load" } else { "repeat" };
-            commands.push((verb, Command::new([self.program(), "run", "--repeat", &path]).to_string()));
+            commands.push((verb, Command::new([self.program(), "run", "--replay", &path]).to_string()));
             if is_deterministic {
-                let stop = Command::new([self.program(), "run", "--repeat", &path, "--stop-at", "finding"]);
+                let stop = Command::new([self.program(), "run", "--replay", &path, "--stop-at", "finding"]);
                 commands.push(("debug", stop.to_string()));
             }
 

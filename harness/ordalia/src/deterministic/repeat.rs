@@ -114,8 +114,8 @@ impl Original {
         if asked != stored.executable.as_ref().and_then(|path| fs::canonicalize(path).ok()) {
             changes.push("the nodes have another --executable".to_owned());
         }
-        if (stored.fail_fast, stored.leaders_in_turn, stored.aimed_reads)
-            != (plan.fail_fast, plan.leaders_in_turn, plan.aimed_reads)
+        if (stored.fail_fast, stored.rotate_leaders, stored.targeted_reads)
+            != (plan.fail_fast, plan.rotate_leaders, plan.targeted_reads)
         {
             changes.push("the settings of the test have changed".to_owned());
         }

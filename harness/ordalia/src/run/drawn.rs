@@ -7,7 +7,7 @@ use ordalia_nemesis::FaultKind;
 use std::time::Duration;
 
 use ordalia_nemesis::{Profile, Scope};
-use ordalia_runner::check_leaders_in_turn;
+use ordalia_runner::check_rotate_leaders;
 use ordalia_runner::target::Target;
 use ordalia_store::plan::{
     Concurrency, Load, Mode, QUICK_TURNS, Rate, SLOW_TURNS, TestPlan, TestProfile, span,
@@ -119,15 +119,15 @@ pub(super) fn sample_plan(
         plan.faults = Some(profile.needs.join(","));
     }
 
-    // `--leaders-in-turn` cuts links, so it is not added to faults that were given.
-    let leads_in_turn = draws.pick("leaders-in-turn", profile.real.leaders_in_turn) == Some(true);
+    // `--rotate-leaders` cuts links, so it is not added to faults that were given.
+    let leads_in_turn = draws.pick("rotate-leaders", profile.real.rotate_leaders) == Some(true);
     // A slow system would spend most of the test with it.
     let is_quick = plan
         .failover_time
         .is_none_or(|failover| failover.time().is_some_and(|time| time <= MAX_ROTATED_FAILOVER));
-    plan.leaders_in_turn |= leads_in_turn && is_quick && !has_faults && allowed.can_lead_in_turn();
+    plan.rotate_leaders |= leads_in_turn && is_quick && !has_faults && allowed.can_lead_in_turn();
     // Reads are not aimed at one node in a Byzantine protocol, whose clients trust no single node.
-    plan.aimed_reads |= profile.real.aimed_reads && !allowed.scope.tolerates_byzantine();
+    plan.targeted_reads |= profile.real.targeted_reads && !allowed.scope.tolerates_byzantine();
 
     // The first profile keeps the default size, because that test is calibrated.
     let is_resizable = matches!(entry, Startable::System(system) if system.is_resizable());
@@ -264,7 +264,7 @@ impl<'a> Allowed<'a> {
     }
 
     fn can_lead_in_turn(&self) -> bool {
-        self.has("partition:leader") && check_leaders_in_turn(self.target, self.nodes).is_ok()
+        self.has("partition:leader") && check_rotate_leaders(self.target, self.nodes).is_ok()
     }
 
     /// True if the schedule of the seed contains every kind of fault that the profile requires. In a short test, the

@@ -63,7 +63,7 @@ pub(crate) fn is_replicated(groups: &[Group], is_external: bool) -> bool {
 pub(crate) fn timed_profile(profile: Profile, plan: &TestPlan) -> Profile {
     let pace = plan.pace();
     // The tests of a search are short, and a quick built-in target has most of the full agenda by chance.
-    let agenda = if plan.draw || pace.is_none() { Agenda::Brief } else { Agenda::Full };
+    let agenda = if plan.randomize || pace.is_none() { Agenda::Brief } else { Agenda::Full };
     Profile {
         interval_ms: span::in_ms(plan.real_fault_interval()),
         fixed_ms: plan.fault_duration.map(span::in_ms),
@@ -79,7 +79,7 @@ pub(crate) fn time_limit(plan: &TestPlan, subject: &Subject, profile: &Profile) 
     if plan.time_limit.is_some() || !is_fitted {
         return plan.time_limit();
     }
-    let shortest = if plan.draw { DRAWN_TIME_LIMIT } else { plan.time_limit() };
+    let shortest = if plan.randomize { DRAWN_TIME_LIMIT } else { plan.time_limit() };
     let pace = profile.pace.clone().unwrap_or_default();
     let needed = needed_ms(subject, profile);
     let mut needed_ms = needed.agenda_ms;
@@ -205,7 +205,7 @@ pub(crate) fn check_complete(
 /// when the load ends, because nobody knows in advance how long each recovery takes. Otherwise it has its planned length.
 pub(crate) fn tail_ms(plan: &TestPlan, schedule: &Schedule) -> u64 {
     // The tests of a search are short, so a full tail would take a large share of its time.
-    let tail_ms = if plan.draw { TAIL_MS / 4 } else { TAIL_MS };
+    let tail_ms = if plan.randomize { TAIL_MS / 4 } else { TAIL_MS };
     match plan.pace() {
         Some(pace) if !schedule.faults.is_empty() => pace.planned_recovery_ms().saturating_add(tail_ms),
         _ => span::in_ms(plan.time_limit()).saturating_sub(schedule.end_ms()).max(1),
@@ -265,7 +265,7 @@ pub(crate) fn fit_load(plan: &mut TestPlan, given: &TestPlan, has_own_judges: bo
         let fault = plan.fault_duration.unwrap_or(Duration::from_millis(longest_ms));
         let patience =
             fault.saturating_add(recovery.saturating_mul(2)).saturating_add(timeout.saturating_mul(5));
-        plan.patient_timeout.get_or_insert(whole_seconds(patience));
+        plan.long_timeout.get_or_insert(whole_seconds(patience));
     }
 
     // A short load may end before the first write, and then the final phase has to wait for it.
@@ -277,7 +277,7 @@ pub(crate) fn fit_load(plan: &mut TestPlan, given: &TestPlan, has_own_judges: bo
 
 /// The highest default rate of a test in the deterministic engine, in operations per second.
 fn deterministic_rate_limit(plan: &TestPlan) -> f64 {
-    let highest = if plan.draw { DETERMINISTIC_SEARCH_RATE } else { DETERMINISTIC_RATE };
+    let highest = if plan.randomize { DETERMINISTIC_SEARCH_RATE } else { DETERMINISTIC_RATE };
     // A calibration has no timing yet, and ends long before its time limit. At a lower rate, it would overestimate all times.
     if plan.pace().is_none() {
         return highest;
@@ -300,7 +300,7 @@ pub(crate) fn min_liveness(plan: &TestPlan) -> Duration {
 /// Adds write-once keys to the registers of a search, or of a system whose preload shows that it has room for many keys.
 pub(crate) fn add_write_once_keys(plan: &mut TestPlan) {
     let has_registers = matches!(plan.workload.as_deref(), Some("register" | "plain-register"));
-    if has_registers && plan.preload.map_or(plan.draw, |preload| preload.0 > 0) {
+    if has_registers && plan.preload.map_or(plan.randomize, |preload| preload.0 > 0) {
         let operations = plan.real_rate().0.unwrap_or(f64::MAX) * plan.time_limit().as_secs_f64();
         let percent = (100.0 * WRITE_ONCE_KEYS / operations).clamp(1.0, MAX_WRITE_ONCE_PERCENT);
         plan.write_once.get_or_insert(percent as u64);
@@ -359,7 +359,7 @@ mod tests {
     fn patient_clients_outlast_the_longest_fault_and_the_recovery() {
         let plan = fitted(&slow_system(&[]));
         let longest_ms = plan.pace().unwrap().long_fault_ms();
-        assert!(plan.patient_timeout.unwrap() > Duration::from_millis(longest_ms + 10_000));
+        assert!(plan.long_timeout.unwrap() > Duration::from_millis(longest_ms + 10_000));
     }
 
     #[test]

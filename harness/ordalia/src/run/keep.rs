@@ -60,6 +60,6 @@ pub fn keep(
 /// The command that repeats a stored simulated run exactly.
 pub fn repeat_command(catalog: &Catalog, directory: &Path) -> String {
     let mut command = Command::new([catalog.program(), "sim"]);
-    command.flag("--repeat", directory.display());
+    command.flag("--replay", directory.display());
     command.to_string()
 }

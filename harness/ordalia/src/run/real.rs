@@ -54,11 +54,12 @@ impl RealTest {
         let (entry, resolved) = resolve(catalog, given)?;
         let seed = given.seeds.get(0).unwrap_or_default();
         let default_plan = entry.with_defaults(given.clone());
-        let has_drawn_kinds = given.draw && default_plan.faults.is_none() && default_plan.schedule.is_none();
+        let has_drawn_kinds =
+            given.randomize && default_plan.faults.is_none() && default_plan.schedule.is_none();
 
-        // With `--draw`, the seed chooses the settings that were not given. It may choose another workload or number of
+        // With `--randomize`, the seed chooses the settings that were not given. It may choose another workload or number of
         // nodes, so the new plan is resolved again.
-        let (resolved, plan, profile) = if given.draw {
+        let (resolved, plan, profile) = if given.randomize {
             let sized_plan = TestPlan { nodes: resolved.nodes, ..given.clone() };
             let (plan, profile) = sample_plan(catalog, &entry, &sized_plan, seed)?;
             let (_, resolved) = resolve(catalog, &plan)?;
@@ -439,11 +440,11 @@ pub fn judge_run(
     })
 }
 
-/// Returns the command that repeats a test. It normally names all settings. With `--draw` it leaves out most of the
+/// Returns the command that repeats a test. It normally names all settings. With `--randomize` it leaves out most of the
 /// drawn settings, because the seed draws them again.
 fn command_to_repeat(given: &TestPlan, plan: &TestPlan, program: &str, results: &Path) -> String {
     let TestPlan { seeds, workload, time_limit, liveness, .. } = plan.clone();
-    let mut command = if given.draw {
+    let mut command = if given.randomize {
         TestPlan { seeds, workload, time_limit, liveness, ..given.clone() }.command(program)
     } else {
         plan.command(program)

@@ -268,10 +268,10 @@ impl SimTests {
         if let Some(name) = plan.invariant.as_deref().filter(|name| !invariants.contains(name)) {
             return Err(Failure::usage(unknown("invariant", name, invariants)));
         }
-        if plan.leaders_in_turn && (target.topology.fault_model)(&plan.options).election_timeout.is_none() {
+        if plan.rotate_leaders && (target.topology.fault_model)(&plan.options).election_timeout.is_none() {
             let why =
-                format!("leaders-in-turn: expected a target that elects a leader, found {}", plan.target);
-            return Err(Failure::wrong("leaders-in-turn", why));
+                format!("rotate-leaders: expected a target that elects a leader, found {}", plan.target);
+            return Err(Failure::wrong("rotate-leaders", why));
         }
         let scope = simulated_scope(&target, &plan);
         if let Some(schedule) = &schedule {

@@ -54,7 +54,7 @@ pub fn plan_of(info: &RunInfo) -> TestPlan {
         nodes: Some(info.nodes),
         seeds: info.seed.into(),
         // The seed has drawn its settings already, and the schedule of the run has its faults.
-        draw: false,
+        randomize: false,
         schedule_checksum: None,
         beyond_assumptions: !info.beyond_assumptions.is_empty(),
         ..info.plan.without_conflicts_of("schedule")

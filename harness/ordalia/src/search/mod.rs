@@ -1,6 +1,6 @@
 //! Runs many short tests with real processes, several at a time, until one has a finding.
 //!
-//! Each is the test that `run --draw` makes from its seed, and consecutive seeds take turns with the profiles.
+//! Each is the test that `run --randomize` makes from its seed, and consecutive seeds take turns with the profiles.
 
 mod admission;
 mod settings;
@@ -74,7 +74,7 @@ impl<'a> Search<'a> {
         time: Duration,
     ) -> Result<Self, Failure> {
         let entry = catalog.startable_with(&plan.target, &plan.options)?;
-        let mut plan = TestPlan { draw: true, ..entry.with_defaults(plan.clone()) };
+        let mut plan = TestPlan { randomize: true, ..entry.with_defaults(plan.clone()) };
         let seed = plan.seeds.get(0).unwrap_or_else(|| u64::from(rand::random::<u32>()) / ROUND * ROUND);
         let mut first = RealTest::new(catalog, &plan.with_seed(seed), results)?;
 

@@ -65,7 +65,7 @@ pub(crate) fn replace_command(catalog: &Catalog, run: &RunDirectory) -> Result<(
     let run = run.locked()?;
     let mut info = info_of(&run)?;
     let mut command = Command::new([catalog.program(), if info.simulated { "sim" } else { "run" }]);
-    command.flag("--repeat", run.root().display());
+    command.flag("--replay", run.root().display());
     info.command = command.to_string();
     // The run was made elsewhere, so it gets no seal.
     Ok(write_json(&run.run_json(), &info)?)

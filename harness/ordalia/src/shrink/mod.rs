@@ -279,7 +279,7 @@ impl<'a> Shrink<'a> {
             time_limit_ms: test.time_limit_ms,
             concurrency: test.concurrency,
             faults: smallest.test.faults.iter().enumerate().map(control).collect(),
-            leaders_in_turn: self.plan.leaders_in_turn,
+            rotate_leaders: self.plan.rotate_leaders,
             repeats: *repeats,
             ordinary,
             smallest: None,

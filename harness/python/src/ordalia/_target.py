@@ -1,4 +1,4 @@
-"""Writes the target file of a test. It stays in the results, so that `ordalia run --repeat` and `ordalia shrink` work."""
+"""Writes the target file of a test. It stays in the results, so that `ordalia run --replay` and `ordalia shrink` work."""
 
 import hashlib
 import json

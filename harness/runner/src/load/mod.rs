@@ -143,7 +143,7 @@ impl Load<'_> {
         // The invocation is recorded before the request is sent, so the operation cannot take effect before its recorded start.
         let invoked_ns = self.recorder.record(Event { node: Some(node.to_string().into()), ..event })?;
         self.service.borrow_mut().note_request(thread, &op, node, invoked_ns);
-        if let Some(aim) = self.interpreter.aimed_reads() {
+        if let Some(aim) = self.interpreter.targeted_reads() {
             aim.note_request(thread, node);
         }
         let timeout = match &self.patient {
@@ -209,12 +209,12 @@ impl Load<'_> {
 
     /// If the test has aimed reads, tells them how to read back what an acknowledged operation has written.
     fn note_acknowledged(&mut self, thread: Thread, op: &Op) {
-        if self.interpreter.aimed_reads().is_none() {
+        if self.interpreter.targeted_reads().is_none() {
             return;
         }
         let Some(read) = self.workload.read_back(op) else { return };
         let leader = self.leader();
-        if let Some(aim) = self.interpreter.aimed_reads() {
+        if let Some(aim) = self.interpreter.targeted_reads() {
             aim.note_write(thread, &read, leader);
         }
     }

@@ -15,11 +15,11 @@ pub fn check_test(target: &dyn Target, settings: &TestSettings) -> Result<(), Ru
     check_results(settings).map_err(RunError::Settings)?;
     check_sizes(settings).map_err(RunError::Settings)?;
 
-    if settings.plan.leaders_in_turn {
-        let checked = check_leaders_in_turn(target, settings.schedule.nodes);
-        checked.map_err(|why| RunError::Settings(format!("--leaders-in-turn: {why}")))?;
+    if settings.plan.rotate_leaders {
+        let checked = check_rotate_leaders(target, settings.schedule.nodes);
+        checked.map_err(|why| RunError::Settings(format!("--rotate-leaders: {why}")))?;
         if settings.plan.direct {
-            let why = "--leaders-in-turn: expected proxies, which --direct leaves out";
+            let why = "--rotate-leaders: expected proxies, which --direct leaves out";
             return Err(RunError::Settings(why.to_owned()));
         }
     }
@@ -98,7 +98,7 @@ fn check_fault(target: &TargetInfo, fault: &TimedFault, is_direct: bool) -> Resu
 ///
 /// # Errors
 /// Fails if there is no single leader among at least three nodes, or links cannot be cut. The text says what was expected.
-pub fn check_leaders_in_turn(target: &dyn Target, nodes: u16) -> Result<(), String> {
+pub fn check_rotate_leaders(target: &dyn Target, nodes: u16) -> Result<(), String> {
     let groups = target.layout().groups(nodes);
     match ordalia_node::Group::electing(&groups).len() {
         0 => Err("expected a target with a leader, such as a target file with [leader]".to_owned()),

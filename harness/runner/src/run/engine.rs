@@ -89,7 +89,7 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
         Box::pin(self.test.load_under_faults(world, &mut self.load, view)).await?;
         self.test.has_healed.send_replace(true);
         self.test.note_interrupt();
-        self.test.info.reads_aimed = self.test.info.plan.aimed_reads.then_some(self.load.aimed);
+        self.test.info.reads_aimed = self.test.info.plan.targeted_reads.then_some(self.load.aimed);
         self.load.audit.end_load();
         lock(&world.followers).freeze();
         world.check_target()

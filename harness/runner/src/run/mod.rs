@@ -418,7 +418,7 @@ impl Test<'_> {
             patient: self
                 .settings
                 .plan
-                .patient_timeout
+                .long_timeout
                 .map(|patience| (threads - threads / 3..threads, patience)),
             waiting: BTreeMap::new(),
             routing: Routing::new(world.for_clients.clone(), threads),

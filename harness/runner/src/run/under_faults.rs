@@ -110,7 +110,7 @@ impl Test<'_> {
         // The polling is part of a deterministic execution, so it happens even if a crash does not end the load.
         let crashing = async {
             driver.wait_for_crash().await;
-            self.settings.is_calibration || plan.draw || plan.fail_fast
+            self.settings.is_calibration || plan.randomize || plan.fail_fast
         };
         // An interrupt only ends the load, which then ends the faults. So may a violation or a crash.
         let interrupting = async {
@@ -229,7 +229,7 @@ impl Test<'_> {
         // The original command would not repeat these changes, so the new one refers to the recorded run.
         let program = self.settings.command.split(' ').next().unwrap_or_default();
         let mut command = Command::new([program, "run"]);
-        command.flag("--repeat", self.directory.root().display());
+        command.flag("--replay", self.directory.root().display());
         self.info.command = command.to_string();
         self.info.plan.faults = None;
         let beyond = schedule.beyond(&self.target.info().fault_model.assumes);

@@ -19,11 +19,11 @@ impl Shrinker<'_> {
             plainer.target.options.remove(&option);
             self.take(plainer);
         }
-        if self.best.aimed_reads {
-            self.take(SimSettings { aimed_reads: false, ..self.best.clone() });
+        if self.best.targeted_reads {
+            self.take(SimSettings { targeted_reads: false, ..self.best.clone() });
         }
-        if self.best.leaders_in_turn {
-            self.take(SimSettings { leaders_in_turn: false, ..self.best.clone() });
+        if self.best.rotate_leaders {
+            self.take(SimSettings { rotate_leaders: false, ..self.best.clone() });
         }
         if self.best.shape.value_bytes.is_some() {
             let shape = LoadShape { value_bytes: None, min_value_bytes: None, ..self.best.shape };

@@ -68,8 +68,8 @@ struct Draws {
     environment: Environment,
     /// Whether options may have their extremes.
     has_extremes: bool,
-    leaders_in_turn: bool,
-    aimed_reads: bool,
+    rotate_leaders: bool,
+    targeted_reads: bool,
 }
 
 impl Swarm {
@@ -97,8 +97,8 @@ impl Swarm {
             time_limit: plan.time_limit(),
             client_timeout: plan.client_timeout.unwrap_or(draws.client_timeout),
             environment: draws.environment,
-            leaders_in_turn: plan.leaders_in_turn || draws.leaders_in_turn,
-            aimed_reads: plan.aimed_reads || draws.aimed_reads,
+            rotate_leaders: plan.rotate_leaders || draws.rotate_leaders,
+            targeted_reads: plan.targeted_reads || draws.targeted_reads,
             liveness: plan.liveness(),
             claim: plan.claim.clone(),
             invariants: !plan.no_invariants,
@@ -133,8 +133,8 @@ impl Swarm {
             interval_ms,
             environment,
             has_extremes: false,
-            leaders_in_turn: false,
-            aimed_reads: false,
+            rotate_leaders: false,
+            targeted_reads: false,
         }
     }
 

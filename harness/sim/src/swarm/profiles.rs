@@ -59,7 +59,7 @@ impl Swarm {
 
     fn with_load(&self, draws: Draws, load: &Load, rng: &mut Rng) -> Draws {
         let burst_period = if load.burst_periods.is_empty() { 0 } else { *rng.pick(load.burst_periods) };
-        let is_light = load.leaders_in_turn.contains(&true);
+        let is_light = load.rotate_leaders.contains(&true);
         // Clients of a Byzantine protocol believe no single node.
         let trusts_single_nodes = !self.scope.tolerates_byzantine();
         Draws {
@@ -71,8 +71,8 @@ impl Swarm {
             burst_period: (burst_period > 0).then_some(burst_period),
             // An extreme value of an option would be too slow for a higher rate.
             has_extremes: is_light && self.plan.rate.is_none(),
-            leaders_in_turn: is_light && trusts_single_nodes,
-            aimed_reads: load.aimed_reads && trusts_single_nodes,
+            rotate_leaders: is_light && trusts_single_nodes,
+            targeted_reads: load.targeted_reads && trusts_single_nodes,
             ..draws
         }
     }
@@ -142,13 +142,13 @@ mod tests {
         let count = |holds: fn(&SimSettings) -> bool| tests.iter().filter(|test| holds(test)).count();
         assert!(
             (130..170)
-                .contains(&count(|test| test.leaders_in_turn && test.shape.max_writes_per_key.is_some()))
+                .contains(&count(|test| test.rotate_leaders && test.shape.max_writes_per_key.is_some()))
         );
         assert!(
             count(|test| test.shape.keys == Some(1) && test.concurrency >= 30 && test.rate >= Some(200.0))
                 >= 5
         );
-        assert!((145..180).contains(&count(|test| test.aimed_reads)));
+        assert!((145..180).contains(&count(|test| test.targeted_reads)));
         let extreme = Vec::from_iter(tests.iter().filter(|test| test.drawn.contains("batch")));
         assert!(
             extreme.len() > 20 && extreme.iter().all(|test| test.rate <= Some(80.0)),
@@ -174,7 +174,7 @@ mod tests {
             assert!(
                 tests(&swarm)
                     .iter()
-                    .all(|test| !test.leaders_in_turn && !test.aimed_reads && test.shape.keys != Some(1))
+                    .all(|test| !test.rotate_leaders && !test.targeted_reads && test.shape.keys != Some(1))
             );
         }
     }
@@ -183,7 +183,7 @@ mod tests {
     fn rounds_take_no_node_of_three_down_for_good() {
         let plan = TestPlan { nodes: Some(3), ..TestPlan::default() };
         let mut with_profile = tests(&electing(plan));
-        with_profile.retain(|test| test.aimed_reads);
+        with_profile.retain(|test| test.targeted_reads);
         let mut faults = with_profile.iter().flat_map(|test| &test.schedule.faults);
         assert!(faults.any(|timed| timed.fault.kind() == FaultKind::Disk));
         for SimSettings { schedule, .. } in with_profile {

@@ -1,6 +1,6 @@
 //! Regression tests: each planted bug with a minimal test that finds it.
 //!
-//! A file has the input of `ordalia sim --repeat` under `settings`, the name of the `workload`, and under `because` the checkers
+//! A file has the input of `ordalia sim --replay` under `settings`, the name of the `workload`, and under `because` the checkers
 //! that report the bug, each with words that its reasons must contain. With the bug the test is invalid; without it the
 //! test is valid. The bug must show in the history, so invariants do not end its tests.
 

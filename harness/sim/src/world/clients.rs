@@ -82,29 +82,29 @@ impl World<'_> {
 
     /// Tells the aimed reads of an acknowledged operation. The leader is the one that a probe of the status would show.
     fn note_acknowledged(&mut self, thread: Thread, op: &Op) {
-        let is_aimed = self.clients.interpreter.aimed_reads().is_some();
+        let is_aimed = self.clients.interpreter.targeted_reads().is_some();
         let Some(read) = is_aimed.then(|| self.workload.read_back(op)).flatten() else { return };
         let leader = self.leader();
-        if let Some(aim) = self.clients.interpreter.aimed_reads() {
+        if let Some(aim) = self.clients.interpreter.targeted_reads() {
             aim.note_write(thread, &read, leader);
         }
     }
 
     /// The timeout of requests that must be served by one particular node. A node whose peer stays down with a damaged disk may
     /// be slow for good, which is not the same as never responding.
-    fn patient_timeout(&self) -> Duration {
+    fn long_timeout(&self) -> Duration {
         self.clients.timeout.max(self.settings.liveness / 10)
     }
 
     /// Runs the final reads until they are finished, or the time limit is over.
     pub(super) fn run_final_reads(&mut self, limit_ns: u64) {
-        self.clients.timeout = self.patient_timeout();
+        self.clients.timeout = self.long_timeout();
         self.run_operations(limit_ns, None);
     }
 
     /// Runs the probe to its end. It has time limits of its own.
     pub(super) fn run_probe(&mut self) {
-        self.clients.timeout = self.patient_timeout();
+        self.clients.timeout = self.long_timeout();
         self.wake_clients();
         while !self.clients.finished && self.advance(u64::MAX) {}
     }
@@ -146,7 +146,7 @@ impl World<'_> {
             node.unwrap_or_else(|| self.clients.routing.node_for(thread, now, self.workload.keeps_node(&op)));
         self.record(Event { node: Some(self.nodes[id.index()].name.clone()), ..event });
         self.clients.invoked += u64::from(node.is_none());
-        if let Some(aim) = self.clients.interpreter.aimed_reads() {
+        if let Some(aim) = self.clients.interpreter.targeted_reads() {
             aim.note_request(thread, id);
         }
         let request = self.workload.request(&op, process);

@@ -44,9 +44,9 @@ pub struct Load {
     /// With a few writes of each key, a lost one is still missing at the end. Empty for the default of the workload.
     pub writes_per_key: &'static [u64],
     /// Whether a test ends with each node leading in turn. A hot load overwrites the damage that this would show.
-    pub leaders_in_turn: &'static [bool],
+    pub rotate_leaders: &'static [bool],
     /// Whether the first writes under a new leader are read from every node.
-    pub aimed_reads: bool,
+    pub targeted_reads: bool,
     /// The times from one burst of operations to the next, in election timeouts; 0 for a steady load.
     pub burst_periods: &'static [u32],
     /// The lengths of values, if the system stores large ones. `None` for the default.
@@ -73,8 +73,8 @@ const DEFAULT_LOAD: Load = Load {
     client_timeouts_ms: &[500, 1_000],
     rates: &[150, 300],
     writes_per_key: &[],
-    leaders_in_turn: &[true, false],
-    aimed_reads: true,
+    rotate_leaders: &[true, false],
+    targeted_reads: true,
     burst_periods: &[],
     value_size: None,
 };
@@ -86,7 +86,7 @@ const HOT_LOAD: Load = Load {
     keys: &[2, 3],
     client_timeouts_ms: &[300, 500],
     rates: &[300, 500],
-    leaders_in_turn: &[false],
+    rotate_leaders: &[false],
     ..DEFAULT_LOAD
 };
 
@@ -116,7 +116,7 @@ const SIMULATED_LIGHT_LOAD: Load = Load {
     client_timeouts_ms: &[300, 1_000, 3_000],
     rates: &[20, 40, 80],
     writes_per_key: &[3, 6, 12],
-    leaders_in_turn: &[true],
+    rotate_leaders: &[true],
     // In a lull the logs of all nodes become equal, so a node that was cut off can still be elected.
     burst_periods: &[0, 0, 0, 0, 2, 3],
     ..DEFAULT_LOAD
@@ -141,8 +141,8 @@ const SIMULATED_PATIENT_LOAD: Load = Load {
     client_timeouts_ms: &[3_000],
     rates: &[20, 40],
     writes_per_key: &[],
-    leaders_in_turn: &[false],
-    aimed_reads: false,
+    rotate_leaders: &[false],
+    targeted_reads: false,
     burst_periods: &[],
     value_size: None,
 };

@@ -32,7 +32,7 @@ macro_rules! settings {
     ($($(#[doc = $help:literal])+ $field:ident: $type:ty = $parse:expr, $spec:expr;)+) => {
         /// A target, the settings of its test, and the seeds of the runs.
         ///
-        /// A setting that is `None` is open. A simulated test chooses it from its seed. A real test does so only with `draw`, and
+        /// A setting that is `None` is open. A simulated test chooses it from its seed. A real test does so only with `randomize`, and
         /// otherwise takes the default of the target, or else that of this type.
         #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
         #[serde(from = "StoredPlan", into = "StoredPlan")]
@@ -121,8 +121,8 @@ settings! {
         Spec::value("client-timeout", "TIME", Section::Load).defaults("1s, or more for a slow system", RANDOM);
 
     /// Time that every third client waits for a reply during the load.
-    patient_timeout: Option<Duration> = span::parse,
-        Spec::value("patient-timeout", "TIME", Section::Load)
+    long_timeout: Option<Duration> = span::parse,
+        Spec::value("long-timeout", "TIME", Section::Load)
             .default("a whole fault for a calibrated system, unless --client-timeout is given")
             .only(Mode::Real);
 
@@ -191,8 +191,8 @@ settings! {
         Spec::switch("direct", Section::Faults).only(Mode::Real);
 
     /// Draw the faults and the load from the seed, as far as they are not given; `search` runs such tests.
-    draw: bool = values::switch,
-        Spec::switch("draw", Section::Test).only(Mode::Real);
+    randomize: bool = values::switch,
+        Spec::switch("randomize", Section::Test).only(Mode::Real);
 
     /// Run all programs one thread at a time in virtual time, so that the seed repeats the run exactly.
     deterministic: bool = values::switch,
@@ -203,12 +203,12 @@ settings! {
         Spec::switch("fail-fast", Section::Test).only(Mode::Real);
 
     /// At the end, let each node lead and answer the final reads, so that clients see a follower whose state is wrong.
-    leaders_in_turn: bool = values::switch,
-        Spec::switch("leaders-in-turn", Section::Test);
+    rotate_leaders: bool = values::switch,
+        Spec::switch("rotate-leaders", Section::Test);
 
     /// Read a written key at once from a node that lags or has just led, so that clients see a short-lived stale answer.
-    aimed_reads: bool = values::switch,
-        Spec::switch("aimed-reads", Section::Test);
+    targeted_reads: bool = values::switch,
+        Spec::switch("targeted-reads", Section::Test);
 
     /// Check only this invariant of the nodes, so that no other ends the run before it.
     invariant: Option<String> = values::name,

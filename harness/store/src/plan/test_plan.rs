@@ -227,7 +227,7 @@ mod tests {
 
     #[test]
     fn another_mode_drops_the_settings_that_it_cannot_honour() {
-        let real = TestPlan { direct: true, aimed_reads: true, ..plan() };
-        assert_eq!(real.in_mode(Mode::Sim), TestPlan { mode: Mode::Sim, aimed_reads: true, ..plan() });
+        let real = TestPlan { direct: true, targeted_reads: true, ..plan() };
+        assert_eq!(real.in_mode(Mode::Sim), TestPlan { mode: Mode::Sim, targeted_reads: true, ..plan() });
     }
 }

@@ -50,7 +50,7 @@ pub struct Experiment {
     pub faults: Vec<Control>,
     /// Whether all repetitions ended with the partitions that let each node lead in turn. These may be a cause too.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub leaders_in_turn: bool,
+    pub rotate_leaders: bool,
     /// Its repetitions with all of these faults. The run by which it was chosen is not among them.
     pub repeats: Repeats,
     /// Its runs with ordinary processes, if the other runs were made in the deterministic engine. A wrong emulation would
@@ -100,7 +100,7 @@ impl Experiment {
         write!(f, "{test} fails {} times ", self.repeats)?;
         let controls = self.faults.iter().filter(|fault| fault.without.decided() > 0);
         match &self.faults[..] {
-            [] if self.leaders_in_turn => write!(f, "with no fault but {ROTATION}"),
+            [] if self.rotate_leaders => write!(f, "with no fault but {ROTATION}"),
             [] => f.write_str("without any fault"),
             [fault] => {
                 write!(f, "with this one {}", fault.kind)?;
@@ -142,7 +142,7 @@ impl fmt::Display for Experiment {
                 if self.is_conclusive() && self.faults.iter().any(|fault| fault.without.failed > 0) {
                     f.write_str(". So the finding also has a rarer cause")?;
                 }
-                if self.leaders_in_turn && !self.faults.is_empty() {
+                if self.rotate_leaders && !self.faults.is_empty() {
                     write!(f, ". All of them also had {ROTATION}")?;
                 }
             }
@@ -212,7 +212,7 @@ mod tests {
                 time_limit_ms: 1,
                 concurrency: 1,
                 faults,
-                leaders_in_turn: false,
+                rotate_leaders: false,
                 repeats,
                 ordinary: None,
                 smallest: None,
@@ -220,7 +220,7 @@ mod tests {
         };
         let sentence = |repeats, controls: &[Repeats]| experiment(repeats, controls).to_string();
         for controls in [&[][..], &[of_ten(0)]] {
-            let said = Experiment { leaders_in_turn: true, ..experiment(of_ten(9), controls) }.to_string();
+            let said = Experiment { rotate_leaders: true, ..experiment(of_ten(9), controls) }.to_string();
             assert!(said.contains(ROTATION) && !said.contains("without any fault"), "{said}");
         }
         assert_eq!(

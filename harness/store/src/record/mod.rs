@@ -28,7 +28,7 @@
 //! They can be damaged, or come from elsewhere. One reader (`record::reading`) limits how much is read. Values from files
 //! pass the same check as those from the command line (`TestPlan::check`, `SimSettings::check`), and a path in a file must
 //! lead into the results. Below a run, `record::ConfinedPath` follows no link, opens only regular files with one name, and
-//! writes by rename. `run --repeat` asks before it starts the programs of a run that was not made here; the proof of origin
+//! writes by rename. `run --replay` asks before it starts the programs of a run that was not made here; the proof of origin
 //! is an HMAC whose key is outside of all results, so no archive can bring it along.
 
 mod assertions;

@@ -94,7 +94,7 @@ impl<'a> Hunter<'a> {
             // The control replays the stored run without the bug.
             let results = self.directory.join("results");
             let mut control = Command::new(self.program);
-            control.args(["sim", "--repeat"]).arg(results.join("latest")).arg("--results").arg(&results);
+            control.args(["sim", "--replay"]).arg(results.join("latest")).arg("--results").arg(&results);
             let output = control.env(CHOICE, "0").output().context("cannot start the program")?;
             let errors = String::from_utf8_lossy(&output.stderr);
             match output.status.code() {
@@ -266,7 +266,7 @@ fail() {
   [ "$1" -ge "$start" ] && [ "$1" -lt "$end" ] && echo "{\"failures\":[[$1,\"$2\",\"why\"]]}" && exit 1
 }
 # Each stored run fails without a mutant too.
-[ "$2" != --repeat ] || exit 1
+[ "$2" != --replay ] || exit 1
 case "$ORDALIA_MUTANT" in
   1) fail 3 linearizable; fail 42 linearizable ;;
   2) echo "a message" >&2; exit 101 ;;

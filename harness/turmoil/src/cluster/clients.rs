@@ -58,7 +58,7 @@ impl Cluster<'_> {
         let number = self.log.run.events.len() as u64;
         let node = node
             .unwrap_or_else(|| self.clients.routing.node_for(thread, now_ns, self.workload.keeps_node(&op)));
-        if let Some(aim) = self.clients.interpreter.aimed_reads() {
+        if let Some(aim) = self.clients.interpreter.targeted_reads() {
             aim.note_request(thread, node);
         }
         self.log.record(Event { node: Some(node.to_string().into()), ..event });
@@ -98,10 +98,10 @@ impl Cluster<'_> {
         let Open { number, node, .. } = &open;
         let number = *number;
         let node = *node;
-        let is_aimed = self.settings.aimed_reads && completion.kind == EventType::Ok;
+        let is_aimed = self.settings.targeted_reads && completion.kind == EventType::Ok;
         if is_aimed && let Some(read) = self.workload.read_back(&open.op) {
             let leader = self.statuses.view().roles().leader;
-            if let Some(aim) = self.clients.interpreter.aimed_reads() {
+            if let Some(aim) = self.clients.interpreter.targeted_reads() {
                 aim.note_write(thread, &read, leader);
             }
         }

@@ -2,9 +2,9 @@
 //! reports as impossible is in `assertions`. Without a bug reads are linearizable, also while clients transfer the
 //! leadership.
 
-mod aimed_reads;
-mod leaders_in_turn;
 mod membership;
+mod rotate_leaders;
+mod targeted_reads;
 
 use ordalia_checker::{Budget, Verdict};
 use ordalia_generator::Workload;

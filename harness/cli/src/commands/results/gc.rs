@@ -65,7 +65,7 @@ fn why(args: &GcArgs) -> String {
 
 fn plan<'a>(results: &Path, stored_runs: &'a [StoredRun], args: &GcArgs) -> Result<GcPlan<'a>, Failure> {
     let cutoff = args.older_than.map(ordalia_store::record::time_stamp_before);
-    let fresh = ordalia_store::record::time_stamp_before(args.spare);
+    let fresh = ordalia_store::record::time_stamp_before(args.min_age);
     let removing = args.older_than.is_some() || args.keep.is_some();
     let references = references(results)?;
     let mut seen: BTreeMap<&str, usize> = BTreeMap::new();

@@ -33,6 +33,6 @@ pub fn show(catalog: &ordalia::Catalog, results: &Path, args: &ShowArgs) -> Outc
     if let Some(by) = references(results)?.get(&run.name) {
         writeln!(out, "used by: {by}")?;
     }
-    writeln!(out, "to repeat: {}", one_line(&info.command))?;
+    writeln!(out, "to reproduce: {}", one_line(&info.command))?;
     Ok(None)
 }

@@ -47,7 +47,7 @@ impl<'a> Storing<'a> {
 
 /// Runs tests in the simulator.
 ///
-/// With `--repeat` it runs the test of a stored run again, and with `--seed` the test of that seed. Otherwise it sweeps a
+/// With `--replay` it runs the test of a stored run again, and with `--seed` the test of that seed. Otherwise it sweeps a
 /// range of seeds. The verdict that it returns, if any, determines the exit status.
 pub fn sim(catalog: &Catalog, args: &SimArgs) -> Outcome {
     if args.real > 0 && catalog.find_target(&args.plan().target).is_ok_and(|target| !target.has_real_nodes) {
@@ -55,7 +55,7 @@ pub fn sim(catalog: &Catalog, args: &SimArgs) -> Outcome {
             "--real: this program has only the simulated build; a finding prints the command for the real one",
         ));
     }
-    if let Some(stored) = &args.repeat {
+    if let Some(stored) = &args.replay {
         // The settings and the target come from the stored run, so reject a command line that asks for others.
         args.target.check_alone(&args.plan())?;
         let test = SimTest::read(catalog, stored)?;

@@ -43,7 +43,7 @@ pub fn sweep(catalog: &Catalog, tests: &SimTests, seeds: Range<u64>, args: &SimA
         time: limits.budget,
         fail_fast: args.fails_fast(),
         check_determinism: args.check_determinism,
-        requires_points: args.require_points,
+        requires_points: args.require_coverage,
         resume: Some(Resume { directory: &outputs.results, fresh: limits.fresh }),
     };
     let swept = with_progress(&sweep.seeds, args, |watcher| sweep.run(watcher))?;
@@ -64,7 +64,7 @@ pub fn distribute(catalog: &Catalog, tests: &SimTests, seeds: Range<u64>, args: 
         seeds,
         fail_fast: args.fails_fast(),
         check_determinism: args.check_determinism,
-        requires_points: args.require_points,
+        requires_points: args.require_coverage,
         shrink_time: args.shrink_time,
     };
     if let Some(assignment) = batch::assignment(&args.batch, &outputs, size)? {

@@ -65,7 +65,7 @@ fn our_own_nodes_have_their_faults_on_hosts_too() {
         0,
         "VALID",
     );
-    lab.expect("ordalia run --repeat results/latest --dry-run", 0, "n3 on c:");
+    lab.expect("ordalia run --replay results/latest --dry-run", 0, "n3 on c:");
     lab.expect("ordalia run gossip --hosts a,b,c -t 2s --faults none", 254, "with the clock of its host");
     lab.assert_clean();
 }

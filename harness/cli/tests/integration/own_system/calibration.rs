@@ -112,7 +112,7 @@ fn a_crash_on_large_values_is_the_result_of_each_command() {
     fs::write(directory.path().join("night.toml"), campaign).unwrap();
     for command in [
         "run store.toml --mode crash-large",
-        "run --repeat results/latest",
+        "run --replay results/latest",
         "search store.toml --mode crash-large",
         "campaign night.toml",
         "target check store.toml --mode crash-large",

@@ -31,7 +31,7 @@ fn from_a_new_file_to_a_violation_and_its_repair() {
     expect(cut, 1, "(linearizable)");
     assert_eq!(json(&here.join("results/latest/run.json"))["target"]["name"], "my-kv");
     take("fixed.py");
-    expect("run --repeat results/latest", 0, "VALID");
+    expect("run --replay results/latest", 0, "VALID");
     expect(
         "run my-kv.toml -w set --faults client-cut:one,delay --fault-interval 500ms -t 3s --seed 1",
         0,

@@ -132,7 +132,7 @@ fn a_search_stops_at_a_finding_and_keeps_only_that_run() {
     assert!(said.contains("verdict     INVALID: ") && said.contains("ordalia shrink results/"), "{said}");
     let run = here.join("results/latest");
     assert_eq!(json(&run.join("verdict.json"))["valid"], false);
-    assert!(json(&run.join("run.json"))["command"].as_str().unwrap().contains("--draw"));
+    assert!(json(&run.join("run.json"))["command"].as_str().unwrap().contains("--randomize"));
     let verdicts = fs::read_dir(here.join("results/python-kv.plain-register"))
         .unwrap()
         .map(|run| json(&run.unwrap().path().join("verdict.json")));

@@ -74,7 +74,7 @@ const VARYING: [&str; 3] = ["started", "wall_ms", "directory"];
 #[test]
 fn a_merged_campaign_is_that_of_one_machine_and_has_its_failing_runs() {
     let targets = "target = [\"raft-kv\", \"raft-kv --bug ack-before-commit\"]\nseeds = \"0..4\"";
-    let directory = campaign("require-points = true", targets);
+    let directory = campaign("require-coverage = true", targets);
     let here = directory.path();
     let local = printed(here, "campaign trial.toml --results local", &VARYING);
     assert!(local.0 == 1 && local.1["not_reached"].is_array(), "{local:#?}");
@@ -88,7 +88,7 @@ fn a_merged_campaign_is_that_of_one_machine_and_has_its_failing_runs() {
     assert!(
         fs::read_to_string(merged.join("index.html")).unwrap().contains(&link) && merged.join(link).is_file()
     );
-    expect_in(here, &format!("sim --repeat results/{run} --results again"), 1, "INVALID");
+    expect_in(here, &format!("sim --replay results/{run} --results again"), 1, "INVALID");
     expect_in(here, &format!("results show {run}"), 0, "ack-before-commit");
     let listed = expect_in(here, "results list --json", 0, run);
 
@@ -215,7 +215,7 @@ fn tests_that_were_published_are_not_resumed() {
 fn a_merged_sweep_is_that_of_one_machine() {
     let varying = ["wall_s", "virtual_s"];
     for (flags, expected) in
-        [("", 0), ("--require-points", 2), ("--bug ack-before-commit --shrink-time 1ms", 1)]
+        [("", 0), ("--require-coverage", 2), ("--bug ack-before-commit --shrink-time 1ms", 1)]
     {
         let directory = results();
         let here = directory.path();

@@ -131,7 +131,7 @@ def disturbed_campaign(scheduler, table, results, stored):
     eventually("the end of the job", lambda: not scheduler.jobs())
     print(f"{scheduler.name}: the summary equals the local one after {time.monotonic() - begun:.0f} s: {local['totals']}")
     run = json.loads(summary)["cells"][1]["findings"][0]["first"]["directory"]
-    ordalia(f"sim --repeat 'results/{run}' --results again", 1)
+    ordalia(f"sim --replay 'results/{run}' --results again", 1)
     return killed
 
 

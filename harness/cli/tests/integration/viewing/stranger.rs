@@ -136,8 +136,8 @@ fn what_a_command_needs_must_be_a_regular_file() {
         ("history.jsonl", "results report results/latest"),
         ("history.jsonl", "check results/latest"),
         ("history.jsonl", "history convert results/latest/history.jsonl -"),
-        ("schedule.json", "run --repeat results/latest --yes"),
-        ("sim.json", "sim --repeat results/latest"),
+        ("schedule.json", "run --replay results/latest --yes"),
+        ("sim.json", "sim --replay results/latest"),
         ("faults.jsonl", "results report results/latest"),
         ("status.jsonl", "results report results/latest"),
         ("run.lock", "results rm latest"),
@@ -172,17 +172,17 @@ fn a_run_that_was_not_made_here_is_repeated_only_with_consent() {
     let target = "build = \"sh -c 'touch built; false'\"\n[node]\ncommand = 'true {listen}'\n[client]\nprotocol = 'redis'\n[requests]\nread = { command = 'GET {key}' }\nwrite = { command = 'SET {key} {value}' }\n";
     fs::write(directory.path().join("evil.toml"), target).unwrap();
     expect("run echo -n 1 -t 500ms --faults none", 0, "VALID");
-    assert!(!expect("run --repeat results/latest", 0, "VALID").contains("not made by you"));
+    assert!(!expect("run --replay results/latest", 0, "VALID").contains("not made by you"));
 
     let file = directory.path().join("results/latest/run.json");
     let mut info = json(&file);
     (info["target_file"], info["workload"]) = ("evil.toml".into(), "plain-register".into());
     fs::write(&file, info.to_string()).unwrap();
     let said =
-        expect("run --repeat results/latest", 254, "nothing was run; if you trust these commands, add --yes");
+        expect("run --replay results/latest", 254, "nothing was run; if you trust these commands, add --yes");
     assert!(said.contains("ordalia run evil.toml") && said.contains("touch built"), "{said}");
     assert!(!directory.path().join("built").exists());
-    expect("run --repeat results/latest --yes", 254, "build:");
+    expect("run --replay results/latest --yes", 254, "build:");
     assert!(directory.path().join("built").exists());
 }
 
@@ -195,7 +195,7 @@ fn a_run_of_an_older_version_is_named_as_such() {
         "results list",
         "results show latest",
         "results report results/latest",
-        "run --repeat results/latest",
+        "run --replay results/latest",
     ] {
         let (_, said) = scene.run(command);
         assert!(said.contains("another format, which Ordalia 0.0.1 wrote"), "{command}: {said}");

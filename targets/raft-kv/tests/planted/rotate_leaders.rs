@@ -9,9 +9,9 @@ use ordalia_raft_kv::RaftKv;
 use ordalia_sim::{SimSettings, Watch, simulate};
 
 /// The number of nodes that have led, and the number of events of the history.
-fn leaders_and_events(nodes: u16, leaders_in_turn: bool) -> (usize, usize) {
+fn leaders_and_events(nodes: u16, rotate_leaders: bool) -> (usize, usize) {
     let settings =
-        SimSettings { leaders_in_turn, rate: Some(50.0), ..SimSettings::under(Schedule::empty(nodes)) };
+        SimSettings { rotate_leaders, rate: Some(50.0), ..SimSettings::under(Schedule::empty(nodes)) };
     let workload = (ordalia_workloads::find("register").unwrap().make)(&settings.workload());
     let run = simulate::<RaftKv>(&settings, workload.as_ref(), Watch { status: true, ..Watch::default() });
     let leaders =
@@ -21,7 +21,7 @@ fn leaders_and_events(nodes: u16, leaders_in_turn: bool) -> (usize, usize) {
     assert_eq!(verdict.valid, Verdict::Valid, "{verdict:?}");
     let asked =
         BTreeSet::from_iter(run.events.iter().rev().take(24).filter_map(|event| event.node.as_deref()));
-    assert_eq!(asked.len() == 1, leaders_in_turn, "a round asks only its leader: {asked:?}");
+    assert_eq!(asked.len() == 1, rotate_leaders, "a round asks only its leader: {asked:?}");
     (BTreeSet::from_iter(leaders.map(|sample| sample.node)).len(), run.events.len())
 }
 
@@ -40,7 +40,7 @@ fn each_node_leads_and_the_final_reads_are_repeated() {
 fn three_of_four_nodes_are_not_asked_to_replace_their_leader() {
     let damage = Disk { targets: Targets::Nodes(vec![NodeId::new(2)]), fault: DiskFault::Flip };
     let schedule = Schedule::new(4, None, vec![TimedFault::new(500, 100, damage)]);
-    let settings = SimSettings { leaders_in_turn: true, rate: Some(100.0), ..SimSettings::under(schedule) };
+    let settings = SimSettings { rotate_leaders: true, rate: Some(100.0), ..SimSettings::under(schedule) };
     let workload = (ordalia_workloads::find("register").unwrap().make)(&settings.workload());
     assert_eq!(simulate::<RaftKv>(&settings, workload.as_ref(), Watch::default()).info.ended_early, None);
 }

@@ -6,13 +6,13 @@ use ordalia_raft_kv::RaftKv;
 use ordalia_sim::{SimSettings, Watch, simulate};
 
 /// How many of ten tests with cuts of the leader are invalid by their histories alone.
-fn invalid(bugs: &[&str], aimed_reads: bool) -> usize {
+fn invalid(bugs: &[&str], targeted_reads: bool) -> usize {
     let profile = Profile { interval_ms: 3_000, ..Profile::parse("partition:leader").unwrap() };
     let is_invalid = |seed: &u64| {
         let usual = SimSettings::under(generate_for(*seed, &Subject::new(3), 10_000, &profile));
         let mut settings = SimSettings {
             seed: *seed,
-            aimed_reads,
+            targeted_reads,
             concurrency: 9,
             rate: Some(10.0),
             invariants: false,
