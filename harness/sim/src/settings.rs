@@ -3,24 +3,23 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use ordalia_generator::{LoadShape, WorkloadSettings};
+use ordalia_generator::{Bursts, LoadShape, WorkloadSettings};
 use ordalia_nemesis::Schedule;
 use ordalia_node::Assumptions;
-use ordalia_store::plan::{Concurrency, Mode, PlanError, Rate, TestPlan};
+use ordalia_store::plan::{Concurrency, Mode, PlanError, TestPlan};
 use ordalia_store::record::{RunInfo, TargetSettings};
 use serde::{Deserialize, Serialize};
 
-/// A distribution of durations, in nanoseconds of virtual time: a minimum, a uniformly distributed addition, and
-/// rarely a further one.
+/// A latency distribution in virtual time: a minimum, uniform jitter, and an occasional long tail.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Latency {
     /// The minimum latency, in nanoseconds.
     pub least_ns: u64,
-    /// The largest uniformly distributed addition to the minimum, in nanoseconds.
+    /// The maximum jitter, in nanoseconds.
     pub spread_ns: u64,
     /// The probability of an additional long delay, 0 to 1.
     pub tail: f64,
-    /// The largest additional long delay, in nanoseconds.
+    /// The maximum additional long delay, in nanoseconds.
     pub tail_ns: u64,
 }
 
@@ -50,7 +49,7 @@ pub struct Environment {
     pub sync: Latency,
     /// Time from the start of a process until it runs.
     pub boot: Latency,
-    /// The largest drift of a node's clock, in parts per million.
+    /// The maximum drift of a node's clock, in parts per million.
     pub drift_ppm: u32,
 }
 
@@ -87,133 +86,111 @@ impl Environment {
     }
 }
 
-/// All settings of one simulated test, except its target's code and its workload.
+/// The input of one simulated run: a resolved plan, and the values that its seed generated beyond the plan's settings.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SimSettings {
-    /// The seed of all random numbers.
+    /// The seed of every random number in the run.
     pub seed: u64,
-    /// The target's options and planted bugs.
-    pub target: TargetSettings,
-    /// The number of nodes, at least 1.
-    pub nodes: u16,
-    /// The number of client threads, at least 1.
-    pub concurrency: usize,
-    /// Operations per second over all clients. This is only recorded: the workload sets the pace itself.
-    pub rate: Option<f64>,
-    /// The number of keys, the size of values, and other parameters of the workload.
-    #[serde(default)]
-    pub shape: LoadShape,
-    /// The length of the load, in virtual time.
-    pub time_limit: Duration,
-    /// How long a client waits for a reply.
-    pub client_timeout: Duration,
-    /// The load ends after this number of operations, if its time is not over before.
-    pub max_operations: Option<u64>,
+    /// The user's settings together with the randomized ones. `seed` and `schedule` replace its seeds and fault settings.
+    pub plan: TestPlan,
     /// The faults to inject, with their times.
     pub schedule: Schedule,
     /// Latencies and clock drift.
     pub environment: Environment,
-    /// The time limit for the cluster to elect a leader and reply again after all faults were healed, in virtual
-    /// time.
-    pub liveness: Duration,
-    /// The claim by which the history is judged; `None` for the default of the workload and the target.
+    /// The period and length of load bursts; `None` for a steady load.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub claim: Option<String>,
-    /// Whether the invariants of the nodes are checked. A violation ends the run.
-    pub invariants: bool,
-    /// If set, only the invariant of this name is checked, with those that share its check.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub invariant: Option<String>,
-    /// Whether each node leads in turn after the final reads, and these are repeated. It needs an election timeout, and final
-    /// operations that are all reads.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub rotate_leaders: bool,
-    /// Whether the load has [aimed reads](ordalia_generator::TargetedReads) after each change of the leader.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub targeted_reads: bool,
-    /// The options of the target that the seed drew, by name. The others were given.
+    pub bursts: Option<Bursts>,
+    /// Ends the load after this many operations, even if time remains. Shrinking sets it.
+    pub max_operations: Option<u64>,
+    /// The names of the target options that the seed chose, which shrinking may reset.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub drawn: BTreeSet<String>,
+    pub randomized_options: BTreeSet<String>,
 }
 
 impl SimSettings {
-    /// A small test with these faults, for a target without options: three clients, three seconds, no rate limit.
+    /// Creates a small test with these faults: three clients, three seconds, and no rate limit.
     pub fn under(schedule: Schedule) -> Self {
+        let time_limit = Some(Duration::from_secs(3));
         Self {
             seed: 1,
-            target: TargetSettings::default(),
-            nodes: schedule.nodes,
-            concurrency: 3,
-            rate: None,
-            shape: LoadShape::default(),
-            time_limit: Duration::from_secs(3),
-            client_timeout: Duration::from_millis(500),
-            max_operations: None,
+            plan: TestPlan { mode: Mode::Sim, time_limit, ..TestPlan::default() },
             schedule,
             environment: Environment::default(),
-            liveness: Duration::from_secs(10),
-            claim: None,
-            invariants: true,
-            invariant: None,
-            rotate_leaders: false,
-            targeted_reads: false,
-            drawn: BTreeSet::new(),
+            bursts: None,
+            max_operations: None,
+            randomized_options: BTreeSet::new(),
         }
     }
 
-    /// Checks all values, of which those of a [`TestPlan`] have the same limits as on the command line. Drawn tests
-    /// always pass; a stored one may be damaged. So no time overflows, and no number asks for all memory.
+    /// Applies `change` to the plan, and returns the settings.
+    #[must_use]
+    pub fn with_plan(mut self, change: impl FnOnce(&mut TestPlan)) -> Self {
+        change(&mut self.plan);
+        self
+    }
+
+    /// Returns the number of nodes, which defaults to the schedule's cluster size.
+    pub fn nodes(&self) -> u16 {
+        self.plan.nodes.unwrap_or(self.schedule.nodes)
+    }
+
+    /// Returns the total number of clients, which defaults to 3.
+    pub fn concurrency(&self) -> usize {
+        self.plan.concurrency.unwrap_or(Concurrency::Total(3)).total(self.nodes())
+    }
+
+    /// Returns the operations per second across all clients, or `None` if the rate is unlimited.
+    pub fn rate(&self) -> Option<f64> {
+        self.plan.rate?.0
+    }
+
+    /// Returns how long a client waits for a response, which defaults to 500 ms.
+    pub fn client_timeout(&self) -> Duration {
+        self.plan.client_timeout.unwrap_or(Duration::from_millis(500))
+    }
+
+    /// Returns the key count, value size and other workload parameters.
+    pub fn shape(&self) -> LoadShape {
+        LoadShape { bursts: self.bursts, ..self.plan.load_shape() }
+    }
+
+    /// Validates the settings against the command line's limits, so that a corrupt `sim.json` cannot overflow a time or
+    /// exhaust memory.
     ///
     /// # Errors
-    /// Fails at the first value that is not possible. The message says what was expected.
+    /// Fails at the first invalid value. The message states what was expected.
     pub fn check(&self) -> Result<(), PlanError> {
-        self.plan().check()?;
+        if self.plan.mode != Mode::Sim {
+            return Err(PlanError::new("mode", "mode: expected sim, found real"));
+        }
+        self.run_plan().check()?;
         self.environment.check()?;
-        self.shape.check().map_err(|why| PlanError::new("shape", why))?;
+        self.shape().check().map_err(|why| PlanError::new("shape", why))?;
         let schedule = |why: String| PlanError::new("schedule", why);
         self.schedule.check().map_err(|error| schedule(error.to_string()))?;
-        self.schedule.check_fits(self.nodes).map_err(|error| schedule(error.to_string()))
+        self.schedule.check_fits(self.nodes()).map_err(|error| schedule(error.to_string()))
     }
 
-    /// These settings as a plan. Its faults are open, because the schedule is stored beside the plan.
-    pub fn plan(&self) -> TestPlan {
+    /// Returns the plan as `run.json` records it, with this run's seed and cluster size.
+    fn run_plan(&self) -> TestPlan {
         TestPlan {
-            mode: Mode::Sim,
-            target: self.target.name.clone(),
-            options: self.target.options.clone(),
-            bugs: self.target.bugs.clone(),
-            seeds: self.seed.into(),
-            nodes: Some(self.nodes),
-            concurrency: Some(Concurrency::Total(self.concurrency)),
-            rate: Some(Rate(self.rate)),
-            keys: self.shape.keys,
-            value_size: self
-                .shape
-                .value_bytes
-                .map(|max| ordalia_store::plan::ValueSize { min: self.shape.min_value_bytes, max }),
-            max_txn_length: self.shape.max_txn_length,
-            max_writes_per_key: self.shape.max_writes_per_key,
-            time_limit: Some(self.time_limit),
-            client_timeout: Some(self.client_timeout),
-            liveness: Some(self.liveness),
-            rotate_leaders: self.rotate_leaders,
-            targeted_reads: self.targeted_reads,
-            claim: self.claim.clone(),
-            invariant: self.invariant.clone(),
-            no_invariants: !self.invariants,
-            ..TestPlan::default()
+            nodes: Some(self.nodes()),
+            concurrency: Some(Concurrency::Total(self.concurrency())),
+            client_timeout: Some(self.client_timeout()),
+            ..self.plan.with_seed(self.seed)
         }
     }
 
-    /// The record of a run with these settings, as far as it is known before the run. `assumes` are the assumptions of the target.
+    /// Returns the part of the run record that is known before the run, given the target's assumptions.
     pub fn info(&self, assumes: Assumptions) -> RunInfo {
         let beyond = self.schedule.beyond(&assumes);
+        let TestPlan { target: name, options, bugs, .. } = self.plan.clone();
         RunInfo {
-            target: self.target.clone(),
+            target: TargetSettings { name, options, bugs },
             seed: self.seed,
-            nodes: self.nodes,
-            plan: self.plan(),
+            nodes: self.nodes(),
+            plan: self.run_plan(),
             simulated: true,
             assumptions: Some(assumes.to_string()),
             beyond_assumptions: beyond.into_iter().map(|kind| kind.name().to_owned()).collect(),
@@ -223,17 +200,22 @@ impl SimSettings {
 
     /// Whether the cluster is so large that its trace and its links would fill the memory.
     pub fn is_large(&self) -> bool {
-        self.nodes > TestPlan::MAX_PROCESSES
+        self.nodes() > TestPlan::MAX_PROCESSES
     }
 
     /// Whether an invariant or an assertion is checked.
     pub(crate) fn checks(&self, name: &str) -> bool {
-        self.invariants && self.invariant.as_ref().is_none_or(|only| only == name)
+        !self.plan.no_invariants && self.plan.invariant.as_ref().is_none_or(|only| only == name)
     }
 
     /// The settings from which the workload of this test is created.
     pub fn workload(&self) -> WorkloadSettings {
-        let Self { seed, concurrency: threads, nodes, rate, shape, .. } = *self;
-        WorkloadSettings { seed, threads, nodes, rate, shape }
+        WorkloadSettings {
+            seed: self.seed,
+            threads: self.concurrency(),
+            nodes: self.nodes(),
+            rate: self.rate(),
+            shape: self.shape(),
+        }
     }
 }

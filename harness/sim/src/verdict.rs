@@ -30,7 +30,7 @@ impl SimRun {
     ) -> RunVerdict {
         let Self { info, faults, .. } = self;
         let run = Recorded { info, schedule: &settings.schedule, faults, history, is_torn: false };
-        let criteria = workload.criteria(settings.claim.as_deref(), &info.target.options);
+        let criteria = workload.criteria(settings.plan.claim.as_deref(), &info.target.options);
         judge(&run, &self.status, &criteria, budget)
     }
 }

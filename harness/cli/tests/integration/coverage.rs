@@ -34,8 +34,7 @@ fn judge_stored(test: &SimTest, run: &SimRun, budget: &Budget) -> RunVerdict {
     let results = results();
     let directory = RunDirectory::create(results.path(), "t.w", "20260102T030405Z", 0).unwrap();
     run.store(&test.settings.schedule, &directory).unwrap();
-    judge_directory(&directory, &test.workload().criteria(None, &test.settings.target.options), budget)
-        .unwrap()
+    judge_directory(&directory, &test.workload().criteria(None, &test.settings.plan.options), budget).unwrap()
 }
 
 /// Removes the client operations that a condition selects, and renumbers the other events.

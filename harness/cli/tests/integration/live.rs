@@ -84,7 +84,7 @@ fn compare(checker: &dyn Checker, history: &History, command: &str) -> Option<(V
 impl Tally {
     /// Runs a test, unless it has no online checker of safety. Returns whether it was run.
     fn run(&mut self, test: &SimTest) -> bool {
-        let mut checkers = test.workload().criteria(None, &test.settings.target.options).checkers;
+        let mut checkers = test.workload().criteria(None, &test.settings.plan.options).checkers;
         checkers.retain(|one| one.judges_prefixes() && one.online(&Budget::default()).is_some());
         if checkers.is_empty() {
             return false;
@@ -94,7 +94,7 @@ impl Tally {
         let compared = checkers.iter().filter_map(|one| compare(one.as_ref(), &history, command));
         let (verdict, was_early, was_deferred) = compared.max().unwrap();
         self.runs += 1;
-        self.with_bug += u64::from(!test.settings.target.bugs.is_empty());
+        self.with_bug += u64::from(!test.settings.plan.bugs.is_empty());
         self.operations += history.operations.len();
         self.invalid += u64::from(verdict == Verdict::Invalid);
         self.found_early += u64::from(was_early);

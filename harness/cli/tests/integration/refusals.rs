@@ -267,7 +267,7 @@ fn a_simulated_run_of_an_unknown_version_is_an_error() {
         refused(
             &["sim", "--replay", file.to_str().unwrap()],
             254,
-            &["sim.json: expected version 1", version],
+            &["sim.json: expected version 2", version],
         );
     }
 }

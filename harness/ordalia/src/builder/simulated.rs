@@ -102,7 +102,7 @@ impl Test<Simulated> {
         let title = if failed.is_some() { "shrunk to" } else { "ran" };
         let faults = fault_lines(&test.settings);
         let sizes = [
-            many(test.settings.nodes, "node"),
+            many(test.settings.nodes(), "node"),
             many(kept.operations, "operation"),
             many(faults.len(), "fault"),
         ];

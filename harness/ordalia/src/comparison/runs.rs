@@ -74,9 +74,11 @@ impl Sides<'_> {
         let of_first = SimTests::new(self.catalog, &first.plan(&without_faults))?.test(seed).settings;
         settings.environment = self.environment.fixed().unwrap_or(of_first.environment);
         settings.schedule = schedule.clone();
-        settings.target.options = plan.options.clone();
-        settings.drawn.clear();
-        settings.shape = plan.load_shape();
+        // Both sides get the same load, so nothing about its shape is randomized.
+        let TestPlan { options, keys, value_size, max_writes_per_key, .. } = plan;
+        settings.plan = TestPlan { options, keys, value_size, max_writes_per_key, ..settings.plan };
+        settings.randomized_options.clear();
+        settings.bursts = None;
         Ok(test.with(&settings))
     }
 

@@ -188,8 +188,9 @@ fn with_cluster(catalog: &Catalog, own: &TargetEntry, plan: TestPlan, seed: u64)
     // Take the options and the size from the simulated test of this seed. With hosts, the size is left open, so that it can
     // follow from the number of hosts.
     let settings = tests.test(seed).settings;
-    let nodes = if plan.nodes.is_none() && plan.hosts.is_empty() { Some(settings.nodes) } else { plan.nodes };
-    TestPlan { options: settings.target.options, nodes, workload, ..plan }
+    let nodes =
+        if plan.nodes.is_none() && plan.hosts.is_empty() { Some(settings.nodes()) } else { plan.nodes };
+    TestPlan { options: settings.plan.options, nodes, workload, ..plan }
 }
 
 /// The faults that a target claims to tolerate, and that are possible in its cluster.

@@ -34,7 +34,7 @@ pub fn keep(
     on_directory: &dyn Fn(&Path),
 ) -> Result<Kept, Failure> {
     let mut run = test.run(Watch { status: true, trace: true })?;
-    let name = format!("{}.{}.sim", test.settings.target.name, test.workload_name());
+    let name = format!("{}.{}.sim", test.settings.plan.target, test.workload_name());
     let directory =
         RunDirectory::create(results, &name, &ordalia_store::record::time_stamp(), test.settings.seed)?;
     on_directory(directory.root());
@@ -52,7 +52,7 @@ pub fn keep(
     test.write(directory.simulation().path())?;
 
     // Judge the stored files, as for a run with real processes.
-    let criteria = test.workload().criteria(test.settings.claim.as_deref(), &test.settings.target.options);
+    let criteria = test.workload().criteria(test.settings.plan.claim.as_deref(), &test.settings.plan.options);
     let verdict = judge_directory(&directory, &criteria, budget)?;
     Ok(Kept { directory, verdict, operations: run.effort.operations })
 }

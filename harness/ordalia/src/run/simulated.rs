@@ -11,14 +11,14 @@ use ordalia_judge::RunVerdict;
 use ordalia_nemesis::{FaultKind, Profile, Schedule, TimedFault};
 use ordalia_sim::{Effort, SimRun, SimSettings, Swarm, Watch, first_difference};
 use ordalia_store::metrics::{Metrics, RunRecord, metrics};
-use ordalia_store::plan::{Mode, TestPlan, unknown};
+use ordalia_store::plan::{Mode, Rate, TestPlan, unknown};
 use ordalia_store::record::{ConfinedPath, RunInfo, read_json, write_json};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::{
     Resolved, check_length, check_schedule, impossible_faults, impossible_mix, resolve_simulated,
-    simulated_scope, target_of, wrong_faults,
+    simulated_scope, wrong_faults,
 };
 use crate::Catalog;
 use crate::Failure;
@@ -37,7 +37,7 @@ struct SimFile {
 }
 
 /// The version of the format of `sim.json`.
-const VERSION: u32 = 1;
+const VERSION: u32 = 2;
 
 /// The version of `sim.json`. It is read first, because other versions may have other members.
 #[derive(Deserialize)]
@@ -87,8 +87,9 @@ impl SimTest {
 
         // Look up the target and the workload by their stored names.
         let workload = Some(workload);
-        let nodes = Some(settings.nodes);
-        let plan = TestPlan { workload, nodes, claim: settings.claim.clone(), ..target_of(&settings.target) };
+        let nodes = Some(settings.nodes());
+        let TestPlan { target, options, bugs, claim, .. } = settings.plan.clone();
+        let plan = TestPlan { target, options, bugs, claim, workload, nodes, ..TestPlan::default() };
         let (target, Resolved { workload, .. }) = resolve_simulated(catalog, &plan)?;
         // The test may be beyond the assumptions of the target, but not beyond the abilities of its simulator.
         if !target.has_real_nodes {
@@ -124,7 +125,7 @@ impl SimTest {
     /// # Errors
     /// Fails if the target refuses the size.
     pub fn check_size(&self) -> Result<(), Failure> {
-        self.target.check_size(self.settings.nodes, &self.settings.target.options)
+        self.target.check_size(self.settings.nodes(), &self.settings.plan.options)
     }
 
     /// Creates the workload of this test.
@@ -142,7 +143,7 @@ impl SimTest {
     #[must_use]
     pub fn without_bugs(&self) -> Self {
         let mut settings = self.settings.clone();
-        settings.target.bugs.clear();
+        settings.plan.bugs.clear();
         self.with(&settings)
     }
 
@@ -385,7 +386,8 @@ impl SimTests {
             test.settings.environment.drift_ppm = 0;
         }
         if plan.client_timeout.is_none() {
-            test.settings.client_timeout = test.settings.client_timeout.max(test.workload().least_timeout());
+            let timeout = test.settings.client_timeout().max(test.workload().least_timeout());
+            test.settings.plan.client_timeout = Some(timeout);
         }
 
         // Limit the drawn rate to the workload's default. Rare workloads are slow to check, so they have a second limit.
@@ -402,7 +404,8 @@ impl SimTests {
 
 /// Lowers the rate of a test to `max_rate`. A test without a rate gets `max_rate`.
 fn limit_rate(settings: &mut SimSettings, max_rate: f64) {
-    settings.rate = Some(settings.rate.map_or(max_rate, |rate| rate.min(max_rate)));
+    let rate = settings.rate().map_or(max_rate, |rate| rate.min(max_rate));
+    settings.plan.rate = Some(Rate(Some(rate)));
 }
 
 /// Checks that the requested faults are possible: there are not too many, and one of a few seeds has some.
@@ -420,13 +423,13 @@ fn check_faults(swarm: &Swarm) -> Result<(), Failure> {
 
     let Some(profile) = swarm.profile.as_ref().filter(|profile| !profile.is_none()) else { return Ok(()) };
     if !has_faults(swarm) {
-        return Err(impossible_faults(&swarm.plan, swarm.test(0).nodes, profile));
+        return Err(impossible_faults(&swarm.plan, swarm.test(0).nodes(), profile));
     }
     // The other faults of a list would hide a mix that has none.
     for &preset in &profile.presets {
         let mix = profile.only(preset);
         if !has_faults(&Swarm { profile: Some(mix.clone()), ..swarm.clone() }) {
-            return Err(impossible_mix(&swarm.plan, swarm.test(0).nodes, &mix));
+            return Err(impossible_mix(&swarm.plan, swarm.test(0).nodes(), &mix));
         }
     }
     Ok(())

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use ordalia_store::plan::Rate;
+
 use super::{Shrinker, renumbered};
 use crate::SimSettings;
 
@@ -27,17 +29,18 @@ impl Shrinker<'_> {
     /// Halves a drawn option if fewer operations are enough then. An option such as an interval of snapshots can be
     /// the reason why a failure needs many operations.
     pub(super) fn lower_options(&mut self) {
-        for option in self.best.drawn.clone() {
+        for option in self.best.randomized_options.clone() {
             while halved(&self.best, &option).is_some_and(|smaller| self.take(smaller)) {}
         }
     }
 
     pub(super) fn lower_rate(&mut self) {
         for divisor in [8.0, 2.0] {
-            while let Some(rate) = self.best.rate.map(|rate| (rate / divisor).floor())
+            while let Some(rate) = self.best.rate().map(|rate| (rate / divisor).floor())
                 && rate >= LOWEST_RATE
-                && self.take(SimSettings { rate: Some(rate), ..self.best.clone() })
-            {}
+                && self.take(self.best.clone().with_plan(|plan| plan.rate = Some(Rate(Some(rate)))))
+            {
+            }
         }
     }
 }
@@ -45,22 +48,18 @@ impl Shrinker<'_> {
 /// The test with half the value of an option, and with fewer operations.
 fn halved(test: &SimSettings, option: &str) -> Option<SimSettings> {
     let operations = test.max_operations();
-    let value = test
-        .target
-        .options
-        .get(option)?
-        .parse::<u64>()
-        .ok()
-        .filter(|value| *value > 1 && operations > FEW)?;
+    let value =
+        test.plan.options.get(option)?.parse::<u64>().ok().filter(|value| *value > 1 && operations > FEW)?;
     let mut smaller = SimSettings { max_operations: Some(operations * 2 / 3), ..test.clone() };
-    smaller.target.options.insert(option.to_owned(), (value / 2).to_string());
+    smaller.plan.options.insert(option.to_owned(), (value / 2).to_string());
     Some(smaller)
 }
 
 impl SimSettings {
     /// The limit of the operations of the load, or else about their number.
     pub(super) fn max_operations(&self) -> u64 {
-        self.max_operations.unwrap_or((self.rate.unwrap_or(1_000.0) * self.time_limit.as_secs_f64()) as u64)
+        self.max_operations
+            .unwrap_or((self.rate().unwrap_or(1_000.0) * self.plan.time_limit().as_secs_f64()) as u64)
     }
 }
 
@@ -73,8 +72,9 @@ fn earlier(test: &SimSettings, at: usize, percent: u64) -> Option<SimSettings> {
     for fault in &mut faults[at..] {
         fault.at_ms -= by_ms;
     }
-    let time_limit = test.time_limit.checked_sub(Duration::from_millis(by_ms))?;
-    let smaller = SimSettings { time_limit, schedule: renumbered(&test.schedule, faults), ..test.clone() };
+    let time_limit = test.plan.time_limit().checked_sub(Duration::from_millis(by_ms))?;
+    let mut smaller = SimSettings { schedule: renumbered(&test.schedule, faults), ..test.clone() };
+    smaller.plan.time_limit = Some(time_limit);
     smaller.check().is_ok().then_some(smaller)
 }
 
@@ -90,13 +90,14 @@ mod tests {
         let kill = TimedFault::new(25_000, 100, Kill { targets: Targets::Role(Role::Leader) });
         let rate = Some(400.0);
         let time_limit = Duration::from_secs(30);
-        let failing =
-            SimSettings { rate, time_limit, ..SimSettings::under(Schedule::new(3, None, vec![kill])) };
+        let mut failing = SimSettings::under(Schedule::new(3, None, vec![kill]));
+        failing.plan.rate = Some(Rate(rate));
+        failing.plan.time_limit = Some(time_limit);
         let run = |test: &SimSettings| Tried {
-            fails: test.rate >= Some(5.0) && test.schedule.faults.iter().any(|fault| fault.at_ms >= 300),
+            fails: test.rate() >= Some(5.0) && test.schedule.faults.iter().any(|fault| fault.at_ms >= 300),
             events: 1,
         };
         let left = shrink(&failing, ShrinkBudget::within(Duration::MAX), &run).settings;
-        assert!(left.rate < Some(10.0) && left.time_limit < Duration::from_secs(1), "{left:?}");
+        assert!(left.rate() < Some(10.0) && left.plan.time_limit() < Duration::from_secs(1), "{left:?}");
     }
 }

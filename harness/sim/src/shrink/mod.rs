@@ -18,6 +18,7 @@ use std::time::{Duration, Instant};
 use merge::{extended, merged};
 use ordalia_nemesis::{Schedule, TimedFault};
 use ordalia_node::NodeId;
+use ordalia_store::plan::Concurrency;
 
 use crate::SimSettings;
 
@@ -170,7 +171,7 @@ impl Shrinker<'_> {
         for percent in [50, 70, 85] {
             loop {
                 let time_limit =
-                    Duration::from_millis(self.best.time_limit.as_millis() as u64 * percent / 100);
+                    Duration::from_millis(self.best.plan.time_limit().as_millis() as u64 * percent / 100);
                 if time_limit < Duration::from_millis(500) {
                     break;
                 }
@@ -178,7 +179,7 @@ impl Shrinker<'_> {
                 let end_ms = time_limit.as_millis() as u64;
                 let faults = smaller.schedule.faults.iter().filter(|fault| fault.at_ms < end_ms);
                 smaller.schedule = renumbered(&smaller.schedule, faults.cloned().collect());
-                smaller.time_limit = time_limit;
+                smaller.plan.time_limit = Some(time_limit);
                 if !self.take(smaller) {
                     break;
                 }
@@ -256,8 +257,10 @@ impl Shrinker<'_> {
 
     fn fewer_clients(&mut self) {
         for fewer in [1, 2, 3, 4, 6, 8, 12] {
-            if fewer < self.best.concurrency
-                && self.take(SimSettings { concurrency: fewer, ..self.best.clone() })
+            if fewer < self.best.concurrency()
+                && self.take(
+                    self.best.clone().with_plan(|plan| plan.concurrency = Some(Concurrency::Total(fewer))),
+                )
             {
                 return;
             }
@@ -269,20 +272,21 @@ impl Shrinker<'_> {
         let without_last = |schedule: Schedule, node| schedule.without_node(NodeId::new(node));
         for nodes in [1, 2, 3, 4, 5] {
             let schedule = self.best.schedule.clone();
-            let removed = (nodes + 1..=self.best.nodes).rev();
-            if nodes >= self.best.nodes || self.take_nodes(removed.fold(schedule, without_last)) {
+            let removed = (nodes + 1..=self.best.nodes()).rev();
+            if nodes >= self.best.nodes() || self.take_nodes(removed.fold(schedule, without_last)) {
                 break;
             }
         }
-        for node in (1..=self.best.nodes).rev() {
-            if self.best.nodes > 1 && !self.best.is_large() {
+        for node in (1..=self.best.nodes()).rev() {
+            if self.best.nodes() > 1 && !self.best.is_large() {
                 self.take_nodes(self.best.schedule.without_node(NodeId::new(node)));
             }
         }
     }
 
     fn take_nodes(&mut self, schedule: Schedule) -> bool {
-        self.take(SimSettings { nodes: schedule.nodes, schedule, ..self.best.clone() })
+        let smaller = self.best.clone().with_plan(|plan| plan.nodes = Some(schedule.nodes));
+        self.take(SimSettings { schedule, ..smaller })
     }
 
     fn shorten_faults(&mut self) {
@@ -315,11 +319,10 @@ mod tests {
     }
 
     fn settings(faults: Vec<TimedFault>) -> SimSettings {
-        SimSettings {
-            concurrency: 10,
-            time_limit: Duration::from_secs(30),
-            ..SimSettings::under(Schedule::new(5, Some(1), faults))
-        }
+        let mut settings = SimSettings::under(Schedule::new(5, Some(1), faults));
+        settings.plan.concurrency = Some(Concurrency::Total(10));
+        settings.plan.time_limit = Some(Duration::from_secs(30));
+        settings
     }
 
     /// A budget for this number of tests with 1000 events each, without a time limit.
@@ -361,16 +364,17 @@ mod tests {
         assert!(two_kills(&shrunk.settings).fails && shrunk.end == ShrinkEnd::Smallest);
         let left = &shrunk.settings;
         assert_eq!(left.schedule.faults.len(), 2, "{:?}", left.schedule);
-        assert_eq!((left.nodes, left.schedule.nodes, left.concurrency), (3, 3, 1));
+        assert_eq!((left.nodes(), left.schedule.nodes, left.concurrency()), (3, 3, 1));
         assert!(left.max_operations.is_some_and(|most| most < 10), "{left:?}");
-        assert!(left.time_limit < Duration::from_secs(5) && left.schedule.faults[1].for_ms < 100);
+        assert!(left.plan.time_limit() < Duration::from_secs(5) && left.schedule.faults[1].for_ms < 100);
     }
 
     #[test]
     fn nodes_are_removed_although_the_last_one_is_needed() {
         let failing = SimSettings::under(Schedule::new(9, None, vec![kill(1, 1_000), kill(9, 2_000)]));
-        let run = |settings: &SimSettings| tried(settings.schedule.faults.len() == 2 && settings.nodes >= 6);
-        assert_eq!(shrink(&failing, tests(1_000), &run).settings.nodes, 6);
+        let run =
+            |settings: &SimSettings| tried(settings.schedule.faults.len() == 2 && settings.nodes() >= 6);
+        assert_eq!(shrink(&failing, tests(1_000), &run).settings.nodes(), 6);
     }
 
     #[test]
@@ -378,7 +382,10 @@ mod tests {
         let shrunk = shrink(&ten_kills(), tests(20), &two_kills);
         assert_eq!((shrunk.tried, shrunk.end), (20, ShrinkEnd::OutOfEvents));
         let left = &shrunk.settings;
-        assert!(left.time_limit < Duration::from_secs(5) && left.schedule.faults.len() <= 3, "{left:?}");
+        assert!(
+            left.plan.time_limit() < Duration::from_secs(5) && left.schedule.faults.len() <= 3,
+            "{left:?}"
+        );
         let slow = |settings: &SimSettings| {
             std::thread::sleep(Duration::from_millis(2));
             two_kills(settings)

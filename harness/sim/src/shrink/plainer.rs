@@ -1,7 +1,5 @@
 //! Gives drawn settings their defaults. What is left matters for the failure.
 
-use ordalia_generator::LoadShape;
-
 use super::{SEEDS, Shrinker};
 use crate::SimSettings;
 
@@ -13,25 +11,23 @@ impl Shrinker<'_> {
             // The failure is so rare that the effort is better spent on the faults.
             return;
         }
-        for option in self.best.drawn.clone() {
+        for option in self.best.randomized_options.clone() {
             let mut plainer = self.best.clone();
-            plainer.drawn.remove(&option);
-            plainer.target.options.remove(&option);
+            plainer.randomized_options.remove(&option);
+            plainer.plan.options.remove(&option);
             self.take(plainer);
         }
-        if self.best.targeted_reads {
-            self.take(SimSettings { targeted_reads: false, ..self.best.clone() });
+        if self.best.plan.targeted_reads {
+            self.take(self.best.clone().with_plan(|plan| plan.targeted_reads = false));
         }
-        if self.best.rotate_leaders {
-            self.take(SimSettings { rotate_leaders: false, ..self.best.clone() });
+        if self.best.plan.rotate_leaders {
+            self.take(self.best.clone().with_plan(|plan| plan.rotate_leaders = false));
         }
-        if self.best.shape.value_bytes.is_some() {
-            let shape = LoadShape { value_bytes: None, min_value_bytes: None, ..self.best.shape };
-            self.take(SimSettings { shape, ..self.best.clone() });
+        if self.best.plan.value_size.is_some() {
+            self.take(self.best.clone().with_plan(|plan| plan.value_size = None));
         }
-        if self.best.shape.bursts.is_some() {
-            let shape = LoadShape { bursts: None, ..self.best.shape };
-            self.take(SimSettings { shape, ..self.best.clone() });
+        if self.best.bursts.is_some() {
+            self.take(SimSettings { bursts: None, ..self.best.clone() });
         }
     }
 }
@@ -40,7 +36,7 @@ impl Shrinker<'_> {
 mod tests {
     use std::time::Duration;
 
-    use ordalia_generator::Bursts;
+    use ordalia_generator::{Bursts, LoadShape};
     use ordalia_nemesis::Schedule;
 
     use super::super::{ShrinkBudget, Tried, shrink};
@@ -50,17 +46,15 @@ mod tests {
     fn only_settings_that_matter_or_were_given_are_left() {
         let mut failing = SimSettings::under(Schedule::empty(3));
         for option in ["given", "needed", "useless"] {
-            failing.target.options.insert(option.to_owned(), "4".to_owned());
+            failing.plan.options.insert(option.to_owned(), "4".to_owned());
         }
-        failing.drawn = ["needed", "useless"].map(str::to_owned).into();
-        failing.shape.bursts = Some(Bursts { every_ms: 1_000, for_ms: 100 });
-        let run = |settings: &SimSettings| Tried {
-            fails: settings.target.options.contains_key("needed"),
-            events: 1,
-        };
+        failing.randomized_options = ["needed", "useless"].map(str::to_owned).into();
+        failing.bursts = Some(Bursts { every_ms: 1_000, for_ms: 100 });
+        let run =
+            |settings: &SimSettings| Tried { fails: settings.plan.options.contains_key("needed"), events: 1 };
         let budget = ShrinkBudget { events: 10_000, time: Duration::MAX };
         let left = shrink(&failing, budget, &run).settings;
-        assert!(left.target.options.keys().eq(["given", "needed"]), "{:?}", left.target.options);
-        assert_eq!((left.drawn.len(), left.shape), (1, LoadShape::default()));
+        assert!(left.plan.options.keys().eq(["given", "needed"]), "{:?}", left.plan.options);
+        assert_eq!((left.randomized_options.len(), left.shape()), (1, LoadShape::default()));
     }
 }

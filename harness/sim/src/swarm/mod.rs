@@ -15,8 +15,7 @@ use ordalia_nemesis::{
     Agenda, FaultKind, Preset, Profile, Schedule, Scope, Subject, TimedFault, generate_for,
 };
 use ordalia_node::{Assumptions, FaultModel, Group, OptionInfo};
-use ordalia_store::plan::{Concurrency, TestPlan, span};
-use ordalia_store::record::TargetSettings;
+use ordalia_store::plan::{Concurrency, Mode, Rate, TestPlan, span};
 
 use crate::rng::{Purpose, Rng};
 use crate::{Environment, Latency, SimSettings};
@@ -84,27 +83,33 @@ impl Swarm {
             true => Concurrency::Total(CLIENTS_IF_LARGE),
             false => Concurrency::PerNode(draws.clients_per_node),
         };
-        let (options, drawn) = self.target_options(seed, nodes, draws.has_extremes);
+        let (options, randomized_options) = self.target_options(seed, nodes, draws.has_extremes);
         let schedule = self.schedule.clone().unwrap_or_else(|| self.schedule(seed, nodes, &options, &draws));
-        let shape = self.load_shape(seed, &draws, (self.fault_model)(&options).election_timeout);
-        SimSettings {
-            seed,
-            nodes,
-            target: TargetSettings { name: plan.target.clone(), options, bugs: plan.bugs.clone() },
-            concurrency: plan.concurrency.unwrap_or(clients).total(nodes),
-            rate: plan.rate.map_or(Some(draws.rate), |rate| rate.0),
-            shape,
-            time_limit: plan.time_limit(),
-            client_timeout: plan.client_timeout.unwrap_or(draws.client_timeout),
-            environment: draws.environment,
+        let bursts = self.bursts(seed, &draws, (self.fault_model)(&options).election_timeout);
+        let mut plan = TestPlan {
+            options,
+            seeds: Default::default(),
+            schedule_checksum: None,
+            nodes: Some(nodes),
+            // A total, so that shrinking can remove nodes and clients independently.
+            concurrency: Some(Concurrency::Total(plan.concurrency.unwrap_or(clients).total(nodes))),
+            rate: plan.rate.or(Some(Rate(Some(draws.rate)))),
+            time_limit: Some(plan.time_limit()),
+            client_timeout: plan.client_timeout.or(Some(draws.client_timeout)),
+            liveness: Some(plan.liveness()),
             rotate_leaders: plan.rotate_leaders || draws.rotate_leaders,
             targeted_reads: plan.targeted_reads || draws.targeted_reads,
-            liveness: plan.liveness(),
-            claim: plan.claim.clone(),
-            invariants: !plan.no_invariants,
-            invariant: plan.invariant.clone(),
-            drawn,
-            ..SimSettings::under(schedule)
+            ..plan.in_mode(Mode::Sim).without_conflicts_of("schedule")
+        };
+        settings::randomize_data(&mut plan, seed, &draws);
+        SimSettings {
+            seed,
+            plan,
+            schedule,
+            environment: draws.environment,
+            bursts,
+            max_operations: None,
+            randomized_options,
         }
     }
 
@@ -287,7 +292,7 @@ mod tests {
         for test in &tests {
             assert_eq!(test.check(), Ok(()));
         }
-        let sizes: BTreeSet<u16> = tests.iter().map(|test| test.nodes).collect();
+        let sizes: BTreeSet<u16> = tests.iter().map(|test| test.nodes()).collect();
         assert_eq!(sizes, BTreeSet::from([3, 5, 7]));
         let kinds = |test: &SimSettings| -> BTreeSet<FaultKind> {
             test.schedule.faults.iter().map(|fault| fault.fault.kind()).collect()
@@ -317,7 +322,7 @@ mod tests {
         for seed in 0..20 {
             let free = free().test(seed);
             let fixed = fixed.test(seed);
-            assert_eq!((fixed.concurrency, fixed.rate), (9, None));
+            assert_eq!((fixed.concurrency(), fixed.rate()), (9, None));
             assert_eq!((free.schedule, free.environment), (fixed.schedule, fixed.environment));
         }
     }

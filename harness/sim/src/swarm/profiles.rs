@@ -141,17 +141,20 @@ mod tests {
         }
         let count = |holds: fn(&SimSettings) -> bool| tests.iter().filter(|test| holds(test)).count();
         assert!(
-            (130..170)
-                .contains(&count(|test| test.rotate_leaders && test.shape.max_writes_per_key.is_some()))
+            (130..170).contains(&count(
+                |test| test.plan.rotate_leaders && test.shape().max_writes_per_key.is_some()
+            ))
         );
         assert!(
-            count(|test| test.shape.keys == Some(1) && test.concurrency >= 30 && test.rate >= Some(200.0))
+            count(|test| test.shape().keys == Some(1)
+                && test.concurrency() >= 30
+                && test.rate() >= Some(200.0))
                 >= 5
         );
-        assert!((145..180).contains(&count(|test| test.targeted_reads)));
-        let extreme = Vec::from_iter(tests.iter().filter(|test| test.drawn.contains("batch")));
+        assert!((145..180).contains(&count(|test| test.plan.targeted_reads)));
+        let extreme = Vec::from_iter(tests.iter().filter(|test| test.randomized_options.contains("batch")));
         assert!(
-            extreme.len() > 20 && extreme.iter().all(|test| test.rate <= Some(80.0)),
+            extreme.len() > 20 && extreme.iter().all(|test| test.rate() <= Some(80.0)),
             "{}",
             extreme.len()
         );
@@ -171,11 +174,9 @@ mod tests {
         let pair = TestPlan { nodes: Some(2), ..TestPlan::default() };
         let given = Swarm { profile: Some(Profile::default()), ..electing(TestPlan::default()) };
         for swarm in [electing(short), electing(pair), given, free()] {
-            assert!(
-                tests(&swarm)
-                    .iter()
-                    .all(|test| !test.rotate_leaders && !test.targeted_reads && test.shape.keys != Some(1))
-            );
+            assert!(tests(&swarm).iter().all(|test| !test.plan.rotate_leaders
+                && !test.plan.targeted_reads
+                && test.shape().keys != Some(1)));
         }
     }
 
@@ -183,7 +184,7 @@ mod tests {
     fn rounds_take_no_node_of_three_down_for_good() {
         let plan = TestPlan { nodes: Some(3), ..TestPlan::default() };
         let mut with_profile = tests(&electing(plan));
-        with_profile.retain(|test| test.targeted_reads);
+        with_profile.retain(|test| test.plan.targeted_reads);
         let mut faults = with_profile.iter().flat_map(|test| &test.schedule.faults);
         assert!(faults.any(|timed| timed.fault.kind() == FaultKind::Disk));
         for SimSettings { schedule, .. } in with_profile {
@@ -213,10 +214,10 @@ mod tests {
         let plan = TestPlan { nodes: Some(7), keys: Some(9), concurrency, rate, ..TestPlan::default() };
         for test in tests(&electing(plan)) {
             assert_eq!(
-                (test.nodes, test.shape.keys, test.concurrency, test.rate),
+                (test.nodes(), test.shape().keys, test.concurrency(), test.rate()),
                 (7, Some(9), 7, Some(900.0))
             );
-            assert!(test.drawn.is_empty(), "a given rate may be too high for an extreme");
+            assert!(test.randomized_options.is_empty(), "a given rate may be too high for an extreme");
         }
     }
 }

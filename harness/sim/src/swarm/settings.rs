@@ -5,9 +5,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use ordalia_generator::{Bursts, LoadShape};
+use ordalia_generator::Bursts;
 use ordalia_node::{Draw, OptionInfo};
-use ordalia_store::plan::span;
+use ordalia_store::plan::{TestPlan, ValueSize, span};
 
 use super::{Draws, Swarm};
 use crate::rng::Rng;
@@ -65,14 +65,13 @@ impl Swarm {
         groups(options).eq(groups(given)) && (!has_given_faults || assumes(options) == assumes(given))
     }
 
-    /// The shape of the load. A given rate is kept at all times.
-    pub(super) fn load_shape(
+    /// Samples the load bursts. There are none if the user specified a rate.
+    pub(super) fn bursts(
         &self,
         seed: u64,
         draws: &Draws,
         election_timeout: Option<Duration>,
-    ) -> LoadShape {
-        let number = |name, min, max| Some(setting_rng(seed, name)?.log_between(min, max));
+    ) -> Option<Bursts> {
         let mut bursts = None;
         if self.plan.rate.is_none()
             && draws.keys.is_none()
@@ -87,15 +86,17 @@ impl Swarm {
             let every_ms = span::in_ms(timeout.saturating_mul(timeouts)).clamp(30, 10_000);
             bursts = Some(Bursts { every_ms, for_ms: every_ms / 3 });
         }
-        LoadShape {
-            write_once_percent: self.plan.write_once,
-            keys: self.plan.keys.or(draws.keys).or_else(|| number("keys", 4, 48)),
-            value_bytes: self.plan.value_size.map(|size| size.max).or_else(|| number("value-bytes", 16, 512)),
-            min_value_bytes: self.plan.value_size.and_then(|size| size.min),
-            max_txn_length: self.plan.max_txn_length,
-            max_writes_per_key: self.plan.max_writes_per_key.or(draws.writes_per_key),
-            bursts,
-        }
+        bursts
+    }
+}
+
+/// Samples the key and value settings that `plan` leaves unset.
+pub(super) fn randomize_data(plan: &mut TestPlan, seed: u64, draws: &Draws) {
+    let sample = |name, min, max| Some(setting_rng(seed, name)?.log_between(min, max));
+    plan.keys = plan.keys.or(draws.keys).or_else(|| sample("keys", 4, 48));
+    plan.max_writes_per_key = plan.max_writes_per_key.or(draws.writes_per_key);
+    if plan.value_size.is_none() {
+        plan.value_size = sample("value-bytes", 16, 512).map(|max| ValueSize { min: None, max });
     }
 }
 
@@ -153,7 +154,7 @@ mod tests {
 
     /// The drawn values of an option over many seeds.
     fn drawn(swarm: &Swarm, name: &str) -> Vec<Option<String>> {
-        (0..400).map(|seed| swarm.test(seed).target.options.get(name).cloned()).collect()
+        (0..400).map(|seed| swarm.test(seed).plan.options.get(name).cloned()).collect()
     }
 
     #[test]
@@ -179,8 +180,8 @@ mod tests {
         let given = Swarm { plan, ..swarm(&[EVERY]) };
         for seed in 0..50 {
             let test = given.test(seed);
-            assert_eq!((test.target.options["every"].as_str(), test.drawn.len()), ("7", 0));
-            assert_eq!((test.shape.keys, test.shape.bursts), (Some(2), None));
+            assert_eq!((test.plan.options["every"].as_str(), test.randomized_options.len()), ("7", 0));
+            assert_eq!((test.shape().keys, test.shape().bursts), (Some(2), None));
         }
     }
 
@@ -189,7 +190,7 @@ mod tests {
         let clocks = swarm(&[CLOCKS]);
         let tests: Vec<_> = (0..400).map(|seed| clocks.test(seed)).collect();
         let (trusting, others): (Vec<_>, Vec<_>) =
-            tests.iter().partition(|test| test.target.options.contains_key("clocks"));
+            tests.iter().partition(|test| test.plan.options.contains_key("clocks"));
         let jump = |test: &&&crate::SimSettings| {
             test.schedule.faults.iter().any(|fault| fault.fault.kind() == FaultKind::Clock)
         };

@@ -51,11 +51,11 @@ pub fn check<N: Node>(
     let mut others = Vec::new();
     for seed in (settings.seed..).take(SEEDS) {
         settings.seed = seed;
-        settings.invariants = false;
+        settings.plan.no_invariants = true;
         let verdict = judge(&settings);
         if because.iter().all(|(checker, words)| reports(&verdict.checkers[checker], words)) {
-            settings.target.bugs.clear();
-            settings.invariants = true;
+            settings.plan.bugs.clear();
+            settings.plan.no_invariants = false;
             let correct = judge(&settings);
             assert_eq!(correct.valid, Verdict::Valid, "{file}, seed {seed}, without the bug: {correct:#?}");
             return;

@@ -42,7 +42,7 @@ impl World<'_> {
     pub(super) fn check_end(&mut self) {
         self.invariants.has_ended = self.stop_reason.is_none();
         let check = |world: &mut Self| world.check_each(false, |invariant, nodes| invariant.check_end(nodes));
-        self.wait_until(nanos(self.settings.liveness), |world| check(world).is_ok());
+        self.wait_until(nanos(self.settings.plan.liveness()), |world| check(world).is_ok());
         if self.stop_reason.is_none()
             && let Err(Violation { invariant, facts }) = check(self)
         {

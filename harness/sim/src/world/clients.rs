@@ -42,7 +42,7 @@ pub(super) struct Clients<'a> {
 
 impl Clients<'_> {
     pub(super) fn new(settings: &SimSettings, nodes: Vec<NodeId>, rng: Rng) -> Self {
-        let threads = settings.concurrency;
+        let threads = settings.concurrency();
         Self {
             interpreter: Interpreter::new(threads),
             routing: Routing::new(nodes, threads),
@@ -50,7 +50,7 @@ impl Clients<'_> {
             rng,
             last_number: 0,
             invoked: 0,
-            timeout: settings.client_timeout,
+            timeout: settings.client_timeout(),
             poll_ns: u64::MAX,
             finished: true,
         }
@@ -93,7 +93,7 @@ impl World<'_> {
     /// The timeout of requests that must be served by one particular node. A node whose peer stays down with a damaged disk may
     /// be slow for good, which is not the same as never responding.
     fn long_timeout(&self) -> Duration {
-        self.clients.timeout.max(self.settings.liveness / 10)
+        self.clients.timeout.max(self.settings.plan.liveness() / 10)
     }
 
     /// Runs the final reads until they are finished, or the time limit is over.

@@ -64,7 +64,7 @@ impl<'a> Engine<'a> for SimEngine<'a> {
         let world = &mut self.world;
         world.schedule_faults();
         world.next_sample_ns = world.now_ns;
-        world.run_operations(nanos(world.settings.time_limit), world.settings.max_operations);
+        world.run_operations(nanos(world.settings.plan.time_limit()), world.settings.max_operations);
         self.info.messages = Some(world.sent);
         Ok(())
     }

@@ -39,10 +39,10 @@ pub(super) struct External {
 
 impl External {
     pub(super) fn new(topology: &Topology, settings: &SimSettings) -> Self {
-        let bugs = settings.target.bugs.iter().cloned().collect();
+        let bugs = settings.plan.bugs.iter().cloned().collect();
         Self {
             slots: Slots::default(),
-            service: (topology.external_service)(&settings.target.options, &bugs, settings.seed),
+            service: (topology.external_service)(&settings.plan.options, &bugs, settings.seed),
             rng: Rng::new(settings.seed, Purpose::ExternalService),
             calls: BTreeMap::new(),
             last_number: 0,

@@ -140,9 +140,9 @@ impl<'a> World<'a> {
         // Each purpose has its own stream of random numbers, so more draws for one purpose do not change the others.
         let rng = |purpose| Rng::new(seed, purpose);
         let mut processes = rng(Purpose::Process);
-        let node_ids = NodeId::all(settings.nodes);
+        let node_ids = NodeId::all(settings.nodes());
         let topology = program.topology();
-        let groups = (topology.groups)(settings.nodes, &settings.target.options);
+        let groups = (topology.groups)(settings.nodes(), &settings.plan.options);
 
         // If the target calls an external service, each node gets its URL as an option.
         let external = External::new(&topology, settings);
@@ -164,12 +164,12 @@ impl<'a> World<'a> {
             load_start_ns: 0,
             nodes,
             pending: Vec::new(),
-            network: Network::new(settings.nodes, environment.link, rng(Purpose::Network)),
+            network: Network::new(settings.nodes(), environment.link, rng(Purpose::Network)),
             disks: rng(Purpose::Disk),
             processes,
             clients: Clients::new(settings, Group::for_clients(&groups), rng(Purpose::Clients)),
             injectors: Injectors::new(&settings.schedule),
-            triggers: (topology.fault_model)(&settings.target.options).triggers,
+            triggers: (topology.fault_model)(&settings.plan.options).triggers,
             external,
             invariants: Invariants::new(program, settings),
             assertions: Assertions::declared(program.points()),
@@ -275,7 +275,7 @@ impl<'a> World<'a> {
         if group.is_none() {
             return self.cluster_view();
         }
-        let groups = (self.topology.groups)(self.settings.nodes, &self.settings.target.options);
+        let groups = (self.topology.groups)(self.settings.nodes(), &self.settings.plan.options);
         self.view_of(&Group::electing_for(&groups, group))
     }
 
@@ -359,11 +359,11 @@ impl<'a> World<'a> {
 
 /// The configuration with which a node is started.
 fn config(id: NodeId, node_ids: &[NodeId], settings: &SimSettings, api_url: Option<&str>) -> NodeConfig {
-    let mut options = settings.target.options.clone();
+    let mut options = settings.plan.options.clone();
     if let Some(url) = api_url {
         options.entry(NodeConfig::API_URL.to_owned()).or_insert_with(|| url.to_owned());
     }
-    NodeConfig { id, nodes: node_ids.to_vec(), options, bugs: settings.target.bugs.iter().cloned().collect() }
+    NodeConfig { id, nodes: node_ids.to_vec(), options, bugs: settings.plan.bugs.iter().cloned().collect() }
 }
 
 /// A running checksum, similar to FNV-1a over 64-bit words. It detects that two runs differ; it is not cryptographic.

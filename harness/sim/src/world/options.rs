@@ -18,7 +18,10 @@ pub fn check_options<N: Node>(target: TargetSettings, nodes: u16) -> Result<(), 
 }
 
 fn check_program_options(program: &dyn Program, target: TargetSettings, nodes: u16) -> Result<(), String> {
-    let settings = SimSettings { target, ..SimSettings::under(Schedule::empty(nodes)) };
+    let mut settings = SimSettings::under(Schedule::empty(nodes));
+    settings.plan.target = target.name;
+    settings.plan.options = target.options;
+    settings.plan.bugs = target.bugs;
     let node_ids = NodeId::all(nodes);
     node_ids.iter().try_for_each(|id| {
         let config = super::config(*id, &node_ids, &settings, Some(API_URL));

@@ -25,11 +25,11 @@ impl World<'_> {
     /// Runs the test.
     pub(crate) fn run(mut self) -> SimRun {
         let World { settings, workload, .. } = self;
-        let options = &settings.target.options;
+        let options = &settings.plan.options;
         let fault_model = (self.topology.fault_model)(options);
-        let groups = (self.topology.groups)(settings.nodes, options);
+        let groups = (self.topology.groups)(settings.nodes(), options);
 
-        for node in NodeId::all(settings.nodes) {
+        for node in NodeId::all(settings.nodes()) {
             self.start(node);
         }
         self.wait_until(READY_LIMIT_NS, |world| world.is_ready());
@@ -78,7 +78,7 @@ impl World<'_> {
         self.stop_faults();
         let begun_ns = self.now_ns;
         self.healed_at_messages = self.messages;
-        for node in NodeId::all(self.settings.nodes) {
+        for node in NodeId::all(self.settings.nodes()) {
             // A node with a damaged disk refuses to start.
             if !self.nodes[node.index()].disk.is_damaged() {
                 self.start(node);

@@ -68,7 +68,7 @@ impl<'a, N: Node> SimulatedCluster<'a, N> {
     /// A cluster with these settings, without their faults. No process runs yet.
     pub fn new(settings: &'a SimSettings) -> Self {
         let watch = Watch { trace: true, ..Watch::default() };
-        let events = (0..settings.nodes).map(|_| Vec::new()).collect();
+        let events = (0..settings.nodes()).map(|_| Vec::new()).collect();
         Self {
             world: World::new(program::<N>(), settings, &Idle, watch),
             read: 0,

@@ -15,7 +15,8 @@ use crate::toy::{Message, Toy, Writes};
 const ALL: Watch = Watch { status: true, trace: true };
 
 fn settings(schedule: Schedule) -> SimSettings {
-    SimSettings { seed: 7, liveness: Duration::from_secs(1), ..SimSettings::under(schedule) }
+    SimSettings { seed: 7, ..SimSettings::under(schedule) }
+        .with_plan(|plan| plan.liveness = Some(Duration::from_secs(1)))
 }
 
 /// Faults of all kinds, some of them at triggers.

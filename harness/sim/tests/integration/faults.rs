@@ -17,7 +17,8 @@ use crate::toy;
 use crate::toy::{Toy, Writes};
 
 fn settings(faults: Vec<TimedFault>) -> SimSettings {
-    SimSettings { liveness: Duration::from_secs(1), ..SimSettings::under(Schedule::new(3, None, faults)) }
+    SimSettings::under(Schedule::new(3, None, faults))
+        .with_plan(|plan| plan.liveness = Some(Duration::from_secs(1)))
 }
 
 fn run(faults: Vec<TimedFault>) -> SimRun {

@@ -11,7 +11,7 @@ use ordalia_node::{
     Recovered, StartError, Status,
 };
 use ordalia_sim::{SimRun, SimSettings, Watch, simulate};
-use ordalia_store::record::TargetSettings;
+use ordalia_store::plan::Concurrency;
 
 use crate::toy::Writes;
 
@@ -112,13 +112,12 @@ impl Node for Ticks {
 fn settings(bugs: &[&str]) -> SimSettings {
     let kill = |at_ms| TimedFault::new(at_ms, 300, Kill { targets: Targets::Nodes(vec![NodeId::new(2)]) });
     let bugs = bugs.iter().map(|bug| (*bug).to_owned()).collect();
-    SimSettings {
-        target: TargetSettings { bugs, ..TargetSettings::default() },
-        concurrency: 1,
-        time_limit: Duration::from_secs(2),
-        client_timeout: Duration::from_millis(50),
-        ..SimSettings::under(Schedule::new(3, None, vec![kill(500), kill(1_000)]))
-    }
+    let mut settings = SimSettings::under(Schedule::new(3, None, vec![kill(500), kill(1_000)]));
+    settings.plan.bugs = bugs;
+    settings.plan.concurrency = Some(Concurrency::Total(1));
+    settings.plan.time_limit = Some(Duration::from_secs(2));
+    settings.plan.client_timeout = Some(Duration::from_millis(50));
+    settings
 }
 
 fn run(settings: &SimSettings) -> SimRun {
@@ -134,7 +133,7 @@ fn persisted_state_survives_every_crash() {
 
 #[test]
 fn what_must_happen_eventually_has_the_time_limit_of_liveness() {
-    let run = run(&SimSettings { liveness: Duration::from_millis(100), ..settings(&[]) });
+    let run = run(&settings(&[]).with_plan(|plan| plan.liveness = Some(Duration::from_millis(100))));
     assert_eq!(run.info.findings[0].property, "counts-far");
 }
 
@@ -162,7 +161,7 @@ fn a_violation_is_found_at_the_crash_and_ends_the_run() {
 
 #[test]
 fn a_run_without_invariants_is_not_ended() {
-    let run = run(&SimSettings { invariants: false, ..settings(&["forgetful"]) });
+    let run = run(&settings(&["forgetful"]).with_plan(|plan| plan.no_invariants = true));
     assert_eq!((run.info.invariants.len(), run.info.phases.len()), (0, 3));
 }
 
@@ -190,6 +189,6 @@ fn a_run_says_what_was_never_reached_and_ends_at_what_must_not_be() {
     assert!(finding.sentence().ends_with(": the count is 20"), "{finding:?}");
     let verdict = run.judge(&settings, &Writes, &Budget::default()).unwrap();
     assert_eq!(verdict.checkers["assertions"].valid, Verdict::Invalid);
-    let unchecked = self::run(&SimSettings { invariants: false, ..settings });
+    let unchecked = self::run(&settings.with_plan(|plan| plan.no_invariants = true));
     assert_eq!(unchecked.info.findings, []);
 }

@@ -14,7 +14,7 @@ use ordalia_node::{
     Body, Effects, Env, FaultModel, Input, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError, Status,
 };
 use ordalia_sim::{SimSettings, Watch, simulate};
-use ordalia_store::record::{RunDirectory, TargetSettings};
+use ordalia_store::record::RunDirectory;
 
 use crate::toy;
 use crate::toy::{Message, Toy, Writes};
@@ -83,12 +83,10 @@ impl Node for Defective {
 
 fn settings(bugs: &[&str]) -> SimSettings {
     let bugs = bugs.iter().map(|bug| (*bug).to_owned()).collect();
-    SimSettings {
-        seed: 7,
-        target: TargetSettings { bugs, ..TargetSettings::default() },
-        client_timeout: Duration::from_millis(300),
-        ..SimSettings::under(Schedule::empty(3))
-    }
+    let mut settings = SimSettings { seed: 7, ..SimSettings::under(Schedule::empty(3)) };
+    settings.plan.bugs = bugs;
+    settings.plan.client_timeout = Some(Duration::from_millis(300));
+    settings
 }
 
 /// The verdict on a run. It must be the same from memory and from the directory, each time.
@@ -154,7 +152,8 @@ fn a_fault_without_effect_is_named() {
 #[test]
 fn findings_of_the_run_are_in_the_verdict_from_its_directory() {
     let liveness = |kind| vec![("liveness", vec![kind])];
-    let mut late = SimSettings { liveness: Duration::from_millis(1), ..settings(&[]) };
+    let mut late = settings(&[]);
+    late.plan.liveness = Some(Duration::from_millis(1));
     late.environment.client.least_ns = 2_000_000;
     assert_eq!(findings(&verdict(&late)), liveness("answered-late"));
     assert_eq!(findings(&verdict(&settings(&["no-agreement"]))), liveness("not-settled"));

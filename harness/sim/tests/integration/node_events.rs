@@ -12,7 +12,7 @@ use ordalia_node::{
     NodeInfo, Recovered, ServiceReply, StartError, Status, Value,
 };
 use ordalia_sim::{SimRun, SimSettings, Watch, first_difference, simulate};
-use ordalia_store::record::TargetSettings;
+use ordalia_store::plan::Concurrency;
 
 /// The number of nodes that serve clients. The others make HTTP calls.
 const CORE: u16 = 2;
@@ -148,14 +148,12 @@ fn settings(options: &[(&str, &str)], faults: &str) -> SimSettings {
     let schedule =
         if faults == "none" { Schedule::new(5, None, Vec::new()) } else { generate(7, 5, 10_000, &profile) };
     let options = options.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
-    SimSettings {
-        seed: 7,
-        target: TargetSettings { options, ..TargetSettings::default() },
-        concurrency: 4,
-        time_limit: Duration::from_secs(if faults == "none" { 3 } else { 10 }),
-        liveness: Duration::from_secs(1),
-        ..SimSettings::under(schedule)
-    }
+    let mut settings = SimSettings { seed: 7, ..SimSettings::under(schedule) };
+    settings.plan.options = options;
+    settings.plan.concurrency = Some(Concurrency::Total(4));
+    settings.plan.time_limit = Some(Duration::from_secs(if faults == "none" { 3 } else { 10 }));
+    settings.plan.liveness = Some(Duration::from_secs(1));
+    settings
 }
 
 fn operations(run: &SimRun, f: &str) -> Vec<Operation> {

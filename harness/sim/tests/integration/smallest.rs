@@ -47,8 +47,8 @@ impl Node for Smallest {
 #[test]
 fn a_node_that_declares_nothing_serves_the_requests_that_it_can_parse() {
     assert_eq!(unsupported(&["write"], Smallest::INFO.supports), None);
-    let settings =
-        SimSettings { time_limit: Duration::from_secs(1), ..SimSettings::under(Schedule::empty(3)) };
+    let mut settings = SimSettings::under(Schedule::empty(3));
+    settings.plan.time_limit = Some(Duration::from_secs(1));
     let run = simulate::<Smallest>(&settings, &Writes, Watch::default());
     let count = |kind| run.events.iter().filter(|event| event.kind == kind).count();
     assert!(count(EventType::Ok) > 50 && count(EventType::Ok) == count(EventType::Invoke));

@@ -8,7 +8,7 @@ use jiff::fmt::friendly::{Designator, FractionalUnit, Spacing, SpanParser, SpanP
 /// The longest accepted duration. A value above one year is probably a mistake.
 const LONGEST: Duration = Duration::from_secs(366 * 24 * 3600);
 
-/// Parses a duration such as `500ms`, `20s`, `1.5s` or `1m30s`. It is rounded down to milliseconds.
+/// Parses a duration such as `500ms`, `20s`, `1.5s` or `1m30s`.
 ///
 /// # Errors
 /// Fails if the text has another format, or if the duration is shorter than 1 ms or longer than a year. The error says what
@@ -32,11 +32,10 @@ pub fn parse_age(text: &str) -> Result<Duration, String> {
 }
 
 fn possible(span: Duration, text: &str) -> Result<Duration, String> {
-    let whole = Duration::from_millis(in_ms(span));
-    match whole {
-        Duration::ZERO => Err(format!("expected a duration of at least 1ms, found {text:?}")),
-        _ if whole > LONGEST => Err(format!("expected a duration of at most a year, found {text:?}")),
-        _ => Ok(whole),
+    match in_ms(span) {
+        0 => Err(format!("expected a duration of at least 1ms, found {text:?}")),
+        _ if span > LONGEST => Err(format!("expected a duration of at most a year, found {text:?}")),
+        _ => Ok(span),
     }
 }
 
@@ -72,6 +71,13 @@ mod tests {
         for (ms, written) in [(300, "300ms"), (1500, "1.5s"), (20_000, "20s"), (90_000, "1m30s")] {
             let span = Duration::from_millis(ms);
             assert_eq!((text(span).as_str(), parse(written)), (written, Ok(span)));
+        }
+    }
+
+    #[test]
+    fn fractions_of_a_millisecond_survive_a_round_trip() {
+        for span in [Duration::from_secs(10) / 6, Duration::from_secs(1) / 3] {
+            assert_eq!(parse(&text(span)), Ok(span));
         }
     }
 }

@@ -24,9 +24,9 @@ pub(super) struct Clients<'a> {
 impl Clients<'_> {
     pub(super) fn new(settings: &SimSettings, caller: Caller) -> Self {
         Self {
-            interpreter: Interpreter::new(settings.concurrency),
-            timeout: settings.client_timeout,
-            routing: Routing::new(NodeId::all(settings.nodes), settings.concurrency),
+            interpreter: Interpreter::new(settings.concurrency()),
+            timeout: settings.client_timeout(),
+            routing: Routing::new(NodeId::all(settings.nodes()), settings.concurrency()),
             caller,
             open: BTreeMap::new(),
         }
@@ -98,7 +98,7 @@ impl Cluster<'_> {
         let Open { number, node, .. } = &open;
         let number = *number;
         let node = *node;
-        let is_aimed = self.settings.targeted_reads && completion.kind == EventType::Ok;
+        let is_aimed = self.settings.plan.targeted_reads && completion.kind == EventType::Ok;
         if is_aimed && let Some(read) = self.workload.read_back(&open.op) {
             let leader = self.statuses.view().roles().leader;
             if let Some(aim) = self.clients.interpreter.targeted_reads() {

@@ -49,7 +49,7 @@ impl Cluster<'_> {
     }
 
     fn start_all(&mut self) {
-        for node in NodeId::all(self.settings.nodes) {
+        for node in NodeId::all(self.settings.nodes()) {
             self.start(node);
         }
     }
@@ -85,7 +85,7 @@ impl<'a> Engine<'a> for Cluster<'a> {
     async fn run_load(&mut self) -> Result {
         self.statuses.sample(&mut self.log);
         self.start_faults();
-        self.run_clients(self.settings.time_limit, self.settings.max_operations.unwrap_or(u64::MAX))
+        self.run_clients(self.settings.plan.time_limit(), self.settings.max_operations.unwrap_or(u64::MAX))
     }
 
     async fn run_operations(&mut self, limit: Duration) -> Result {
@@ -94,7 +94,7 @@ impl<'a> Engine<'a> for Cluster<'a> {
 
     async fn run_probe(&mut self) -> Result {
         // A slow answer is not the same as none.
-        self.clients.timeout = self.clients.timeout.max(self.settings.liveness / 10);
+        self.clients.timeout = self.clients.timeout.max(self.settings.plan.liveness() / 10);
         self.run_clients(Duration::MAX, u64::MAX)
     }
 

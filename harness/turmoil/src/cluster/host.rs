@@ -40,9 +40,9 @@ impl Host {
         id: NodeId,
         settings: &SimSettings,
     ) -> Self {
-        let options = settings.target.options.clone();
-        let bugs = settings.target.bugs.iter().cloned().collect();
-        let config = NodeConfig { id, nodes: NodeId::all(settings.nodes), options, bugs };
+        let options = settings.plan.options.clone();
+        let bugs = settings.plan.bugs.iter().cloned().collect();
+        let config = NodeConfig { id, nodes: NodeId::all(settings.nodes()), options, bugs };
         let host = Self { id, killed_by: BTreeSet::new(), shared: Rc::default() };
         let shared = Rc::clone(&host.shared);
         sim.host(id.to_string(), move || software::<S>(config.clone(), Rc::clone(&shared)));

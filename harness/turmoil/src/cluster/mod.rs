@@ -63,7 +63,7 @@ struct Cluster<'a> {
 impl<'a> Cluster<'a> {
     fn new<S: Service>(settings: &'a SimSettings, workload: &'a dyn Workload, watch: Watch) -> Self {
         let mut sim = simulation(settings);
-        let nodes = NodeId::all(settings.nodes);
+        let nodes = NodeId::all(settings.nodes());
         let hosts = nodes.iter().map(|id| Host::add::<S>(&mut sim, *id, settings)).collect();
         let statuses = Statuses::new(&nodes);
         let (caller, calls) = calls::channel();
@@ -79,7 +79,7 @@ impl<'a> Cluster<'a> {
             sim,
             settings,
             workload,
-            groups: service::groups::<S>(settings.nodes),
+            groups: service::groups::<S>(settings.nodes()),
             election_timeout: S::ELECTION_TIMEOUT,
             hosts,
             clients: Clients::new(settings, caller),

@@ -58,7 +58,7 @@ impl Network {
     /// Takes over all links of a simulation that has all its hosts.
     pub(super) fn new(sim: &Sim<'_>, settings: &SimSettings) -> Self {
         let nodes = BTreeMap::from_iter(
-            NodeId::all(settings.nodes).into_iter().map(|id| (sim.lookup(id.to_string()), id)),
+            NodeId::all(settings.nodes()).into_iter().map(|id| (sim.lookup(id.to_string()), id)),
         );
         let hosts = Vec::from_iter(nodes.keys().copied().chain([sim.lookup(CLIENTS)]));
         let mut held = Vec::new();

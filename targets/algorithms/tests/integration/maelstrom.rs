@@ -7,26 +7,20 @@ use ordalia_checker::{Budget, TestVerdict, Verdict};
 use ordalia_nemesis::{Profile, generate};
 use ordalia_node::Node;
 use ordalia_sim::{SimSettings, Watch, simulate};
-use ordalia_store::record::TargetSettings;
+use ordalia_store::plan::{Concurrency, Rate};
 
 const NODES: u16 = 5;
 
 /// One test of ten virtual seconds, with the workload of the target's name.
 fn test<N: Node>(seed: u64, faults: &str, bug: Option<&str>) -> TestVerdict {
     let profile = Profile { interval_ms: 2_000, ..Profile::parse(faults).expect("a profile") };
-    let settings = SimSettings {
-        seed,
-        target: TargetSettings {
-            name: N::INFO.name.to_owned(),
-            options: Default::default(),
-            bugs: bug.map(str::to_owned).into_iter().collect(),
-        },
-        concurrency: 5,
-        rate: Some(50.0),
-        time_limit: Duration::from_secs(10),
-        client_timeout: Duration::from_secs(1),
-        ..SimSettings::under(generate(seed, NODES, 10_000, &profile))
-    };
+    let mut settings = SimSettings { seed, ..SimSettings::under(generate(seed, NODES, 10_000, &profile)) };
+    settings.plan.target = N::INFO.name.to_owned();
+    settings.plan.bugs = bug.map(str::to_owned).into_iter().collect();
+    settings.plan.concurrency = Some(Concurrency::Total(5));
+    settings.plan.rate = Some(Rate(Some(50.0)));
+    settings.plan.time_limit = Some(Duration::from_secs(10));
+    settings.plan.client_timeout = Some(Duration::from_secs(1));
     let workload = ordalia_workloads::find(N::INFO.name).expect("a workload of the target's name");
     let workload = (workload.make)(&settings.workload());
     let run = simulate::<N>(&settings, workload.as_ref(), Watch::default());

@@ -5,18 +5,16 @@ use ordalia_checker::{Budget, TestVerdict, Verdict};
 use ordalia_coordination::Coordination;
 use ordalia_nemesis::Schedule;
 use ordalia_sim::{SimSettings, Watch, simulate};
+use ordalia_store::plan::{Concurrency, Rate};
 use ordalia_tiers::nightly;
 
 /// The verdict on a short test.
 fn judge(workload: &str, seed: u64, bugs: &[&str], invariants: bool) -> TestVerdict {
-    let mut settings = SimSettings {
-        seed,
-        invariants,
-        concurrency: 5,
-        rate: Some(300.0),
-        ..SimSettings::under(Schedule::empty(5))
-    };
-    settings.target.bugs = bugs.iter().map(|bug| (*bug).to_owned()).collect();
+    let mut settings = SimSettings { seed, ..SimSettings::under(Schedule::empty(5)) };
+    settings.plan.no_invariants = !invariants;
+    settings.plan.concurrency = Some(Concurrency::Total(5));
+    settings.plan.rate = Some(Rate(Some(300.0)));
+    settings.plan.bugs = bugs.iter().map(|bug| (*bug).to_owned()).collect();
     let workload = (ordalia_workloads::find(workload).unwrap().make)(&settings.workload());
     let run = simulate::<Coordination>(&settings, workload.as_ref(), Watch::default());
     run.judge(&settings, workload.as_ref(), &Budget::default()).unwrap()

@@ -70,6 +70,7 @@ fn a_relayed_write_that_arrives_again_after_a_restart_is_not_executed_again() {
          "kind":"replay","links":[["n4","n1"],["n5","n2"]],"probability":1},
         {"id":1,"at_ms":1500,"for_ms":50,"kind":"kill","targets":{"nodes":["n1","n2"]}}]}"#;
     let time_limit = std::time::Duration::from_secs(5);
-    let settings = SimSettings { time_limit, ..SimSettings::under(serde_json::from_str(faults).unwrap()) };
+    let mut settings = SimSettings::under(serde_json::from_str(faults).unwrap());
+    settings.plan.time_limit = Some(time_limit);
     assert_valid_with(&settings, ordalia_workloads::find("versions").unwrap());
 }

@@ -11,7 +11,7 @@ use serde_json::Value;
 fn judge(stored: &str, rejoin: &str) -> TestVerdict {
     let stored: Value = serde_json::from_str(stored).unwrap();
     let mut settings: SimSettings = serde_json::from_value(stored["settings"].clone()).unwrap();
-    settings.target.options.insert("rejoin".to_owned(), rejoin.to_owned());
+    settings.plan.options.insert("rejoin".to_owned(), rejoin.to_owned());
 
     let info = ordalia_workloads::find(stored["workload"].as_str().unwrap()).unwrap();
     let workload = (info.make)(&settings.workload());

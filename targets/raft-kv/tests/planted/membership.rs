@@ -34,9 +34,10 @@ fn run(seed: u64, faults: &str, bugs: &[&str], checked: Checked) -> (SimRun, Tes
     };
     let schedule = generate_for(seed, &subject, 3_000, &profile);
     let invariants = checked != Checked::HistoryOnly;
-    let mut settings = SimSettings { seed, invariants, ..SimSettings::under(schedule) };
-    settings.target.options = options;
-    settings.target.bugs = bugs.iter().map(|bug| (*bug).to_owned()).collect();
+    let mut settings = SimSettings { seed, ..SimSettings::under(schedule) };
+    settings.plan.no_invariants = !invariants;
+    settings.plan.options = options;
+    settings.plan.bugs = bugs.iter().map(|bug| (*bug).to_owned()).collect();
     judged(&settings)
 }
 

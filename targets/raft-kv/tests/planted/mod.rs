@@ -34,8 +34,8 @@ fn run(
     };
     let mut settings =
         SimSettings { seed, ..SimSettings::under(generate_for(seed, &subject, 3_000, &profile)) };
-    settings.target.options = options;
-    settings.target.bugs = bugs.iter().map(|bug| (*bug).to_owned()).collect();
+    settings.plan.options = options;
+    settings.plan.bugs = bugs.iter().map(|bug| (*bug).to_owned()).collect();
     let workload = (ordalia_workloads::find(workload).unwrap().make)(&settings.workload());
     let run = simulate::<RaftKv>(&settings, workload.as_ref(), Watch::default());
     (run, settings, workload)

@@ -7,11 +7,13 @@ use ordalia_nemesis::{Disk, DiskFault, Schedule, Targets, TimedFault};
 use ordalia_node::NodeId;
 use ordalia_raft_kv::RaftKv;
 use ordalia_sim::{SimSettings, Watch, simulate};
+use ordalia_store::plan::Rate;
 
 /// The number of nodes that have led, and the number of events of the history.
 fn leaders_and_events(nodes: u16, rotate_leaders: bool) -> (usize, usize) {
-    let settings =
-        SimSettings { rotate_leaders, rate: Some(50.0), ..SimSettings::under(Schedule::empty(nodes)) };
+    let mut settings = SimSettings::under(Schedule::empty(nodes));
+    settings.plan.rotate_leaders = rotate_leaders;
+    settings.plan.rate = Some(Rate(Some(50.0)));
     let workload = (ordalia_workloads::find("register").unwrap().make)(&settings.workload());
     let run = simulate::<RaftKv>(&settings, workload.as_ref(), Watch { status: true, ..Watch::default() });
     let leaders =
@@ -40,7 +42,9 @@ fn each_node_leads_and_the_final_reads_are_repeated() {
 fn three_of_four_nodes_are_not_asked_to_replace_their_leader() {
     let damage = Disk { targets: Targets::Nodes(vec![NodeId::new(2)]), fault: DiskFault::Flip };
     let schedule = Schedule::new(4, None, vec![TimedFault::new(500, 100, damage)]);
-    let settings = SimSettings { rotate_leaders: true, rate: Some(100.0), ..SimSettings::under(schedule) };
+    let mut settings = SimSettings::under(schedule);
+    settings.plan.rotate_leaders = true;
+    settings.plan.rate = Some(Rate(Some(100.0)));
     let workload = (ordalia_workloads::find("register").unwrap().make)(&settings.workload());
     assert_eq!(simulate::<RaftKv>(&settings, workload.as_ref(), Watch::default()).info.ended_early, None);
 }

@@ -4,23 +4,21 @@ use ordalia_checker::{Budget, Verdict};
 use ordalia_nemesis::{Profile, Subject, generate_for};
 use ordalia_raft_kv::RaftKv;
 use ordalia_sim::{SimSettings, Watch, simulate};
+use ordalia_store::plan::{Concurrency, Rate};
 
 /// How many of ten tests with cuts of the leader are invalid by their histories alone.
 fn invalid(bugs: &[&str], targeted_reads: bool) -> usize {
     let profile = Profile { interval_ms: 3_000, ..Profile::parse("partition:leader").unwrap() };
     let is_invalid = |seed: &u64| {
         let usual = SimSettings::under(generate_for(*seed, &Subject::new(3), 10_000, &profile));
-        let mut settings = SimSettings {
-            seed: *seed,
-            targeted_reads,
-            concurrency: 9,
-            rate: Some(10.0),
-            invariants: false,
-            ..usual
-        };
-        settings.shape.keys = Some(100);
-        settings.target.options.insert("rules".to_owned(), "off".to_owned());
-        settings.target.bugs = bugs.iter().map(|bug| (*bug).to_owned()).collect();
+        let mut settings = SimSettings { seed: *seed, ..usual };
+        settings.plan.targeted_reads = targeted_reads;
+        settings.plan.concurrency = Some(Concurrency::Total(9));
+        settings.plan.rate = Some(Rate(Some(10.0)));
+        settings.plan.no_invariants = true;
+        settings.plan.keys = Some(100);
+        settings.plan.options.insert("rules".to_owned(), "off".to_owned());
+        settings.plan.bugs = bugs.iter().map(|bug| (*bug).to_owned()).collect();
         let workload = (ordalia_workloads::register().make)(&settings.workload());
         let run = simulate::<RaftKv>(&settings, workload.as_ref(), Watch::default());
         run.judge(&settings, workload.as_ref(), &Budget::default()).unwrap().valid == Verdict::Invalid

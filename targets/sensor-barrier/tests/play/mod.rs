@@ -10,7 +10,7 @@ use ordalia_nemesis::Schedule;
 use ordalia_node::{Body, Value};
 use ordalia_sensor_barrier::SensorBarrier;
 use ordalia_sim::{Environment, Latency, SimSettings, Watch, simulate};
-use ordalia_store::record::TargetSettings;
+use ordalia_store::plan::Concurrency;
 use ordalia_vocabulary::coordination::CoordinationRequest;
 use serde_json::json;
 
@@ -49,15 +49,7 @@ impl Play {
             serde_json::from_value(json!({"version": 1, "nodes": self.nodes, "faults": self.faults}))
                 .unwrap();
         let always = |us| Latency::micros(us, us);
-        SimSettings {
-            target: TargetSettings {
-                name: "sensor-barrier".to_owned(),
-                options: self.options.clone(),
-                bugs: self.bugs.clone(),
-            },
-            concurrency: 1,
-            time_limit: Duration::from_millis(self.for_ms),
-            client_timeout: Duration::from_secs(1),
+        let mut settings = SimSettings {
             environment: Environment {
                 link: always(500),
                 client: always(500),
@@ -66,7 +58,14 @@ impl Play {
                 drift_ppm: 0,
             },
             ..SimSettings::under(schedule)
-        }
+        };
+        settings.plan.target = "sensor-barrier".to_owned();
+        settings.plan.options = self.options.clone();
+        settings.plan.bugs = self.bugs.clone();
+        settings.plan.concurrency = Some(Concurrency::Total(1));
+        settings.plan.time_limit = Some(Duration::from_millis(self.for_ms));
+        settings.plan.client_timeout = Some(Duration::from_secs(1));
+        settings
     }
 }
 

@@ -59,7 +59,7 @@ pub fn sim(catalog: &Catalog, args: &SimArgs) -> Outcome {
         // The settings and the target come from the stored run, so reject a command line that asks for others.
         args.target.check_alone(&args.plan())?;
         let test = SimTest::read(catalog, stored)?;
-        args.target.check_is(&test.settings.target.name, catalog.default_target())?;
+        args.target.check_is(&test.settings.plan.target, catalog.default_target())?;
         if args.check_determinism {
             return check_determinism(&test);
         }

@@ -159,14 +159,14 @@ fn print_shrunk(shrunk: &Shrunk, operations: u64) {
         ShrinkEnd::OutOfTime => "; stopped at the time limit, see --shrink-time",
     };
     let parts = [
-        many(settings.nodes, "node"),
-        many(settings.concurrency, "client"),
+        many(settings.nodes(), "node"),
+        many(settings.concurrency(), "client"),
         many(operations, "operation"),
         many(settings.schedule.faults.len(), "fault"),
     ];
     let parts = parts.join(", ");
     let tried = many(*tried, "test");
-    note!("shrunk to {parts} within a load of {} ({tried}{more}):", span::text(settings.time_limit));
+    note!("shrunk to {parts} within a load of {} ({tried}{more}):", span::text(settings.plan.time_limit()));
     let faults = fault_lines(settings);
     for fault in faults.iter().take(LISTED_FAULTS) {
         note!("  planned {fault}");

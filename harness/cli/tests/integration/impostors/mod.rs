@@ -29,6 +29,7 @@ use ordalia_node::{Group, Node, NodeInfo, Topology};
 use ordalia_raft_kv::RaftKv;
 use ordalia_sensor_barrier::SensorBarrier;
 use ordalia_sim::{Latency, SimSettings, Simulate, Watch, simulate};
+use ordalia_store::plan::{Concurrency, Rate};
 use ordalia_tiers::{nightly, second_tier};
 
 /// The pairs in which the impostor is a correct system.
@@ -91,18 +92,16 @@ fn verdict(info: &WorkloadInfo, defect: Defect) -> TestVerdict {
     let model = model_for(info);
     let victim = Group::for_clients(&(model.topology.groups)(model.nodes, &BTreeMap::new()))[0];
     let kill = TimedFault::new(4_000, 3_500, Kill { targets: Targets::Nodes(vec![victim]) });
-    let mut settings = SimSettings {
-        concurrency: usize::from(model.nodes),
-        rate: Some(40.0),
-        time_limit: Duration::from_secs(8),
-        client_timeout: Duration::from_millis(1_500),
-        liveness: Duration::from_secs(4),
-        invariants: false,
-        ..SimSettings::under(Schedule::new(model.nodes, None, vec![kill]))
-    };
+    let mut settings = SimSettings::under(Schedule::new(model.nodes, None, vec![kill]));
+    settings.plan.concurrency = Some(Concurrency::Total(usize::from(model.nodes)));
+    settings.plan.rate = Some(Rate(Some(40.0)));
+    settings.plan.time_limit = Some(Duration::from_secs(8));
+    settings.plan.client_timeout = Some(Duration::from_millis(1_500));
+    settings.plan.liveness = Some(Duration::from_secs(4));
+    settings.plan.no_invariants = true;
     // Some final phases repeat a failed operation without a pause. Distant clients keep their number small.
     settings.environment.client = Latency::micros(5_000, 10_000);
-    settings.target.bugs = vec![format!("{defect:?}")];
+    settings.plan.bugs = vec![format!("{defect:?}")];
     let workload = (info.make)(&settings.workload());
     let run = (model.simulate)(&settings, workload.as_ref(), Watch::default());
     assert_eq!(run.info.deaths, [], "{} with {defect:?}", info.name);

@@ -52,7 +52,7 @@ impl World<'_> {
     /// Begins a change if other members are wanted now.
     fn begin_reconfiguration(&mut self) {
         let administrator = &mut self.injectors.administrator;
-        let mut node_ids = NodeId::all(self.settings.nodes);
+        let mut node_ids = NodeId::all(self.settings.nodes());
         let absent = administrator.absences.absent(node_ids.len().saturating_sub(1));
         if absent == administrator.absent {
             return;
@@ -77,7 +77,7 @@ impl World<'_> {
         }
         let Some(open) = &mut administrator.open else { return };
         // Shorter than an election time-out, so that a leader that is cut off is asked before it steps down.
-        let election_timeout = (self.topology.fault_model)(&self.settings.target.options).election_timeout;
+        let election_timeout = (self.topology.fault_model)(&self.settings.plan.options).election_timeout;
         let patience_ns = election_timeout.map_or(PATIENCE_NS, |timeout| nanos(timeout) / 3 * 2);
         self.queue.put(self.now_ns + patience_ns.max(REQUEST_DELAY_NS), WorldEvent::Reconfigure { number });
         let Some(turn) = open.turns.iter().position(|id| self.nodes[id.index()].is_up()) else { return };

@@ -6,7 +6,7 @@ use ordalia_nemesis::Schedule;
 use ordalia_node::{Body, HttpCallError, NodeId, Status, Ticket};
 use ordalia_sim::testing::{Event, SimulatedCluster};
 use ordalia_sim::{Environment, Latency, SimSettings};
-use ordalia_store::record::TargetSettings;
+use ordalia_store::plan::Concurrency;
 
 use crate::conformance::{
     BOOT, Request, SYNC, Script, ScriptMessage, ScriptedNode, Setup, TestDriver, durable, http_call,
@@ -26,15 +26,7 @@ const fn fixed(span: Duration) -> Latency {
 
 fn settings(setup: &Setup) -> SimSettings {
     let hour = Duration::from_secs(3_600);
-    SimSettings {
-        target: TargetSettings {
-            name: "scripted-node".to_owned(),
-            options: setup.options(),
-            bugs: Vec::new(),
-        },
-        concurrency: 1,
-        time_limit: hour,
-        client_timeout: hour,
+    let mut settings = SimSettings {
         environment: Environment {
             // Messages and HTTP calls of the nodes never arrive within a scenario.
             link: fixed(hour),
@@ -43,9 +35,15 @@ fn settings(setup: &Setup) -> SimSettings {
             boot: fixed(BOOT),
             drift_ppm: 0,
         },
-        liveness: hour,
         ..SimSettings::under(Schedule::empty(setup.nodes))
-    }
+    };
+    settings.plan.target = "scripted-node".to_owned();
+    settings.plan.options = setup.options();
+    settings.plan.concurrency = Some(Concurrency::Total(1));
+    settings.plan.time_limit = Some(hour);
+    settings.plan.client_timeout = Some(hour);
+    settings.plan.liveness = Some(hour);
+    settings
 }
 
 impl TestDriver for SimDriver {
