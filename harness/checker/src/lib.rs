@@ -5,6 +5,7 @@
 //! The interface of all checkers and their verdicts are in the crate `ordalia_history::verdict`, and are exported here
 //! as well. A checker knows nothing of processes, networks or targets.
 
+mod components;
 mod initial;
 mod key_range;
 pub mod linearizable;

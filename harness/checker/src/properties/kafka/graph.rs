@@ -8,6 +8,7 @@ use std::collections::VecDeque;
 use foldhash::HashMap;
 
 use super::logs::Logs;
+use crate::components;
 
 /// Why one transaction comes before another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,18 +34,13 @@ pub(super) struct Edge {
 pub(super) struct Graph {
     transactions: usize,
     outgoing: Vec<Vec<Edge>>,
-    incoming: Vec<Vec<(usize, Kind)>>,
 }
 
 impl Graph {
     pub fn new(logs: &Logs<'_>) -> Self {
         let txns = &logs.history.list;
         let count = logs.history.list.len();
-        let mut graph = Self {
-            transactions: count,
-            outgoing: vec![Vec::new(); 2 * count],
-            incoming: vec![Vec::new(); 2 * count],
-        };
+        let mut graph = Self { transactions: count, outgoing: vec![Vec::new(); 2 * count] };
         for log in &logs.entries {
             for (first, second) in log.values().zip(log.values().skip(1)) {
                 graph.add(logs.sender(first.message), Kind::Ww, logs.sender(second.message), second.message);
@@ -67,14 +63,15 @@ impl Graph {
     fn add(&mut self, from: Option<usize>, kind: Kind, to: Option<usize>, message: usize) {
         if let Some((from, to)) = from.zip(to).filter(|(from, to)| from != to) {
             self.outgoing[from].push(Edge { from, to, kind, message });
-            self.incoming[to].push((from, kind));
         }
     }
 
     /// For each strongly connected component of the edges of these kinds, a short cycle that begins with an edge of the first
     /// kind. The edges of a cycle connect transactions.
     pub fn cycles(&self, kinds: &[Kind]) -> Vec<Vec<Edge>> {
-        let components = self.components(kinds);
+        let components = components::of_adjacency_lists(&self.outgoing, |edge| {
+            kinds.contains(&edge.kind).then_some(edge.to)
+        });
         let mut is_reported = vec![false; components.len()];
         let is_first = |edge: &&Edge| {
             let component = components[edge.from];
@@ -86,44 +83,6 @@ impl Graph {
         let is_inside =
             |edge: &Edge| kinds.contains(&edge.kind) && components[edge.from] == components[edge.to];
         firsts.map(|first| self.close(*first, &is_inside)).collect()
-    }
-
-    /// The component of each vertex, named by one of its vertices (Kosaraju's algorithm).
-    fn components(&self, kinds: &[Kind]) -> Vec<usize> {
-        let mut components = vec![usize::MAX; self.outgoing.len()];
-        let mut waiting = Vec::new();
-        for root in self.postorder(kinds).into_iter().rev() {
-            waiting.push(root);
-            while let Some(vertex) = waiting.pop() {
-                if components[vertex] == usize::MAX {
-                    components[vertex] = root;
-                    let before = self.incoming[vertex].iter().filter(|(_, kind)| kinds.contains(kind));
-                    waiting.extend(before.map(|(from, _)| *from));
-                }
-            }
-        }
-        components
-    }
-
-    fn postorder(&self, kinds: &[Kind]) -> Vec<usize> {
-        let mut is_visited = vec![false; self.outgoing.len()];
-        let mut order = Vec::new();
-        let mut path = Vec::new();
-        for root in 0..self.outgoing.len() {
-            if !std::mem::replace(&mut is_visited[root], true) {
-                path.push((root, self.outgoing[root].iter()));
-            }
-            while let Some((_, edges)) = path.last_mut() {
-                match edges.find(|edge| kinds.contains(&edge.kind) && !is_visited[edge.to]) {
-                    Some(edge) => {
-                        is_visited[edge.to] = true;
-                        path.push((edge.to, self.outgoing[edge.to].iter()));
-                    }
-                    None => order.extend(path.pop().map(|(vertex, _)| vertex)),
-                }
-            }
-        }
-        order
     }
 
     /// The cycle through an edge with the fewest transactions.

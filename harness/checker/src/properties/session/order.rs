@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashMap, VecDeque};
 use super::constraints::{Constraint, Why};
 use super::traces::{Key, Traces};
 use crate::wording::{actor, events, key_prefix, listed, show, wrong};
-use crate::{Findings, Message, message};
+use crate::{Findings, Message, components, message};
 
 /// Reports the constraints that cannot be satisfied.
 pub(super) fn judge(traces: &Traces<'_>, constraints: &[Vec<Constraint<'_>>], findings: &mut Findings) {
@@ -14,7 +14,7 @@ pub(super) fn judge(traces: &Traces<'_>, constraints: &[Vec<Constraint<'_>>], fi
         for constraint in constraints.iter().filter(|constraint| constraint.own && constraint.to.is_none()) {
             findings.broken("broken", || order.before_the_first(constraint));
         }
-        let component = order.components();
+        let component = components::of_adjacency_lists(&order.successors(), |to| Some(*to));
         let within = |constraint: &Constraint<'_>| {
             constraint.to.is_some_and(|to| component[to] == component[constraint.from])
         };
@@ -26,7 +26,8 @@ pub(super) fn judge(traces: &Traces<'_>, constraints: &[Vec<Constraint<'_>>], fi
                 findings.unknown("against-real-time", || order.reversed(constraint));
             }
         }
-        for constraint in cycles.into_values() {
+        // Components are numbered against the direction of the edges, so this reports the earliest cycle first.
+        for constraint in cycles.into_values().rev() {
             findings.broken("broken", || order.cycle(constraint, &component));
         }
     }
@@ -39,63 +40,6 @@ struct Order<'o, 'a> {
 }
 
 impl Order<'_, '_> {
-    /// For each version the number of its strongly connected component (Tarjan, *Depth-first search and
-    /// linear graph algorithms*, 1972), without recursion.
-    fn components(&self) -> Vec<usize> {
-        const NONE: usize = usize::MAX;
-        let next = self.successors();
-        let count = self.key.writes.len();
-        let mut component = vec![NONE; count];
-        let mut index = vec![NONE; count];
-        let mut low = vec![NONE; count];
-        let mut stack = Vec::new();
-        let mut visited = 0;
-        for root in 0..count {
-            if index[root] != NONE {
-                continue;
-            }
-
-            // The path replaces the call stack. Each entry is a version and the number of its edges that were followed.
-            let mut path: Vec<(usize, usize)> = vec![(root, 0)];
-            while let Some((version, taken)) = path.last_mut() {
-                let version = *version;
-                if *taken == 0 && index[version] == NONE {
-                    (index[version], low[version]) = (visited, visited);
-                    visited += 1;
-                    stack.push(version);
-                }
-
-                // Follow the next edge. A visited version without a component is still on the stack.
-                if let Some(to) = next[version].get(*taken).copied() {
-                    *taken += 1;
-                    if index[to] == NONE {
-                        path.push((to, 0));
-                    } else if component[to] == NONE {
-                        low[version] = low[version].min(index[to]);
-                    }
-                    continue;
-                }
-
-                // All edges were followed. The parent reaches whatever this version reaches.
-                path.pop();
-                if let Some((parent, _)) = path.last() {
-                    low[*parent] = low[*parent].min(low[version]);
-                }
-
-                // A version that reaches no earlier version on the stack forms a component with all versions above it.
-                if low[version] == index[version] {
-                    while let Some(member) = stack.pop() {
-                        component[member] = version;
-                        if member == version {
-                            break;
-                        }
-                    }
-                }
-            }
-        }
-        component
-    }
-
     fn successors(&self) -> Vec<Vec<usize>> {
         let mut next = vec![Vec::new(); self.key.writes.len()];
         for constraint in self.constraints {

@@ -7,6 +7,7 @@ use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
 
 use super::Graph;
+use crate::components::strongly_connected;
 use crate::transactions::edge_kind::{KINDS, Kind};
 use crate::transactions::finding::Edge;
 use crate::transactions::{Base, Id, Level, NONE};
@@ -128,42 +129,15 @@ impl<'g> View<'g> {
 
     /// The strongly connected component of each vertex of some nodes (Tarjan 1972). Edges lead to lower numbers.
     pub fn components(self, is_inside: impl Fn(Id) -> bool) -> Vec<Id> {
-        let mut components = vec![NONE; self.vertices() as usize];
-        let mut count = 0;
-        // The lowest position on the stack that a vertex reaches.
-        let mut low = components.clone();
-        let mut stack = Vec::new();
-        let mut calls = Vec::new();
-        for root in (0..self.vertices()).rev().filter(|root| is_inside(self.node(*root))) {
-            let mut entered = Some(root).filter(|root| low[*root as usize] == NONE);
-            loop {
-                if let Some(vertex) = entered.take() {
-                    low[vertex as usize] = stack.len() as Id;
-                    stack.push(vertex);
-                    calls.push((vertex, 0));
-                }
-                let Some((vertex, position)) = calls.last_mut() else { break };
-                let vertex = *vertex as usize;
-                match self.next(vertex as Id, position) {
-                    Some(hop) if components[hop.to as usize] != NONE || !is_inside(self.node(hop.to)) => {}
-                    // This edge is looked at again after the call.
-                    Some(hop) if low[hop.to as usize] == NONE => {
-                        (entered, *position) = (Some(hop.to), *position - 1)
-                    }
-                    Some(hop) => low[vertex] = low[vertex].min(low[hop.to as usize]),
-                    None => {
-                        calls.pop();
-                        if stack[low[vertex] as usize] as usize == vertex {
-                            for member in stack.drain(low[vertex] as usize..) {
-                                components[member as usize] = count;
-                            }
-                            count += 1;
-                        }
-                    }
+        let roots = (0..self.vertices()).rev().filter(|root| is_inside(self.node(*root)));
+        strongly_connected(self.vertices() as usize, roots, |vertex, position| {
+            while let Some(hop) = self.next(vertex, position) {
+                if is_inside(self.node(hop.to)) {
+                    return Some(hop.to);
                 }
             }
-        }
-        components
+            None
+        })
     }
 
     /// The edges between transactions of a closed walk that begins at a transaction.
