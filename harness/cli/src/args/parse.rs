@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 
-use clap::error::ErrorKind;
+use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Arg, ArgMatches, Args, CommandFactory, FromArgMatches};
 use ordalia::Catalog;
 use ordalia::catalog::{Startable, SystemEntry};
 use ordalia_history::verdict::text::printable;
 use ordalia_node::Declaration;
-use ordalia_store::plan::{Mode, TestPlan};
+use ordalia_store::plan::{Mode, TestPlan, current_name};
 
 use super::examples::with_examples;
 use super::settings::fit_to_mode;
@@ -53,12 +53,26 @@ pub fn parse(catalog: &Catalog, words: impl IntoIterator<Item = OsString>) -> Re
         );
         return Err(clap::Error::raw(ErrorKind::InvalidSubcommand, why));
     }
-    let matches = parser.try_get_matches_from(words)?;
+    let matches = parser.try_get_matches_from(words).map_err(suggest_current_flag)?;
     let mut command = Cli::from_arg_matches(&matches)?.command;
     if let (Some((_, matches)), Some(options)) = (matches.subcommand(), command.target_options()) {
         *options = given(catalog, matches.subcommand().map_or(matches, |(_, inner)| inner));
     }
     Ok(command)
+}
+
+/// Replaces clap's spelling-based suggestion if the unknown flag was renamed.
+fn suggest_current_flag(mut error: clap::Error) -> clap::Error {
+    if error.kind() == ErrorKind::UnknownArgument
+        && let Some(ContextValue::String(flag)) = error.get(ContextKind::InvalidArg)
+        && let Some(current) = flag.strip_prefix("--").and_then(current_name)
+    {
+        // The usage line would still show the flag that clap guessed.
+        error.remove(ContextKind::Usage);
+        error.remove(ContextKind::Suggested);
+        error.insert(ContextKind::SuggestedArg, ContextValue::String(format!("--{current}")));
+    }
+    error
 }
 
 /// Fails with the whole name of a command if only its second word was given, as in `open` for `results open`.

@@ -288,3 +288,9 @@ x-ordalia: {nodes: [db], port: 2379, client: {protocol: etcd}}
         assert!(output.contains("db can use the sockets or devices at /var/run/docker.sock"), "{output}");
     }
 }
+
+#[test]
+fn a_former_flag_suggests_its_current_name() {
+    refused(&["run", "--repeat", "results/latest"], 254, &["--replay"]);
+    refused(&["run", "--draw"], 254, &["--randomize"]);
+}

@@ -52,5 +52,5 @@ pub use setting::{Section, Setting, Spec};
 pub use settings::{SETTINGS, TestPlan};
 pub use stored::SettingsTable;
 pub use timing::Failover;
-pub use unknown::unknown;
+pub use unknown::{current_name, unknown};
 pub use value_size::{Preload, ValueSize};

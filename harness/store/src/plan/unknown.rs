@@ -3,6 +3,23 @@
 /// The maximum length of a name for which a similar one is searched. The search takes quadratic time.
 const LONGEST_NAME: usize = 64;
 
+/// Former flags and keys, with their current names. They are rejected, and only used for suggestions.
+const FORMER_NAMES: [(&str, &str); 7] = [
+    ("aimed-reads", "targeted-reads"),
+    ("draw", "randomize"),
+    ("leaders-in-turn", "rotate-leaders"),
+    ("patient-timeout", "long-timeout"),
+    ("repeat", "replay"),
+    ("require-points", "require-coverage"),
+    ("spare", "min-age"),
+];
+
+/// Returns the current name of a flag or key that was renamed. Neither name has leading dashes.
+pub fn current_name(former: &str) -> Option<&'static str> {
+    let former = former.replace('_', "-");
+    FORMER_NAMES.iter().find(|(name, _)| *name == former).map(|(_, current)| *current)
+}
+
 /// The message for an unknown name: it suggests a similar name, and lists the known ones.
 pub fn unknown<'a>(what: &str, name: &str, known: impl IntoIterator<Item = &'a str>) -> String {
     let known: Vec<&str> = known.into_iter().collect();
@@ -18,6 +35,11 @@ pub fn unknown<'a>(what: &str, name: &str, known: impl IntoIterator<Item = &'a s
 fn most_similar<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
     if name.is_empty() || name.len() > LONGEST_NAME {
         return None;
+    }
+    if let Some(current) = current_name(name)
+        && known.contains(&current)
+    {
+        return Some(current);
     }
     let distance = |known: &str| strsim::damerau_levenshtein(name, known);
     let near = known.iter().copied().min_by_key(|known| distance(known))?;
@@ -36,5 +58,11 @@ mod tests {
         let far = unknown("fault", "fire", ["kill", "partition"]);
         assert_eq!(far, "unknown fault \"fire\"; known: kill, partition");
         assert!(unknown("bug of echo", "x", []).ends_with("there is none"));
+    }
+
+    #[test]
+    fn a_former_key_suggests_its_current_name() {
+        let message = unknown("setting", "leaders_in_turn", ["rate", "rotate-leaders"]);
+        assert!(message.contains("did you mean \"rotate-leaders\""), "{message}");
     }
 }
