@@ -5,7 +5,7 @@
 use std::io::ErrorKind;
 use std::process::ExitCode;
 
-use ordalia::Failure;
+use ordalia::{Error, HarnessError};
 use ordalia_checker::Verdict;
 use ordalia_host::HostError;
 use ordalia_runner::PANICKED;
@@ -20,7 +20,7 @@ const USAGE: u8 = 254;
 const FAILED: u8 = 255;
 
 /// The result of a command. Commands that check nothing have no verdict.
-pub type Outcome = Result<Option<Verdict>, Failure>;
+pub type Outcome = Result<Option<Verdict>, Error>;
 
 /// Prints a failure and returns the exit status.
 pub fn code(outcome: Outcome) -> ExitCode {
@@ -30,33 +30,31 @@ pub fn code(outcome: Outcome) -> ExitCode {
         Err(failure) => {
             note!("ordalia: {failure}");
             ExitCode::from(match failure {
-                Failure::Usage(_) => USAGE,
-                Failure::Calibration(_) => Verdict::Invalid.exit_status(),
+                Error::Usage(_) => USAGE,
+                Error::Calibration(_) => Verdict::Invalid.exit_status(),
                 // The runner must distinguish a panic of the node from a failure of the harness.
-                Failure::Harness(error) if is_panic(&error) => PANICKED,
-                Failure::Harness(error) if is_under_way(&error) || is_missing_file(&error) => USAGE,
-                Failure::Harness(_) => FAILED,
+                Error::Harness(error) if is_panic(&error) => PANICKED,
+                Error::Harness(error) if is_under_way(&error) || is_missing_file(&error) => USAGE,
+                _ => FAILED,
             })
         }
     }
 }
 
 /// Whether this process is a node, and its code panicked.
-fn is_panic(error: &anyhow::Error) -> bool {
-    matches!(error.downcast_ref(), Some(HostError::Panicked { .. }))
+fn is_panic(error: &HarnessError) -> bool {
+    matches!(error.find_cause(), Some(HostError::Panicked { .. }))
 }
 
 /// Whether the command was for a run that another process still writes to.
-fn is_under_way(error: &anyhow::Error) -> bool {
-    matches!(error.downcast_ref(), Some(RecordError::UnderWay { .. }))
+fn is_under_way(error: &HarnessError) -> bool {
+    matches!(error.find_cause(), Some(RecordError::UnderWay { .. }))
 }
 
 /// Whether a file or a directory does not exist.
-fn is_missing_file(error: &anyhow::Error) -> bool {
-    matches!(error.downcast_ref(), Some(RecordError::NoRun { .. }))
-        || error.chain().any(|cause| {
-            cause.downcast_ref::<std::io::Error>().is_some_and(|cause| cause.kind() == ErrorKind::NotFound)
-        })
+fn is_missing_file(error: &HarnessError) -> bool {
+    matches!(error.find_cause(), Some(RecordError::NoRun { .. }))
+        || error.find_cause::<std::io::Error>().is_some_and(|cause| cause.kind() == ErrorKind::NotFound)
 }
 
 /// Prints clap's error, or the help. Clap's exit status for wrong usage is 2, which means unknown here.

@@ -9,7 +9,7 @@ use axum::http::{HeaderMap, header};
 use hyper::server::conn::http1;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
-use ordalia::Failure;
+use ordalia::Error;
 use tokio::net::TcpListener;
 
 /// The time that a client has for the head of a request.
@@ -18,9 +18,9 @@ const HEAD_TIME: Duration = Duration::from_secs(10);
 const MAX_CONNECTIONS: usize = 256;
 
 /// Listens at an address that `flag` has set.
-pub async fn listen(address: SocketAddr, flag: &str) -> Result<TcpListener, Failure> {
+pub async fn listen(address: SocketAddr, flag: &str) -> Result<TcpListener, Error> {
     let refused = |error| {
-        Failure::usage(format!(
+        Error::usage(format!(
             "cannot listen at {address}: {error}; {flag} selects another, and port 0 any free one"
         ))
     };

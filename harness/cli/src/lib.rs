@@ -37,7 +37,7 @@ pub fn main(catalog: Catalog) -> ExitCode {
 #[must_use]
 pub fn main_with_systems(catalog: Catalog, systems: fn() -> Vec<SystemEntry>) -> ExitCode {
     if catalog.hand_over() {
-        return exit::code(Err(ordalia::Failure::usage(
+        return exit::code(Err(ordalia::Error::usage(
             "this process was started for a simulation that it does not have",
         )));
     }

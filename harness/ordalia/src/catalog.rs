@@ -15,7 +15,7 @@ use ordalia_report::Section;
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{Programs, TargetSettings};
 
-use crate::Failure;
+use crate::Error;
 
 mod check;
 #[cfg(feature = "real")]
@@ -129,8 +129,8 @@ impl TargetEntry {
     ///
     /// # Errors
     /// Fails if the target refuses the size. The message says what is expected.
-    pub fn check_size(&self, nodes: u16, options: &BTreeMap<String, String>) -> Result<(), Failure> {
-        let refused = |why| Failure::usage(format!("{}: {why}", self.info.name));
+    pub fn check_size(&self, nodes: u16, options: &BTreeMap<String, String>) -> Result<(), Error> {
+        let refused = |why| Error::usage(format!("{}: {why}", self.info.name));
         (self.topology.check_size)(nodes, options).map_err(refused)
     }
 }
@@ -142,6 +142,23 @@ impl Catalog {
         self.with_entry(TargetEntry::new::<N>())
     }
 
+    /// Adds a workload: a constant `WorkloadInfo`, or an entry that was made at run time.
+    #[must_use]
+    pub fn workload(mut self, entry: impl Into<WorkloadEntry>) -> Self {
+        self.workloads.push(Arc::new(entry.into()));
+        self
+    }
+
+    /// Adds all built-in workloads, with their sections of reports.
+    #[must_use]
+    pub fn with_built_in_workloads(self) -> Self {
+        let catalog = ordalia_workloads::ALL.iter().copied().fold(self, Self::workload);
+        ordalia_workloads::SECTIONS.iter().copied().fold(catalog, Self::section)
+    }
+}
+
+#[doc(hidden)]
+impl Catalog {
     /// Adds a target from its entry.
     #[must_use]
     pub fn with_entry(mut self, entry: TargetEntry) -> Self {
@@ -167,23 +184,9 @@ impl Catalog {
         self
     }
 
-    fn check_built(&self, name: &str) -> Result<(), Failure> {
+    fn check_built(&self, name: &str) -> Result<(), Error> {
         let absent = self.not_built.iter().find(|(target, _)| *target == name);
-        absent.map_or(Ok(()), |(target, feature)| Err(Failure::not_built(target, feature)))
-    }
-
-    /// Adds a workload: a constant `WorkloadInfo`, or an entry that was made at run time.
-    #[must_use]
-    pub fn workload(mut self, entry: impl Into<WorkloadEntry>) -> Self {
-        self.workloads.push(Arc::new(entry.into()));
-        self
-    }
-
-    /// Adds all built-in workloads, with their sections of reports.
-    #[must_use]
-    pub fn with_built_in_workloads(self) -> Self {
-        let catalog = ordalia_workloads::ALL.iter().copied().fold(self, Self::workload);
-        ordalia_workloads::SECTIONS.iter().copied().fold(catalog, Self::section)
+        absent.map_or(Ok(()), |(target, feature)| Err(Error::not_built(target, feature)))
     }
 
     /// Adds a workload in place of any other of the same name.
@@ -247,13 +250,13 @@ impl Catalog {
     ///
     /// # Errors
     /// Fails if there is no such target. The message lists all targets.
-    pub fn find_target(&self, name: &str) -> Result<TargetEntry, Failure> {
+    pub fn find_target(&self, name: &str) -> Result<TargetEntry, Error> {
         self.check_built(name)?;
         if let Some(found) = self.targets.iter().find(|target| target.info.name == name) {
             return Ok(*found);
         }
         if TestPlan::is_file(name) || self.infos().any(|info| info.name == name) {
-            return Err(Failure::usage(format!(
+            return Err(Error::usage(format!(
                 "{name} is an external system, which only runs as real processes: ordalia run {name}"
             )));
         }
@@ -264,7 +267,7 @@ impl Catalog {
     ///
     /// # Errors
     /// Fails if there is no such workload. The message lists all workloads.
-    pub fn find_workload(&self, name: &str) -> Result<Arc<WorkloadEntry>, Failure> {
+    pub fn find_workload(&self, name: &str) -> Result<Arc<WorkloadEntry>, Error> {
         #[cfg(feature = "real")]
         if name == Programs::WORKLOAD {
             return Ok(Arc::new(WorkloadEntry::own()));
@@ -278,11 +281,7 @@ impl Catalog {
     ///
     /// # Errors
     /// Fails if an option or a value is unknown. The message lists what the target supports.
-    pub fn check_options(
-        &self,
-        info: &Declaration,
-        options: &BTreeMap<String, String>,
-    ) -> Result<(), Failure> {
+    pub fn check_options(&self, info: &Declaration, options: &BTreeMap<String, String>) -> Result<(), Error> {
         for (name, value) in options {
             let names = || info.options.iter().map(|option| option.name.as_str());
             let Some(option) = info.options.iter().find(|option| option.name == *name) else {
@@ -298,7 +297,7 @@ impl Catalog {
                 return Err(self.no_ensemble(&info.name, value));
             }
             if option.takes_number() && value.parse::<u64>().is_err() {
-                return Err(Failure::wrong(
+                return Err(Error::setting(
                     "options",
                     format!("--{name}: expected a number, found {value:?}"),
                 ));
@@ -312,7 +311,7 @@ impl Catalog {
 ///
 /// # Errors
 /// Fails if the target does not have one of the bugs. The message lists its bugs.
-pub fn check_bugs(info: &Declaration, requested: &[String]) -> Result<(), Failure> {
+pub fn check_bugs(info: &Declaration, requested: &[String]) -> Result<(), Error> {
     let names = || info.bugs.iter().map(|bug| bug.name);
     let what = format!("bug of {}", info.name);
     match requested.iter().find(|requested| !names().any(|name| name == requested.as_str())) {
@@ -327,6 +326,6 @@ pub(crate) fn unknown<'a>(
     what: &str,
     name: &str,
     known: impl Iterator<Item = &'a str>,
-) -> Failure {
-    Failure::wrong(setting, ordalia_store::plan::unknown(what, name, known))
+) -> Error {
+    Error::setting(setting, ordalia_store::plan::unknown(what, name, known))
 }

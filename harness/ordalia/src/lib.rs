@@ -1,88 +1,119 @@
-//! Tests of distributed systems under faults, from `cargo test`.
+//! Test distributed systems under faults from `cargo test`.
 //!
-//! Implement [`node::Node`], and call [`sim`] in a test. Each seed is a simulated run with its own cluster, load and
-//! faults, whose history is checked:
+//! Ordalia starts a cluster, drives it with concurrent clients, injects faults, and checks the recorded history.
+//!
+//! | To test | Call | Cargo feature |
+//! |---|---|---|
+//! | a [`Node`](node::Node) in the deterministic simulator | [`sim`] | |
+//! | the same node as real processes | `real` | `real` |
+//! | any program, described by a target file | `system` | `real` |
+//! | a recorded history | `check::Check` | `real` |
+//! | a concurrent data structure | [`checker::Recorder`] | |
+//!
+//! # Example
+//! `Store` implements [`Node`](node::Node), and declares a planted bug that skips writing to disk. Each seed generates its own
+//! cluster, load and fault schedule. The first violation is shrunk and stored with an HTML report.
 //!
 //! ```
 //! # include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/integration/store.rs"));
-//! use ordalia::workloads::register;
+//! use ordalia::Verdict;
 //!
-//! # fn main() {
-//! ordalia::sim::<Store>().workload(register()).seeds(0..5).assert_valid();
+//! # fn main() -> Result<(), ordalia::Error> {
+//! # let results = tempfile::tempdir()?;
+//! let report = ordalia::sim::<Store>()
+//!     .workload(ordalia::workloads::register())
+//!     .bug("forgets-writes")
+//!     .set("time-limit", "5s")
+//! #   .results(results.path())
+//!     .run()?;
+//!
+//! assert_eq!(report.verdict, Verdict::Invalid);
+//! assert_eq!(report.findings()[0].property, "linearizable");
+//! # Ok(())
 //! # }
 //! ```
 //!
-//! A failure prints the finding, the shrunk schedule, the path of a report, and the value of `ORDALIA_SEED` that
-//! repeats it. With the feature `real`, `real::<Store>()` tests the same node as real processes, and `system` tests
-//! any program that a target file describes. The crate `ordalia-cli` gives your node the whole command line.
+//! Most tests end with `assert_valid` instead, which panics with the finding and the `ORDALIA_SEED` value that reproduces it.
 //!
-//! The modules below are what these tests and the command line are made of. They print nothing.
-//!
-//! | module | does |
-//! |---|---|
-//! | [`run`](mod@run) | runs one test, with real processes or simulated |
-//! | [`sweep`] | runs the simulated tests of many seeds |
-//! | [`planted_bugs`] | counts the seeds until planted bugs are found |
-//! | [`claims`] | tests the claims of targets within their assumptions and beyond them |
-//! | `check` (feature `real`) | checks a recorded history |
-//! | `comparison` (feature `real`) | compares several targets under the same faults |
-//! | `campaign` (feature `real`) | runs or resumes a matrix of tests |
-//! | `shard` (feature `real`) | runs a part of many tests, and merges the parts |
-//! | `search` (feature `real`) | runs short real tests until one has a finding |
-//! | `shrink` (feature `real`) | shrinks a real run, and shows which faults its finding needs |
-//! | [`resume`] | finds the results of an earlier process that ran the same batch |
-//! | [`results`] | finds and removes stored runs |
-//! | [`requests`] | records which workloads make the requests of each target |
+//! # Stability
+//! The public API consists of the items documented here, `ordalia-turmoil` for async services, and `ordalia_cli::main`, which
+//! provides the full command line for your own nodes. Hidden items and the other `ordalia-*` crates are internal, and may change
+//! in any release.
+
+#![cfg_attr(docsrs, feature(doc_cfg))]
 
 mod builder;
 #[cfg(feature = "real")]
+pub mod check;
+mod error;
+
+// These modules implement the commands of `ordalia-cli`. They print nothing.
+#[doc(hidden)]
+#[cfg(feature = "real")]
 pub mod calibration;
+#[doc(hidden)]
 #[cfg(feature = "real")]
 pub mod campaign;
+#[doc(hidden)]
 pub mod catalog;
-#[cfg(feature = "real")]
-pub mod check;
+#[doc(hidden)]
 pub mod claims;
+#[doc(hidden)]
 #[cfg(feature = "real")]
 pub mod comparison;
+#[doc(hidden)]
 #[cfg(feature = "real")]
 pub mod deterministic;
-mod failure;
+#[doc(hidden)]
 pub mod planted_bugs;
+#[doc(hidden)]
 pub mod requests;
+#[doc(hidden)]
 pub mod results;
+#[doc(hidden)]
 pub mod resume;
+#[doc(hidden)]
 pub mod run;
+#[doc(hidden)]
 pub mod script;
+#[doc(hidden)]
 #[cfg(feature = "real")]
 pub mod search;
+#[doc(hidden)]
 #[cfg(feature = "real")]
 pub mod shard;
+#[doc(hidden)]
 #[cfg(feature = "real")]
 pub mod shrink;
+#[doc(hidden)]
 pub mod sweep;
 
+pub use builder::{FailedRun, Simulated, Test, TestReport, sim};
 #[cfg(feature = "real")]
 pub use builder::{Real, real, system};
-pub use builder::{Simulated, Test, sim};
-pub use catalog::Catalog;
-pub use failure::{Failure, InvalidCalibration};
-/// The checkers of histories.
-pub use ordalia_checker as checker;
-/// Workloads, models and checkers that are programs in any language.
-#[cfg(feature = "real")]
-pub use ordalia_external::programs;
-/// The interface of workloads.
-pub use ordalia_generator as generator;
-/// Recorded histories.
-pub use ordalia_history as history;
-/// The rules of a pass.
-pub use ordalia_judge as judge;
-/// The interface of nodes.
-pub use ordalia_node as node;
-/// The HTML reports of runs, campaigns and comparisons.
-pub use ordalia_report as report;
-/// The requests and answers of the built-in workloads.
-pub use ordalia_vocabulary as vocabulary;
-/// The built-in workloads.
-pub use ordalia_workloads as workloads;
+#[doc(inline)]
+pub use catalog::{Catalog, MakeWorkload, WorkloadEntry};
+#[doc(hidden)]
+pub use error::InvalidCalibration;
+pub use error::{Error, HarnessError};
+#[doc(no_inline)]
+pub use history::verdict::{Finding, Verdict};
+#[doc(no_inline)]
+pub use plan::{PlanError, TestPlan};
+#[doc(inline)]
+pub use {
+    ordalia_checker as checker, ordalia_generator as generator, ordalia_history as history,
+    ordalia_node as node, ordalia_vocabulary as vocabulary, ordalia_workloads as workloads,
+};
+
+/// Test settings as typed values, for use with [`Test::plan`].
+pub mod plan {
+    pub use ordalia_store::plan::{
+        Concurrency, Failover, Mode, PlanError, Preload, Rate, Seeds, TestPlan, ValueSize,
+    };
+}
+
+/// The checker that a custom workload uses to require enough successful operations for a pass.
+pub mod judge {
+    pub use ordalia_judge::Stats;
+}

@@ -15,7 +15,7 @@ use ordalia_sim::Watch;
 use ordalia_store::plan::TestPlan;
 
 use crate::Catalog;
-use crate::Failure;
+use crate::Error;
 use crate::catalog::{TargetEntry, WorkloadEntry};
 use crate::run::SimTests;
 
@@ -40,7 +40,7 @@ pub struct RequestType {
 ///
 /// # Errors
 /// Fails if a workload cannot be simulated.
-pub fn request_types(catalog: &Catalog) -> Result<Vec<RequestType>, Failure> {
+pub fn request_types(catalog: &Catalog) -> Result<Vec<RequestType>, Error> {
     let mut recorded: Vec<(&WorkloadEntry, BTreeSet<String>)> = Vec::new();
     for workload in catalog.workloads() {
         // One that only external programs can run is taken at its word.
@@ -76,7 +76,7 @@ fn record(
     catalog: &Catalog,
     target: &TargetEntry,
     workload: &WorkloadEntry,
-) -> Result<BTreeSet<String>, Failure> {
+) -> Result<BTreeSet<String>, Error> {
     if !target.simulator.abilities().is_in_process {
         // The requests are made in another process, so the workload's declaration stands for them.
         return Ok(workload.requires.iter().cloned().collect());

@@ -11,7 +11,7 @@ use ordalia_store::record::{Fingerprint, Portability, Stale};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::Failure;
+use crate::Error;
 
 /// Receives a message for the user.
 pub type Note<'a> = &'a dyn Fn(&str);
@@ -33,7 +33,7 @@ impl<'a> Resume<'a> {
         settings: &impl Serialize,
         system: Fingerprint,
         note: Note<'a>,
-    ) -> Result<StoredBatch<'a>, Failure> {
+    ) -> Result<StoredBatch<'a>, Error> {
         let name = format!("{kind}-{}", checksum(&serde_json::to_vec(settings)?));
         Ok(StoredBatch { directory: self.directory, fresh: self.fresh, name, system, note })
     }
@@ -52,7 +52,7 @@ pub(crate) struct StoredBatch<'a> {
 
 impl StoredBatch<'_> {
     /// Opens the checkpoint, and returns it with the lines of earlier processes. Stale lines are discarded with a note.
-    pub fn open<T: Serialize + DeserializeOwned>(&self) -> Result<(Checkpoint<T>, Vec<T>), Failure> {
+    pub fn open<T: Serialize + DeserializeOwned>(&self) -> Result<(Checkpoint<T>, Vec<T>), Error> {
         let (checkpoint, restored) = Checkpoint::open(self.directory, &self.name, &self.system, self.fresh)?;
         if let Err(stale) = &restored {
             (self.note)(&discarded(stale));
@@ -61,14 +61,14 @@ impl StoredBatch<'_> {
     }
 
     /// Records that the batch has used up its time limit without a finding. The caller keeps its checkpoint.
-    pub fn note_exhausted(&self, time: Duration) -> Result<(), Failure> {
+    pub fn note_exhausted(&self, time: Duration) -> Result<(), Error> {
         let (mut limits, _) = Checkpoint::open(self.directory, &self.exhausted(), &self.system, true)?;
         Ok(limits.add(&time)?)
     }
 
     /// Decides whether a batch with this time limit resumes one that was [exhausted](Self::note_exhausted). It does so only with
     /// more time. With the same time again, the user wants new tests.
-    pub fn with_time_limit(mut self, time: Option<Duration>) -> Result<Self, Failure> {
+    pub fn with_time_limit(mut self, time: Option<Duration>) -> Result<Self, Error> {
         let (limits, restored) =
             Checkpoint::<Duration>::open(self.directory, &self.exhausted(), &self.system, self.fresh)?;
         limits.finish()?;

@@ -19,7 +19,7 @@ use ordalia_sim::Watch;
 use ordalia_store::plan::span;
 use serde::{Deserialize, Serialize};
 
-use crate::Failure;
+use crate::Error;
 use crate::resume::{Note, Resume, StoredBatch, plan_fingerprint};
 use crate::run::SimTests;
 
@@ -163,7 +163,7 @@ impl Sweep<'_> {
     ///
     /// # Errors
     /// Fails if a test recorded no history, if the threads cannot be started, or if the journal is damaged.
-    pub fn run(&self, watcher: SweepWatcher<'_>) -> Result<Swept, Failure> {
+    pub fn run(&self, watcher: SweepWatcher<'_>) -> Result<Swept, Error> {
         self.run_each(watcher, &mut |_| {})
     }
 
@@ -183,7 +183,7 @@ impl Sweep<'_> {
         &self,
         watcher: SweepWatcher<'_>,
         on_result: &mut dyn FnMut(&SeedResult),
-    ) -> Result<Swept, Failure> {
+    ) -> Result<Swept, Error> {
         let mut source = SeedSource {
             sweep: self,
             watcher,
@@ -211,7 +211,7 @@ impl Sweep<'_> {
     }
 
     /// Runs and checks a test.
-    fn run_test(&self, seed: u64) -> Result<Outcome, Failure> {
+    fn run_test(&self, seed: u64) -> Result<Outcome, Error> {
         let test = self.tests.test(seed);
         let difference = if self.check_determinism { test.difference()? } else { None };
 
@@ -253,7 +253,7 @@ struct SeedSource<'a> {
 
 impl<'a> SeedSource<'a> {
     /// Takes over the results of earlier processes.
-    fn resume(&mut self, resume: Resume<'a>) -> Result<(), Failure> {
+    fn resume(&mut self, resume: Resume<'a>) -> Result<(), Error> {
         let plan = self.sweep.tests.plan();
         let settings = (self.sweep.identity(), plan);
         let batch = resume.batch(CHECKPOINT_KIND, &settings, plan_fingerprint([plan]), self.watcher.note)?;
@@ -306,7 +306,7 @@ impl<'a> SeedSource<'a> {
         }
     }
 
-    fn conclude(mut self) -> Result<Swept, Failure> {
+    fn conclude(mut self) -> Result<Swept, Error> {
         let seeds = &self.sweep.seeds;
         let has_all_seeds = self.swept.ran == seeds.end - seeds.start;
         let has_holes = !self.done_before.is_empty();
@@ -343,10 +343,10 @@ impl<'a> SeedSource<'a> {
 
 impl JobSource for SeedSource<'_> {
     type Job = u64;
-    type Outcome = Result<Outcome, Failure>;
-    type Error = Failure;
+    type Outcome = Result<Outcome, Error>;
+    type Error = Error;
 
-    fn next_job(&mut self) -> Result<Option<u64>, Failure> {
+    fn next_job(&mut self) -> Result<Option<u64>, Error> {
         while self.done_before.remove(&self.next_seed) {
             self.next_seed += 1;
         }
@@ -363,7 +363,7 @@ impl JobSource for SeedSource<'_> {
         Ok(Some(self.next_seed - 1))
     }
 
-    fn finish(&mut self, _seed: u64, outcome: Self::Outcome) -> Result<(), Failure> {
+    fn finish(&mut self, _seed: u64, outcome: Self::Outcome) -> Result<(), Error> {
         let Outcome { mut result, assertions } = outcome?;
         result.coverage.take_if(|coverage| !self.swept.pool.needs(coverage));
         self.swept.add(&result);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use clap::Args;
-use ordalia::Failure;
+use ordalia::Error;
 use ordalia_store::plan::{Mode, TestPlan};
 
 use super::TestArgs;
@@ -33,23 +33,23 @@ impl TargetArgs {
     ///
     /// # Errors
     /// Fails if it names one that is not the default.
-    pub fn check_is(&self, stored: &str, default: &str) -> Result<(), Failure> {
+    pub fn check_is(&self, stored: &str, default: &str) -> Result<(), Error> {
         let why =
             || format!("--replay takes one run, and uses its target {stored}; leave out {}", self.target);
-        if self.target == stored || self.target == default { Ok(()) } else { Err(Failure::usage(why())) }
+        if self.target == stored || self.target == default { Ok(()) } else { Err(Error::usage(why())) }
     }
 
     /// Checks that a plan sets nothing but its target, for `--replay`.
     ///
     /// # Errors
     /// Fails if the plan has other settings.
-    pub fn check_alone(&self, plan: &TestPlan) -> Result<(), Failure> {
+    pub fn check_alone(&self, plan: &TestPlan) -> Result<(), Error> {
         let alone = TestPlan { mode: plan.mode, target: plan.target.clone(), ..TestPlan::default() };
         // The limits of the checkers may change.
         let without_limits = TestPlan { check_time: None, check_memory: None, ..plan.clone() };
         match without_limits == alone {
             true => Ok(()),
-            false => Err(Failure::usage(
+            false => Err(Error::usage(
                 "--replay uses the settings of the stored run; leave out all other settings, or name the target with \
                  --schedule RUN/schedule.json to keep only its faults",
             )),

@@ -3,7 +3,7 @@
 use std::io::Write;
 
 use ordalia::comparison::{ComparisonSettings, Directory, MergedComparison, Sides, stored};
-use ordalia::{Catalog, Failure};
+use ordalia::{Catalog, Error};
 use ordalia_campaign::junit::TestCase;
 use ordalia_campaign::shard::Shards;
 use ordalia_checker::Verdict;
@@ -64,7 +64,7 @@ pub fn compare(catalog: &Catalog, args: &CompareArgs) -> Outcome {
         return batch::conclude_shard(assignment, &published, "seed");
     }
     match sides.calibrate(Some(&view), &interrupted) {
-        Err(Failure::Calibration(invalid)) => {
+        Err(Error::Calibration(invalid)) => {
             drop(view);
             let mut case = TestCase::new("calibration", 0.0);
             case.add_problem(Verdict::Invalid, "a calibration is invalid", &invalid.to_string());

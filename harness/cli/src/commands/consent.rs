@@ -4,7 +4,7 @@ use std::io::{self, BufRead, IsTerminal};
 use std::path::Path;
 
 use ordalia::Catalog;
-use ordalia::Failure;
+use ordalia::Error;
 use ordalia::run::RealTest;
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{Programs, RunDirectory, read_text};
@@ -15,12 +15,7 @@ use crate::streams::note;
 ///
 /// # Errors
 /// Fails as wrong usage if the user declines, or if there is no terminal to ask at.
-pub fn ask_unless_made_here(
-    catalog: &Catalog,
-    run: &Path,
-    plan: &TestPlan,
-    yes: bool,
-) -> Result<(), Failure> {
+pub fn ask_unless_made_here(catalog: &Catalog, run: &Path, plan: &TestPlan, yes: bool) -> Result<(), Error> {
     if RunDirectory::open(run)?.was_made_here() {
         return Ok(());
     }
@@ -34,7 +29,7 @@ pub fn ask_unless_made_here(
 }
 
 /// Asks the user, unless `yes` is given. `condition` says when they may add that flag.
-fn confirm(yes: bool, condition: &str) -> Result<(), Failure> {
+fn confirm(yes: bool, condition: &str) -> Result<(), Error> {
     if yes {
         return Ok(());
     }
@@ -44,14 +39,14 @@ fn confirm(yes: bool, condition: &str) -> Result<(), Failure> {
             return Ok(());
         }
     }
-    Err(Failure::usage(format!("nothing was run; {condition}, add --yes")))
+    Err(Error::usage(format!("nothing was run; {condition}, add --yes")))
 }
 
 /// Shows the model and the checkers that judge a run and asks the user, unless the run was made here. With `yes` it only shows them.
 ///
 /// # Errors
 /// Fails as wrong usage if the user declines, or if there is no terminal to ask at.
-pub fn ask_before_judging(run: &RunDirectory, programs: &Programs, yes: bool) -> Result<(), Failure> {
+pub fn ask_before_judging(run: &RunDirectory, programs: &Programs, yes: bool) -> Result<(), Error> {
     if programs.judges().next().is_none() || run.was_made_here() {
         return Ok(());
     }
@@ -69,7 +64,7 @@ pub fn ask_before_judging(run: &RunDirectory, programs: &Programs, yes: bool) ->
 ///
 /// # Errors
 /// Fails as wrong usage if the user declines, or if there is no terminal to ask at.
-pub fn ask_about_hazards(test: &mut RealTest, yes: bool) -> Result<(), Failure> {
+pub fn ask_about_hazards(test: &mut RealTest, yes: bool) -> Result<(), Error> {
     let hazards = test.target().info().site.hazards();
     if hazards.is_empty() {
         return Ok(());
@@ -84,11 +79,11 @@ pub fn ask_about_hazards(test: &mut RealTest, yes: bool) -> Result<(), Failure> 
 }
 
 /// Shows the whole file, because its environment variables and generated files can execute code as well as its commands.
-fn show_target_file(catalog: &Catalog, name: &str) -> Result<(), Failure> {
+fn show_target_file(catalog: &Catalog, name: &str) -> Result<(), Error> {
     let file = Path::new(name);
     // The run may name a pipe, or a private file that the message of a parser would quote.
     if !file.is_file() || catalog.startable(name).is_err() {
-        return Err(Failure::usage(format!(
+        return Err(Error::usage(format!(
             "{name}: expected the run's target file; `target check` says what is wrong with one"
         )));
     }

@@ -4,7 +4,7 @@ use std::io;
 use std::path::Path;
 
 use anyhow::Context;
-use ordalia::Failure;
+use ordalia::Error;
 use ordalia_history::edn::Keys;
 use ordalia_history::verdict::text::many;
 use ordalia_history::{Event, EventType, Format, Recorded, Sink, edn, jsonl};
@@ -50,14 +50,14 @@ fn warn_about_nil_reads(recorded: &Recorded) {
 }
 
 /// The format by the name of a file, without the ending for compression.
-fn by_name(path: &Path) -> Result<Written, Failure> {
+fn by_name(path: &Path) -> Result<Written, Error> {
     let name = path.file_name().unwrap_or_default().to_string_lossy().to_ascii_lowercase();
     let name = name.trim_end_matches(".gz").trim_end_matches(".zst");
     match name.rsplit('.').next() {
         _ if name == "-" => Ok(Written::Jsonl),
         Some("jsonl" | "json" | "ndjson") => Ok(Written::Jsonl),
         Some("edn") => Ok(Written::Edn),
-        _ => Err(Failure::usage(format!(
+        _ => Err(Error::usage(format!(
             "{}: expected a name that ends in .jsonl or .edn (also with .gz or .zst), or the format with --to",
             path.display()
         ))),

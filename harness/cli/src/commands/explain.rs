@@ -3,7 +3,7 @@
 use std::io::Write;
 
 use ordalia::Catalog;
-use ordalia::Failure;
+use ordalia::Error;
 use ordalia_checker::transactions::Level;
 use ordalia_nemesis::FaultKind;
 use ordalia_store::plan::{Setting, unknown};
@@ -100,7 +100,7 @@ pub fn explain(catalog: &Catalog, name: &str) -> Outcome {
             .chain(listed.iter().map(|(_, name, _)| name.as_str()));
         let why = unknown("name", name, known);
         let suggestion = why.split("; known:").next().unwrap_or_default();
-        return Err(Failure::usage(format!(
+        return Err(Error::usage(format!(
             "{suggestion}; expected an anomaly, a level, a verdict, a checker, a model, a workload, a fault, a target or a setting"
         )));
     }

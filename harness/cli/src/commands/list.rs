@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io::Write;
 
 use ordalia::Catalog;
-use ordalia::Failure;
+use ordalia::Error;
 use ordalia::catalog::ENSEMBLE;
 use ordalia::requests::request_types;
 use ordalia_checker::linearizable::MODELS;
@@ -24,11 +24,11 @@ pub fn list(catalog: &Catalog, args: &ListArgs) -> Outcome {
     let rows = match args.what {
         Listing::Claims => return super::claims::list(catalog, args),
         _ if args.claims != ClaimsArgs::default() => {
-            return Err(Failure::usage("only `list claims` takes options"));
+            return Err(Error::usage("only `list claims` takes options"));
         }
         Listing::Bugs => bugs(catalog, args),
         _ if !args.targets.is_empty() => {
-            return Err(Failure::usage(
+            return Err(Error::usage(
                 "only bugs and claims are listed by target; `explain TARGET` describes one",
             ));
         }
@@ -194,7 +194,7 @@ pub fn describe_target(catalog: &Catalog, target: &Declaration) -> String {
     text
 }
 
-fn requests(catalog: &Catalog) -> Result<Vec<(String, String)>, Failure> {
+fn requests(catalog: &Catalog) -> Result<Vec<(String, String)>, Error> {
     let types = request_types(catalog)?;
     let mut rows = Vec::new();
     for info in catalog.infos() {

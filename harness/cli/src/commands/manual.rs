@@ -7,6 +7,7 @@ use anyhow::Context;
 use clap::Command;
 use clap_complete::Shell;
 use ordalia::Catalog;
+use ordalia::Error;
 
 use super::list;
 use crate::args::{FileKind, parser};
@@ -30,7 +31,7 @@ pub fn completions(catalog: &Catalog, shell: Shell) -> Outcome {
         };
         arg.value_parser(names)
     };
-    let mut parser = parser(catalog, None)?.mut_subcommands(|command| {
+    let mut parser = parser(catalog, None).map_err(Error::harness)?.mut_subcommands(|command| {
         command.mut_args(with_names).mut_subcommands(|inner| inner.mut_args(with_names))
     });
     clap_complete::generate(shell, &mut parser, catalog.program(), &mut stdout());
@@ -39,7 +40,7 @@ pub fn completions(catalog: &Catalog, shell: Shell) -> Outcome {
 
 /// Writes a page for each command, or prints the main page.
 pub fn man(catalog: &Catalog, directory: Option<&Path>) -> Outcome {
-    let parser = parser(catalog, None)?;
+    let parser = parser(catalog, None).map_err(Error::harness)?;
     match directory {
         Some(directory) => std::fs::create_dir_all(directory)
             .and_then(|()| clap_mangen::generate_to(parser, directory))
@@ -60,7 +61,7 @@ pub fn schema(catalog: &Catalog, file: FileKind) -> Outcome {
 
 /// Prints the whole reference as Markdown.
 pub fn markdown(catalog: &Catalog) -> Outcome {
-    write!(stdout(), "{}", reference(catalog, parser(catalog, None)?))?;
+    write!(stdout(), "{}", reference(catalog, parser(catalog, None).map_err(Error::harness)?))?;
     Ok(None)
 }
 

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use anyhow::Context;
 use ordalia::Catalog;
-use ordalia::Failure;
+use ordalia::Error;
 use ordalia_store::plan::TestPlan;
 
 use crate::exit::Outcome;
@@ -20,9 +20,9 @@ pub fn section(catalog: &Catalog, file: &Path) -> Outcome {
     let program = catalog.program();
     let path = file.display().to_string();
     if !TestPlan::is_compose_file(&path) {
-        return Err(Failure::usage(format!("--from: expected a file such as compose.yaml, found {path}")));
+        return Err(Error::usage(format!("--from: expected a file such as compose.yaml, found {path}")));
     }
-    let starter = (catalog.files()?.add_section)(file).map_err(Failure::usage)?;
+    let starter = (catalog.files()?.add_section)(file).map_err(Error::usage)?;
     let next = format!("{program} target check {path}\n  {program} run {path}");
     let advice = if starter.has_protocol {
         "It is a guess from the images and ports, so read it"
@@ -39,11 +39,11 @@ pub fn target(catalog: &Catalog, name: &str) -> Outcome {
     let program = catalog.program();
     let name = name.strip_suffix(".toml").unwrap_or(name);
     if name.is_empty() || name.ends_with('/') {
-        return Err(Failure::usage(format!("expected a name such as my-kv, found {name:?}")));
+        return Err(Error::usage(format!("expected a name such as my-kv, found {name:?}")));
     }
     let path = format!("{name}.toml");
     if !create(Path::new(&path), files.template)? {
-        return Err(Failure::usage(format!("{path} exists already; choose another name")));
+        return Err(Error::usage(format!("{path} exists already; choose another name")));
     }
     create(&Path::new(&path).with_file_name(SCHEMA_FILE), files.schema)?;
     writeln!(

@@ -16,7 +16,7 @@ use crate::streams::{print_json, stdout, wrapped};
 /// Checks a stored run and writes its report.
 pub fn report(catalog: &Catalog, results: &std::path::Path, args: &ReportArgs) -> Outcome {
     if args.png && !cfg!(feature = "png") {
-        return Err(ordalia::Failure::not_built("--png", "png"));
+        return Err(ordalia::Error::not_built("--png", "png"));
     }
     // From the verdict to the page, nobody else may change the run.
     let in_results = results.join(&args.run);

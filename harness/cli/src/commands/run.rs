@@ -6,7 +6,7 @@ use std::path::Path;
 use ordalia::Catalog;
 use ordalia::deterministic::{Original, StopAt};
 use ordalia::run::{RealTest, as_usage, block_on, repeated};
-use ordalia::{Failure, InvalidCalibration};
+use ordalia::{Error, InvalidCalibration};
 use ordalia_history::verdict::Verdict;
 use ordalia_history::verdict::text::many;
 use ordalia_judge::{Entry, Need, Pool, RunVerdict};
@@ -54,7 +54,7 @@ pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
         return stop(original, at, args.output.display.plain, &interrupted);
     }
     let mut first = match first.calibrated(catalog, &Notes, &interrupted) {
-        Err(Failure::Calibration(invalid)) => {
+        Err(Error::Calibration(invalid)) => {
             return show_calibration(catalog, &invalid, args.output.display.json);
         }
         calibrated => calibrated?,
@@ -107,7 +107,7 @@ fn run_remaining(
 ///
 /// Flags may move the test to another executable or other hosts, and may add `--fail-fast`, `--rotate-leaders`,
 /// `--targeted-reads` or `--deterministic`. They may also change the limits of the checkers.
-fn repeated_plan(catalog: &Catalog, directory: &Path, args: &RunArgs) -> Result<TestPlan, Failure> {
+fn repeated_plan(catalog: &Catalog, directory: &Path, args: &RunArgs) -> Result<TestPlan, Error> {
     let given = args.plan();
 
     // Clear the settings that may accompany `--replay`, so that only the others are refused.
@@ -135,7 +135,7 @@ fn repeated_plan(catalog: &Catalog, directory: &Path, args: &RunArgs) -> Result<
 }
 
 /// Opens the deterministic run that `--replay` names, if it does, and says what has changed since that run.
-fn open_original(args: &RunArgs, plan: &TestPlan) -> Result<Option<Original>, Failure> {
+fn open_original(args: &RunArgs, plan: &TestPlan) -> Result<Option<Original>, Error> {
     const MAX_SHOWN: usize = 10;
     let Some(directory) = &args.replay else { return Ok(None) };
     let Some(original) = Original::open(directory, plan)? else { return Ok(None) };
@@ -162,7 +162,7 @@ fn stop(
     interrupted: &watch::Receiver<bool>,
 ) -> Outcome {
     let original = original
-        .ok_or_else(|| Failure::usage("--stop-at: expected a run that was made with --deterministic"))?;
+        .ok_or_else(|| Error::usage("--stop-at: expected a run that was made with --deterministic"))?;
     let view = View::new("the repeat", is_plain);
     let stopped = original.stop(at, &view, interrupted)?;
     drop(view);
@@ -231,7 +231,7 @@ fn run_one(
     args: &RunArgs,
     test: &RealTest,
     interrupted: &watch::Receiver<bool>,
-) -> Result<RunVerdict, Failure> {
+) -> Result<RunVerdict, Error> {
     note!("seed {}; to reproduce: {}", test.settings().seed(), test.settings().command);
     if let Some(note) = test.note() {
         note!("{note}");

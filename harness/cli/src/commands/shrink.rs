@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use ordalia::run::{info_of, repeated};
 use ordalia::shrink::{End, Progress, Shrink, Shrunk};
-use ordalia::{Catalog, Failure};
+use ordalia::{Catalog, Error};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::{many, shorten};
 use ordalia_report::Story;
@@ -85,7 +85,7 @@ fn show(progress: Progress<'_>, elapsed: Duration, budget: Duration) {
     }
 }
 
-fn print(catalog: &Catalog, shrunk: &Shrunk, original: &Path) -> Result<(), Failure> {
+fn print(catalog: &Catalog, shrunk: &Shrunk, original: &Path) -> Result<(), Error> {
     let Shrunk { before, after, trials, end, run, experiment, origins } = shrunk;
     let trials = many(*trials, "test");
     let smallest = RunDirectory::open(run)?;
@@ -125,7 +125,7 @@ fn print(catalog: &Catalog, shrunk: &Shrunk, original: &Path) -> Result<(), Fail
 }
 
 /// Writes the faults of a run to a script beside it, and prints that with the command of a regression test.
-fn print_script(catalog: &Catalog, run: &RunDirectory) -> Result<(), Failure> {
+fn print_script(catalog: &Catalog, run: &RunDirectory) -> Result<(), Error> {
     let Some((script, command)) = ordalia::script::store(catalog, run)? else { return Ok(()) };
     let mut out = stdout();
     writeln!(out, "regression  {command}\n")?;

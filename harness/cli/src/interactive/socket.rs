@@ -8,7 +8,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::Context;
-use ordalia::Failure;
+use ordalia::Error;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::UnixListener;
 
@@ -27,11 +27,11 @@ pub struct Socket(File);
 
 impl Socket {
     /// Opens the socket, and answers its requests in the current runtime.
-    pub fn open(results: &Path, operator: Arc<Operator>) -> Result<Self, Failure> {
+    pub fn open(results: &Path, operator: Arc<Operator>) -> Result<Self, Error> {
         let name = || results.display().to_string();
         let directory = fs::create_dir_all(results).and_then(|()| File::open(results)).with_context(name)?;
         if directory.try_lock().is_err() {
-            return Err(Failure::usage(format!(
+            return Err(Error::usage(format!(
                 "a cluster is up in {} already; stop it with `cluster down`, or use another --results",
                 name()
             )));
@@ -68,13 +68,13 @@ async fn answer(mut stream: tokio::net::UnixStream, operator: Arc<Operator>) -> 
 }
 
 /// Sends an action to the cluster of this results directory, and returns its reply.
-pub fn ask(results: &Path, action: &Action) -> Result<Reply, Failure> {
+pub fn ask(results: &Path, action: &Action) -> Result<Reply, Error> {
     let stream = File::open(results).and_then(|directory| UnixStream::connect(path_in(&directory))).map_err(|_| {
-        Failure::usage(format!("no cluster of yours is up in {}; start one with `up` in another terminal, in the same directory", results.display()))
+        Error::usage(format!("no cluster of yours is up in {}; start one with `up` in another terminal, in the same directory", results.display()))
     })?;
     serde_json::to_writer(&stream, action)?;
     stream.shutdown(std::net::Shutdown::Write)?;
     let reply: Result<Reply, String> = serde_json::from_reader(std::io::BufReader::new(stream))
         .context("the cluster ended before it answered")?;
-    reply.map_err(Failure::usage)
+    reply.map_err(Error::usage)
 }

@@ -6,7 +6,7 @@ mod s3;
 use std::path::Path;
 use std::sync::Arc;
 
-use ordalia::Failure;
+use ordalia::Error;
 use ordalia::shard::Destination;
 use ordalia_campaign::shard::{DirectoryStorage, Storage};
 
@@ -21,22 +21,22 @@ pub fn local(results: &Path) -> &Path {
 }
 
 /// Checks that the value of `--results` is a directory, for a command that writes no shards.
-pub fn expect_directory(results: &Path) -> Result<(), Failure> {
+pub fn expect_directory(results: &Path) -> Result<(), Error> {
     if !is_url(results) {
         return Ok(());
     }
-    Err(Failure::usage(format!(
+    Err(Error::usage(format!(
         "--results {}: expected a directory; only --shard and --on write to a bucket, and --shard 1/1 runs all tests",
         results.display()
     )))
 }
 
 /// Opens a directory, or `s3://BUCKET/PREFIX`. Nothing is read or written yet.
-pub fn open(results: &Path) -> Result<Destination, Failure> {
+pub fn open(results: &Path) -> Result<Destination, Error> {
     let storage: Arc<dyn Storage> = match results.to_str().and_then(|url| url.strip_prefix("s3://")) {
         Some(location) => bucket(location)?,
         None if is_url(results) => {
-            return Err(Failure::usage(format!(
+            return Err(Error::usage(format!(
                 "expected a directory or s3://BUCKET/PREFIX, found {}",
                 results.display()
             )));
@@ -47,11 +47,11 @@ pub fn open(results: &Path) -> Result<Destination, Failure> {
 }
 
 #[cfg(feature = "s3")]
-fn bucket(location: &str) -> Result<Arc<dyn Storage>, Failure> {
-    Ok(Arc::new(s3::S3::new(location, &|name| std::env::var(name).ok()).map_err(Failure::usage)?))
+fn bucket(location: &str) -> Result<Arc<dyn Storage>, Error> {
+    Ok(Arc::new(s3::S3::new(location, &|name| std::env::var(name).ok()).map_err(Error::usage)?))
 }
 
 #[cfg(not(feature = "s3"))]
-fn bucket(_: &str) -> Result<Arc<dyn Storage>, Failure> {
-    Err(Failure::not_built("S3", "s3"))
+fn bucket(_: &str) -> Result<Arc<dyn Storage>, Error> {
+    Err(Error::not_built("S3", "s3"))
 }

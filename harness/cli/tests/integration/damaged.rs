@@ -105,9 +105,9 @@ fn damaged_lines(whole: &str, hostile: &[Value]) -> Vec<(String, String)> {
 /// Reads all files of a run, as the commands for stored runs do.
 fn read(directory: &RunDirectory) -> Result<(), Box<dyn Error>> {
     let info = info_of(directory).map_err(|failure| failure.to_string())?;
-    ordalia::report::Reporter { sections: ordalia_workloads::SECTIONS, ..Default::default() }
+    ordalia_report::Reporter { sections: ordalia_workloads::SECTIONS, ..Default::default() }
         .render(directory)?;
-    ordalia::report::Reporter::default().summary(directory);
+    ordalia_report::Reporter::default().summary(directory);
     metrics_of(directory)?;
     let settings = WorkloadSettings {
         seed: info.seed,

@@ -1,7 +1,8 @@
-//! A test as one expression, for `#[test]` functions.
+//! The builder that configures and runs a test from a `#[test]` function.
 
 #[cfg(feature = "real")]
 mod real;
+mod report;
 mod simulated;
 
 use std::env::{self, VarError};
@@ -11,67 +12,71 @@ use std::time::Duration;
 
 use ordalia_history::verdict::text::printable;
 use ordalia_report::Reporter;
-use ordalia_store::plan::TestPlan;
+use ordalia_store::plan::{PlanError, TestPlan};
 use ordalia_store::record::RunDirectory;
 #[cfg(feature = "real")]
 pub use real::{Real, real, system};
+pub use report::{FailedRun, TestReport};
 pub use simulated::{Simulated, sim};
 
 use crate::catalog::WorkloadEntry;
-use crate::{Catalog, Failure};
+use crate::{Catalog, Error};
 
 /// The environment variable that replaces the seeds of every test by one seed.
 const SEED: &str = "ORDALIA_SEED";
 
-/// The settings of a test. `assert_valid` runs it. `Driver` selects the simulator or real processes.
+/// A builder for a test. `Engine` selects the simulator or real processes.
 ///
-/// In the simulator, each seed draws the settings that are not set. The settings are checked when the test runs.
+/// Finish it with `run`, which returns a [`TestReport`], or with `assert_valid`, which panics unless the test passes. Both
+/// validate the settings first. In the simulator, each seed randomizes the settings that you leave unset.
 #[derive(Clone, Debug)]
-#[must_use = "a test runs only when `assert_valid` is called"]
-pub struct Test<Driver> {
+#[must_use = "a test runs only when `run` or `assert_valid` is called"]
+pub struct Test<Engine> {
     catalog: Catalog,
     plan: TestPlan,
     seeds: Range<u64>,
     results: PathBuf,
-    driver: Driver,
+    /// The first error of [`Test::set`], which is reported when the test runs.
+    invalid_setting: Option<PlanError>,
+    engine: Engine,
 }
 
-impl<Driver> Test<Driver> {
-    fn new(catalog: Catalog, target: &str, seeds: Range<u64>, driver: Driver) -> Self {
+impl<Engine> Test<Engine> {
+    fn new(catalog: Catalog, target: &str, seeds: Range<u64>, engine: Engine) -> Self {
         let catalog = catalog.with_built_in_workloads();
         let plan = TestPlan { target: target.to_owned(), ..TestPlan::default() };
         let builds = env::var_os("CARGO_TARGET_DIR").map_or_else(|| "target".into(), PathBuf::from);
-        Self { catalog, plan, seeds, results: builds.join("ordalia"), driver }
+        Self { catalog, plan, seeds, results: builds.join("ordalia"), invalid_setting: None, engine }
     }
 
-    /// Sets the workload: one of [`workloads`](crate::workloads), or your own. The default is that of the target.
+    /// Sets the workload: one of [`workloads`](crate::workloads), or your own. Defaults to the target's workloads.
     pub fn workload(mut self, workload: impl Into<WorkloadEntry>) -> Self {
         let workload: WorkloadEntry = workload.into();
         self.plan.workload = Some(workload.name.clone());
         Self { catalog: self.catalog.preferring(workload), ..self }
     }
 
-    /// Sets a built-in workload by its name, such as `"unique-ids"`.
+    /// Selects a built-in workload by name, such as `"unique-ids"`.
     pub fn workload_named(self, name: &str) -> Self {
         self.plan(|plan| plan.workload = Some(name.to_owned()))
     }
 
-    /// Sets what the system promises, such as `"sequential"`. It must be one of the claims of the workload.
+    /// Sets the guarantee to check, such as `"sequential"`. It must be one of the workload's claims.
     pub fn claim(self, name: &str) -> Self {
         self.plan(|plan| plan.claim = Some(name.to_owned()))
     }
 
-    /// Sets the seeds, one for each run. If the environment variable `ORDALIA_SEED` is set, only that seed is run.
+    /// Sets the seeds, one per run. The `ORDALIA_SEED` environment variable overrides them with a single seed.
     pub fn seeds(self, seeds: Range<u64>) -> Self {
         Self { seeds, ..self }
     }
 
-    /// Sets the number of nodes. By default, each seed of a simulated test draws it.
+    /// Sets the number of nodes. By default, the simulator randomizes it per seed.
     pub fn nodes(self, nodes: u16) -> Self {
         self.plan(|plan| plan.nodes = Some(nodes))
     }
 
-    /// Sets the kinds of fault, separated by commas: `"kill,partition"`, or `"none"`.
+    /// Sets the fault kinds as a comma-separated list, such as `"kill,partition"`, or `"none"`.
     pub fn faults(self, faults: &str) -> Self {
         self.plan(|plan| plan.faults = Some(faults.to_owned()))
     }
@@ -91,20 +96,17 @@ impl<Driver> Test<Driver> {
         self.plan(|plan| plan.bugs.push(name.to_owned()))
     }
 
-    /// Sets any setting by the name and the value of its flag: `set("client-timeout", "300ms")`, `set("targeted-reads", true)`.
+    /// Sets any setting by its command-line name: `set("client-timeout", "300ms")`, `set("targeted-reads", true)`.
     ///
-    /// # Panics
-    /// Panics if there is no such setting, or if it cannot have this value.
-    #[track_caller]
+    /// An unknown name or an invalid value is reported as [`Error::Usage`] when the test runs.
     pub fn set(mut self, name: &str, value: impl std::fmt::Display) -> Self {
-        if let Err(error) = self.plan.set(name, &value.to_string()).and_then(|()| self.plan.check_conflicts())
-        {
-            panic!("{error}");
+        if let Err(error) = self.plan.set(name, &value.to_string()) {
+            self.invalid_setting.get_or_insert(error);
         }
         self
     }
 
-    /// Changes the fields of the plan. Its mode and its seeds are not taken from here.
+    /// Modifies the [`TestPlan`] directly. The plan's `mode` and `seeds` fields are ignored.
     pub fn plan(mut self, change: impl FnOnce(&mut TestPlan)) -> Self {
         change(&mut self.plan);
         self
@@ -115,10 +117,17 @@ impl<Driver> Test<Driver> {
         Self { results: directory.into(), ..self }
     }
 
+    fn check_settings(&self) -> Result<(), PlanError> {
+        match &self.invalid_setting {
+            Some(error) => Err(error.clone()),
+            None => self.plan.check_conflicts(),
+        }
+    }
+
     /// The seeds to run, at least one.
-    fn chosen_seeds(&self) -> Result<Range<u64>, Failure> {
+    fn chosen_seeds(&self) -> Result<Range<u64>, Error> {
         let wrong = |found: &dyn std::fmt::Debug| {
-            Failure::usage(format!("{SEED}: expected a seed such as 7, found {found:?}"))
+            Error::usage(format!("{SEED}: expected a seed such as 7, found {found:?}"))
         };
         match env::var(SEED) {
             Ok(text) => text
@@ -128,14 +137,14 @@ impl<Driver> Test<Driver> {
                 .ok_or_else(|| wrong(&text)),
             Err(VarError::NotUnicode(text)) => Err(wrong(&text)),
             Err(VarError::NotPresent) if self.seeds.is_empty() => {
-                Err(Failure::usage(format!("expected at least one seed, found {:?}", self.seeds)))
+                Err(Error::usage(format!("expected at least one seed, found {:?}", self.seeds)))
             }
             Err(VarError::NotPresent) => Ok(self.seeds.clone()),
         }
     }
 
     /// The command that runs the running test function again with only this seed.
-    fn repeat_command(&self, seed: u64) -> String {
+    fn reproduce_command(&self, seed: u64) -> String {
         // A service for another simulator is usually behind a feature. Without it, cargo would run no test, and succeed.
         let is_only_simulated = self.catalog.targets().iter().any(|target| !target.has_real_nodes);
         let features = if is_only_simulated { "--all-features " } else { "" };
@@ -143,9 +152,11 @@ impl<Driver> Test<Driver> {
     }
 
     /// Writes the report of a run, and returns its summary: the verdict, the finding and the path of the page.
-    fn report(&self, run: &RunDirectory, seed: u64) -> Result<String, Failure> {
-        let reporter =
-            Reporter { commands: vec![("repeat", self.repeat_command(seed))], ..self.catalog.reporter(run) };
+    fn report(&self, run: &RunDirectory, seed: u64) -> Result<String, Error> {
+        let reporter = Reporter {
+            commands: vec![("reproduce", self.reproduce_command(seed))],
+            ..self.catalog.reporter(run)
+        };
         Ok(reporter.render_with_summary(run)?)
     }
 }
@@ -155,13 +166,11 @@ fn test_function() -> String {
     std::thread::current().name().filter(|name| *name != "main").unwrap_or_default().to_owned()
 }
 
-/// Panics unless the test was run and has no failure to describe.
+/// Panics unless the test ran and passed.
 #[track_caller]
-fn conclude(failure: Result<Option<String>, Failure>) {
-    match failure {
-        Ok(None) => {}
-        // Much of the text comes from the nodes, which must not control the terminal.
-        Ok(Some(description)) => panic!("{}", printable(&description)),
+fn assert_valid(result: Result<TestReport, Error>) {
+    match result {
+        Ok(report) => report.assert_valid(),
         Err(error) => panic!("the test has no verdict: {}", printable(&error.to_string())),
     }
 }

@@ -1,38 +1,48 @@
-//! Runs with real processes as a test.
+//! Tests with real processes.
 //!
-//! # A test program is its own node
-//! `cargo test` builds no other program that contains the user's node. So a real run from a test starts the test program
-//! again with only that test function, and passes the settings of the node in the environment.
+//! # The test binary doubles as the node
+//! `cargo test` builds no other binary that contains the user's node. A run therefore re-executes the test binary with only
+//! the current test selected, and passes the node's settings in the environment.
 
 use std::{env, process};
 
 use anyhow::Context;
 use ordalia_checker::Verdict;
 use ordalia_host::{HostError, HostSettings};
-use ordalia_judge::Pool;
+use ordalia_judge::{Pool, RunVerdict};
 use ordalia_node::Node;
 use ordalia_runner::{PANICKED, Silent};
 use ordalia_store::plan::{Mode, TestPlan};
 use ordalia_store::record::RunDirectory;
 use tokio::sync::watch;
 
-use super::{Test, conclude, test_function};
+use super::report::findings;
+use super::{FailedRun, Test, TestReport, assert_valid, test_function};
 use crate::catalog::Files;
 use crate::run::RealTest;
-use crate::{Catalog, Failure};
+use crate::{Catalog, Error};
 
 /// Marks a [`Test`] that runs real processes.
 #[derive(Clone, Copy, Debug)]
 pub struct Real;
 
-/// A test of nodes of type `N` as real processes, by default with the seed 0.
+/// Creates a test that runs nodes of type `N` as real processes. The default seed is 0.
 ///
-/// Each node is the test program itself, started again with only the running test function. In such a process this
-/// function runs the node and never returns. So call it first in the test function, on the thread of the test, and for
-/// only one type of node: whatever comes before it is also done by every node.
+/// Each node is the test binary, re-executed with only the current test selected. In those processes, this function runs the
+/// node and never returns. Call it at the start of the test, on the test's own thread, and for only one node type, because
+/// every node also executes the code that precedes it.
+///
+/// ```no_run
+/// # include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/integration/store.rs"));
+/// # fn main() -> Result<(), ordalia::Error> {
+/// let report = ordalia::real::<Store>().workload_named("register").faults("kill").run()?;
+/// report.assert_valid();
+/// # Ok(())
+/// # }
+/// ```
 ///
 /// # Panics
-/// Panics in the process of a node if the node cannot run. The message is then in the node's log.
+/// Panics only in a node process, if the node cannot start. The message appears in that node's log.
 pub fn real<N: Node + 'static>() -> Test<Real> {
     if let Ok(settings) = env::var(HostSettings::VARIABLE) {
         match run_node::<N>(&settings) {
@@ -48,13 +58,22 @@ pub fn real<N: Node + 'static>() -> Test<Real> {
 
 fn run_node<N: Node + 'static>(settings: &str) -> anyhow::Result<()> {
     let settings = serde_json::from_str(settings).context("expected the settings of a node as JSON")?;
-    // After a restart, a node must not draw the same numbers again.
+    // After a restart, a node must not generate the same numbers again.
     Ok(ordalia_host::run::<N>(HostSettings { seed: rand::random(), ..settings })?)
 }
 
-/// A test of any program, by default with the seed 0. `target` is the path of a target file, which ends in `.toml`.
+/// Creates a test of any program. `target` is the path to a target file, which ends in `.toml`. The default seed is 0.
 ///
-/// A test program has several threads, so it cannot enter a user namespace. Links can therefore be cut only by proxies.
+/// A test binary is multithreaded and cannot enter a user namespace, so partitions require a target that works with proxies.
+///
+/// ```no_run
+/// let report = ordalia::system("my-kv.toml").faults("kill,partition").seeds(0..3).run()?;
+/// for finding in report.findings() {
+///     eprintln!("{}: {finding}", finding.kind);
+/// }
+/// report.assert_valid();
+/// # Ok::<(), ordalia::Error>(())
+/// ```
 pub fn system(target: &str) -> Test<Real> {
     let files = Files {
         load: ordalia_external::load,
@@ -66,24 +85,35 @@ pub fn system(target: &str) -> Test<Real> {
 }
 
 impl Test<Real> {
-    /// Ends a run at its first violation. [`Self::assert_valid`] then panics if all checkers of the workload need the whole history.
+    /// Stops a run at its first violation. This is a usage error if all of the workload's checkers require the complete history.
     pub fn fail_fast(self) -> Self {
         self.plan(|plan| plan.fail_fast = true)
     }
 
-    /// Runs the seeds one after the other, until one is not valid. All runs are stored.
+    /// Runs the test like `run`, and asserts that it passes.
     ///
     /// # Panics
-    /// Panics if a run is invalid or unknown, or cannot be made. The message has the finding, the path of a report, and
-    /// the command that repeats the seed: the same operations and faults, but not the same timing.
+    /// Panics if the verdict is invalid or unknown, or if the test cannot run. The message includes the finding, the path to
+    /// the report, and the command that reruns the seed with the same operations and faults, but not the same timing.
     #[track_caller]
     pub fn assert_valid(self) {
-        conclude(self.first_failure());
+        assert_valid(self.run());
     }
 
-    fn first_failure(&self) -> Result<Option<String>, Failure> {
+    /// Runs the seeds sequentially, and stops at the first run that fails. Every run is stored.
+    ///
+    /// # Errors
+    /// Fails if the settings are invalid, the cluster cannot be started, or a run cannot be stored. A violation is not an
+    /// error: check [`TestReport::verdict`].
+    pub fn run(self) -> Result<TestReport, Error> {
+        self.check_settings()?;
+        if tokio::runtime::Handle::try_current().is_ok() {
+            return Err(Error::usage(
+                "a test starts its own async runtime; run it from `#[test]`, not `#[tokio::test]`",
+            ));
+        }
         if env::var_os(HostSettings::VARIABLE).is_some() {
-            return Err(Failure::usage(
+            return Err(Error::usage(
                 "this process is a node: expected `real` to come first in the test function",
             ));
         }
@@ -92,31 +122,48 @@ impl Test<Real> {
         let mut pool = Pool::default();
         for seed in self.chosen_seeds()? {
             let plan = TestPlan { mode: Mode::Real, ..self.plan.with_seed(seed) };
-            let command = self.repeat_command(seed);
+            let command = self.reproduce_command(seed);
             let test = match RealTest::new(&self.catalog, &plan, &results)?.calibrated(
                 &self.catalog,
                 &Silent,
                 &never,
             ) {
-                Err(Failure::Calibration(invalid)) => {
-                    let summary = self.report(&RunDirectory::open(&invalid.run)?, seed)?;
-                    return Ok(Some(format!("the calibration is invalid\n\n{summary}repeat      {command}")));
+                Err(Error::Calibration(invalid)) => {
+                    return self.describe(
+                        "the calibration",
+                        seed,
+                        &RunDirectory::open(&invalid.run)?,
+                        &invalid.verdict,
+                    );
                 }
                 calibrated => calibrated?,
             };
-            let test = test.in_test_function(&self.catalog, &test_function(), command.clone())?;
+            let test = test.in_test_function(&self.catalog, &test_function(), command)?;
             let (run, verdict) = test.run(&Silent, &never)?;
             pool.add_run(&verdict);
             if verdict.valid != Verdict::Valid && !verdict.coverage().is_thin {
-                let summary = self.report(&run, seed)?;
-                return Ok(Some(format!(
-                    "seed {seed} is {}\n\n{summary}repeat      {command}",
-                    verdict.valid
-                )));
+                return self.describe(&format!("seed {seed}"), seed, &run, &verdict);
             }
         }
         let pooled = pool.conclude();
-        Ok((pooled.verdict() != Verdict::Valid)
-            .then(|| format!("the test is unknown: {}", pooled.unmet.join("\n"))))
+        Ok(TestReport::pooled(pooled.verdict(), pooled.unmet))
+    }
+
+    /// Renders the report of a failed run, and summarizes it under `title`.
+    fn describe(
+        &self,
+        title: &str,
+        seed: u64,
+        run: &RunDirectory,
+        verdict: &RunVerdict,
+    ) -> Result<TestReport, Error> {
+        let summary = format!("{title} is {}\n\n{}", verdict.valid, self.report(run, seed)?);
+        let failed = FailedRun {
+            seed,
+            findings: findings(verdict),
+            directory: Some(run.root().to_owned()),
+            command: self.reproduce_command(seed),
+        };
+        Ok(TestReport::failed(verdict.valid, failed, &summary))
     }
 }

@@ -7,7 +7,7 @@ use ordalia_store::plan::{SettingsTable, TestPlan};
 use ordalia_store::record::{ConfinedPath, Fingerprint, RecordError, Stale, read_snapshot, write_snapshot};
 
 use super::DIRECTORY;
-use crate::{Catalog, Failure};
+use crate::{Catalog, Error};
 
 /// The file for one system with one kind of load.
 pub(super) struct Cache {
@@ -18,7 +18,7 @@ pub(super) struct Cache {
 
 impl Cache {
     /// The cache for the calibration with this plan, and for the current version of its system.
-    pub(super) fn new(catalog: &Catalog, results: &Path, plan: &TestPlan) -> Result<Self, Failure> {
+    pub(super) fn new(catalog: &Catalog, results: &Path, plan: &TestPlan) -> Result<Self, Error> {
         let identity = serde_json::to_vec(plan)?;
         let directory = ConfinedPath::new(results).join(DIRECTORY);
         let file = directory.join(format!("{}.json", checksum(&identity)));
@@ -37,7 +37,7 @@ impl Cache {
             .filter(|timing| timing.failover_time.is_some()))
     }
 
-    pub(super) fn write(&self, timing: &TestPlan) -> Result<(), Failure> {
+    pub(super) fn write(&self, timing: &TestPlan) -> Result<(), Error> {
         self.directory.create_dir_all().map_err(RecordError::at(&self.directory))?;
         Ok(write_snapshot(&self.file, &self.system, &SettingsTable(timing.clone()))?)
     }

@@ -7,7 +7,7 @@
 //! results, beside the cached numbers.
 //!
 //! # A calibration is part of the test
-//! It has final reads, and it is judged like any other run. If it is invalid, it is the [result](Failure::Calibration) of the
+//! It has final reads, and it is judged like any other run. If it is invalid, it is the [result](Error::Calibration) of the
 //! command, because the test might not find the same violation again. An unknown verdict is ignored: the test must provide the coverage.
 
 mod cache;
@@ -39,7 +39,7 @@ use crate::catalog::Startable;
 use crate::run::fitting::min_liveness;
 use crate::run::{RealTest, info_of, real_scope, wrong_faults};
 use crate::script::Script;
-use crate::{Catalog, Failure, InvalidCalibration};
+use crate::{Catalog, Error, InvalidCalibration};
 
 /// The directory of calibrations, in a directory of results.
 pub const DIRECTORY: &str = "calibration";
@@ -101,7 +101,7 @@ impl RealTest {
         catalog: &Catalog,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, Error> {
         if !self.needs_calibration(catalog) {
             return Ok(self);
         }
@@ -113,7 +113,7 @@ impl RealTest {
     ///
     /// # Errors
     /// Fails if the time limit of the plan is too short for the system.
-    pub fn with_cached_timing(&self, catalog: &Catalog) -> Result<Option<Self>, Failure> {
+    pub fn with_cached_timing(&self, catalog: &Catalog) -> Result<Option<Self>, Error> {
         let cache = self.cache(catalog)?;
         let Ok(Some(timing)) = cache.read() else { return Ok(None) };
         self.with_plan(catalog, &with_timing(catalog, self.given(), &timing)?).map(Some)
@@ -123,13 +123,13 @@ impl RealTest {
     /// if the system never served: then the test itself shows why.
     ///
     /// # Errors
-    /// Fails if the calibration cannot be run or is interrupted, and with [`Failure::Calibration`] if it finds a violation.
+    /// Fails if the calibration cannot be run or is interrupted, and with [`Error::Calibration`] if it finds a violation.
     pub fn timing(
         &self,
         catalog: &Catalog,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<TestPlan, Failure> {
+    ) -> Result<TestPlan, Error> {
         let _only_one = lock(&CALIBRATING);
         let cache = self.cache(catalog)?;
         let cached = cache.read().unwrap_or_else(|stale| {
@@ -156,7 +156,7 @@ impl RealTest {
             observer.note(&format!("calibrated: {}{remark}", lines(&timing).join(", ")));
         }
         if let Some(violation) = violation {
-            return Err(Failure::Calibration(Box::new(violation)));
+            return Err(Error::Calibration(Box::new(violation)));
         }
         match problem {
             Some(problem) => observer.note(&problem),
@@ -174,7 +174,7 @@ impl RealTest {
         catalog: &Catalog,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<Calibration, Failure> {
+    ) -> Result<Calibration, Error> {
         let mut plan = self.calibration_plan(catalog)?;
         if self.settings().plan.failover_time == Some(Failover::Never) {
             observer.note("calibrating the recovery, because the target declares that it has no failover");
@@ -238,7 +238,7 @@ impl RealTest {
     ///
     /// # Errors
     /// Fails if the test's list of faults does not suit its target.
-    pub fn calibration_schedule(&self) -> Result<Schedule, Failure> {
+    pub fn calibration_schedule(&self) -> Result<Schedule, Error> {
         let may_fail_over = self.settings().plan.failover_time != Some(Failover::Never);
         let groups = self.target().layout().groups(self.settings().schedule.nodes);
         let limits = script::Limits { failover: self.calibration_limit(), recovery: self.recovery_limit() };
@@ -247,7 +247,7 @@ impl RealTest {
     }
 
     /// The faults that the test requests by its script or its list of faults, or that its search may sample.
-    fn requested(&self) -> Result<Requested, Failure> {
+    fn requested(&self) -> Result<Requested, Error> {
         let settings = self.settings();
         let nodes = settings.schedule.nodes;
         let groups = self.target().layout().groups(nodes);
@@ -279,7 +279,7 @@ impl RealTest {
         self.calibration_limit().max(declared).max(plan.liveness())
     }
 
-    fn cache(&self, catalog: &Catalog) -> Result<Cache, Failure> {
+    fn cache(&self, catalog: &Catalog) -> Result<Cache, Error> {
         // A timing is valid only for the faults under which it was measured.
         let labels =
             Vec::from_iter(self.calibration_schedule()?.faults.iter().map(|timed| timed.label(None)));
@@ -288,7 +288,7 @@ impl RealTest {
     }
 
     /// The plan of a calibration: the system and the clients of this test. Nothing in it depends on the seed.
-    fn calibration_plan(&self, catalog: &Catalog) -> Result<TestPlan, Failure> {
+    fn calibration_plan(&self, catalog: &Catalog) -> Result<TestPlan, Error> {
         let entry = catalog.startable_with(&self.given().target, &self.given().options)?;
         let given = entry.with_defaults(self.given().clone());
         let workload = catalog.find_workload(given.workload.as_deref().unwrap_or(entry.workload()))?;
@@ -328,7 +328,7 @@ impl RealTest {
         plan: &TestPlan,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<(RunDirectory, RunVerdict), Failure> {
+    ) -> Result<(RunDirectory, RunVerdict), Error> {
         let own = &self.settings().plan;
         let limit = self.recovery_limit();
         let timeout = plan.client_timeout.unwrap_or(Duration::from_secs(2));

@@ -15,7 +15,7 @@ use serde::Deserialize;
 
 use super::script::{CALM_MS, GAP_MS};
 use crate::run::info_of;
-use crate::{Catalog, Failure};
+use crate::{Catalog, Error};
 
 const NANOS_PER_MS: u64 = 1_000_000;
 /// The load counts as sustained if the system serves this share of it. Then the limit of the system is not known.
@@ -67,7 +67,7 @@ impl Problem {
 }
 
 /// Reads what a calibration has measured.
-pub(super) fn read(run: &RunDirectory) -> Result<Measured, Failure> {
+pub(super) fn read(run: &RunDirectory) -> Result<Measured, Error> {
     let info = info_of(run)?;
     if let Some(why) = info.determinism.as_ref().and_then(|engine| engine.failure.clone()) {
         return Ok(Measured { problem: Some(Problem::Engine(why)), ..Measured::default() });
@@ -291,7 +291,7 @@ pub fn lines(timing: &TestPlan) -> Vec<String> {
 ///
 /// # Errors
 /// Fails if the target of the plan does not exist.
-pub fn with_timing(catalog: &Catalog, plan: &TestPlan, timing: &TestPlan) -> Result<TestPlan, Failure> {
+pub fn with_timing(catalog: &Catalog, plan: &TestPlan, timing: &TestPlan) -> Result<TestPlan, Error> {
     let declared = catalog.startable_with(&plan.target, &plan.options)?.with_defaults(plan.clone());
     let mut plan = plan.clone();
     for setting in timing_settings().filter(|setting| setting.get(&declared).is_none()) {

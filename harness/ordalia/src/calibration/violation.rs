@@ -9,9 +9,9 @@ use ordalia_judge::RunVerdict;
 use ordalia_store::plan::{Command, TestPlan};
 use ordalia_store::record::{ConfinedPath, RunDirectory, create_directory, link_latest};
 
-use crate::failure::InvalidCalibration;
+use crate::error::InvalidCalibration;
 use crate::run::info_of;
-use crate::{Catalog, Failure};
+use crate::{Catalog, Error};
 
 impl InvalidCalibration {
     /// Moves an invalid run among the runs in `results`, where `run --replay` and `shrink` expect it, and writes its report.
@@ -21,7 +21,7 @@ impl InvalidCalibration {
         verdict: RunVerdict,
         timing: TestPlan,
         results: &Path,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, Error> {
         let name = |path: Option<&Path>| {
             path.and_then(Path::file_name).unwrap_or_default().to_string_lossy().into_owned()
         };

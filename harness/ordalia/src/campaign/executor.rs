@@ -16,7 +16,7 @@ use ordalia_store::record::{ConfinedPath, DirectoryLock, RunDirectory, RunInfo, 
 use tokio::sync::watch;
 
 use super::Campaign;
-use crate::Failure;
+use crate::Error;
 use crate::calibration::with_timing;
 use crate::run::{RealTest, SimTest, SimTests, keep, shrink};
 
@@ -114,7 +114,7 @@ impl<'a> LocalExecutor<'a> {
         cell: &Cell,
         seed: u64,
         on_directory: OnDirectory<'_>,
-    ) -> Result<TestResult, Failure> {
+    ) -> Result<TestResult, Error> {
         let plan = self.plan(cell, seed);
         let test = SimTests::with_all_workloads(self.campaign.catalog, &plan)?.test(seed);
         let budget = plan.budget();
@@ -162,7 +162,7 @@ impl<'a> LocalExecutor<'a> {
         verdict: &TestVerdict,
         budget: &Budget,
         on_directory: OnDirectory<'_>,
-    ) -> Result<String, Failure> {
+    ) -> Result<String, Error> {
         let worst = not_valid(verdict).into_iter().find(|checked| checked.verdict == Verdict::Invalid);
         if let (Some(time), Some(worst)) = (self.campaign.shrink, worst) {
             test = test.with(&shrink(&test, &[&worst.checker], budget, time)?.settings);
@@ -202,12 +202,12 @@ impl<'a> LocalExecutor<'a> {
         result
     }
 
-    fn real_test(&self, plan: &TestPlan) -> Result<RealTest, Failure> {
+    fn real_test(&self, plan: &TestPlan) -> Result<RealTest, Error> {
         Ok(RealTest::new(self.campaign.catalog, plan, &self.campaign.results)?.stored_in(&self.directory))
     }
 
     /// Returns the test of a seed with the timing of its cell. The first seed that needs a timing calibrates the system.
-    pub(super) fn calibrated_test(&self, cell: &Cell, seed: u64) -> Result<RealTest, Failure> {
+    pub(super) fn calibrated_test(&self, cell: &Cell, seed: u64) -> Result<RealTest, Error> {
         let catalog = self.campaign.catalog;
         let test = self.real_test(&self.plan(cell, seed))?;
         // Other jobs wait for the calibration, because they would disturb it.
@@ -233,13 +233,13 @@ impl<'a> LocalExecutor<'a> {
         cell: &Cell,
         seed: u64,
         on_directory: OnDirectory<'_>,
-    ) -> Result<Option<TestResult>, Failure> {
+    ) -> Result<Option<TestResult>, Error> {
         let calibrated = self.calibrated_test(cell, seed);
         if *self.interrupted.borrow() {
             return Ok(None);
         }
         let test = match calibrated {
-            Err(Failure::Calibration(invalid)) => {
+            Err(Error::Calibration(invalid)) => {
                 on_directory(&invalid.run);
                 let directory = RunDirectory::open(&invalid.run)?.locked()?;
                 return self.store_real(&directory, invalid.verdict, invalid.command).map(Some);
@@ -262,7 +262,7 @@ impl<'a> LocalExecutor<'a> {
         directory: &RunDirectory,
         verdict: RunVerdict,
         repeat: String,
-    ) -> Result<TestResult, Failure> {
+    ) -> Result<TestResult, Error> {
         let metrics = metrics_of(directory)?;
         let assertions = RunInfo::read(&directory.run_json())?.assertions;
         directory.compress()?;

@@ -6,7 +6,7 @@ use std::path::Path;
 use ordalia_store::plan::{Mode, PlanError, TestPlan};
 
 use crate::Catalog;
-use crate::Failure;
+use crate::Error;
 use crate::run::{RealTest, SimTests};
 
 impl ordalia_campaign::PlanCatalog for Catalog {
@@ -25,8 +25,8 @@ impl ordalia_campaign::PlanCatalog for Catalog {
             }),
         };
         outcome.map_err(|failure| match failure {
-            Failure::Usage(error) => error,
-            Failure::Harness(_) | Failure::Calibration(_) => PlanError::together(failure.to_string()),
+            Error::Usage(error) => error,
+            Error::Harness(_) | Error::Calibration(_) => PlanError::together(failure.to_string()),
         })
     }
 

@@ -21,13 +21,13 @@ use tokio::sync::watch;
 
 use crate::Catalog;
 use crate::resume::discarded;
-use crate::{Failure, InvalidCalibration};
+use crate::{Error, InvalidCalibration};
 
 /// Reads and checks the file of a campaign.
 ///
 /// # Errors
 /// Fails if the file cannot be read. A name in it that does not exist is a usage error.
-pub fn read(catalog: &Catalog, file: &Path) -> Result<(Plan, String), Failure> {
+pub fn read(catalog: &Catalog, file: &Path) -> Result<(Plan, String), Error> {
     read_plan(file, catalog).map_err(file_failure)
 }
 
@@ -35,14 +35,14 @@ pub fn read(catalog: &Catalog, file: &Path) -> Result<(Plan, String), Failure> {
 ///
 /// # Errors
 /// Fails like [`read`].
-pub fn schedulers(catalog: &Catalog, file: &Path) -> Result<Schedulers, Failure> {
+pub fn schedulers(catalog: &Catalog, file: &Path) -> Result<Schedulers, Error> {
     read_schedulers(file, catalog).map_err(file_failure)
 }
 
-fn file_failure(error: FileError) -> Failure {
+fn file_failure(error: FileError) -> Error {
     match error {
-        FileError::Read(_) => Failure::from(error),
-        FileError::Wrong { .. } => Failure::usage(error.to_string()),
+        FileError::Read(_) => Error::harness(error),
+        FileError::Wrong { .. } => Error::usage(error.to_string()),
     }
 }
 
@@ -84,7 +84,7 @@ impl Campaign<'_> {
         &self,
         watcher: &dyn Watcher,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<(CampaignDirectory, Summary), Failure> {
+    ) -> Result<(CampaignDirectory, Summary), Error> {
         if let Some(cell) = self.plan.open_cell()
             && self.limits.deadline.is_none()
         {
@@ -92,7 +92,7 @@ impl Campaign<'_> {
                 "{}: seeds without an end need a budget; set `budget` in the file, or use --budget",
                 cell.name
             );
-            return Err(Failure::usage(why));
+            return Err(Error::usage(why));
         }
         let (directory, record) = self.directory(watcher)?;
         let (journal, past) = resume_journal(&directory.journal(), &record.system, watcher)?;
@@ -125,7 +125,7 @@ impl Campaign<'_> {
             let seed = cell.plan.seeds.get(0).unwrap_or_default();
             let Err(failure) = executor.calibrated_test(cell, seed) else { continue };
             watcher.note(&format!("{}: {failure}", cell.name));
-            if let Failure::Calibration(calibration) = failure {
+            if let Error::Calibration(calibration) = failure {
                 invalid.insert(cell.name.clone(), *calibration);
             }
         }
@@ -149,7 +149,7 @@ impl Campaign<'_> {
     }
 
     /// The directory of the campaign to resume, or a new directory.
-    fn directory(&self, watcher: &dyn Watcher) -> Result<(CampaignDirectory, PlanRecord), Failure> {
+    fn directory(&self, watcher: &dyn Watcher) -> Result<(CampaignDirectory, PlanRecord), Error> {
         let record = PlanRecord { system: self.fingerprint(), ..PlanRecord::new(self.plan) };
         let stored =
             if self.fresh { Stored::Nothing } else { CampaignDirectory::find(&self.results, &record)? };
@@ -181,7 +181,7 @@ fn resume_journal(
     path: &ConfinedPath,
     system: &Fingerprint,
     watcher: &dyn Watcher,
-) -> Result<(Journal, Past), Failure> {
+) -> Result<(Journal, Past), Error> {
     let (journal, past) = open_journal(path, system).map_err(as_usage)?;
     if let Some(stale) = &past.discarded {
         watcher.note(&discarded(stale));
@@ -190,9 +190,9 @@ fn resume_journal(
 }
 
 /// Converts an error of a campaign. It is a usage error if another process is running the campaign.
-fn as_usage(error: CampaignError) -> Failure {
+fn as_usage(error: CampaignError) -> Error {
     match error {
-        CampaignError::UnderWay { .. } => Failure::usage(error.to_string()),
-        _ => Failure::from(error),
+        CampaignError::UnderWay { .. } => Error::usage(error.to_string()),
+        _ => Error::harness(error),
     }
 }

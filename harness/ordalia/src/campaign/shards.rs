@@ -23,7 +23,7 @@ use crate::run::SimTest;
 use crate::shard::{
     Definition, Note, Outcome, Published, Tests, Worker, as_failure, import, note_attempts, replace_command,
 };
-use crate::{Catalog, Failure};
+use crate::{Catalog, Error};
 
 /// What a shard records beside the rows of its jobs.
 #[derive(Serialize, Deserialize)]
@@ -38,7 +38,7 @@ impl Campaign<'_> {
     ///
     /// # Errors
     /// Fails if this executable cannot be read.
-    pub fn definition(&self, shards: u32) -> Result<Definition, Failure> {
+    pub fn definition(&self, shards: u32) -> Result<Definition, Error> {
         self.define(shards, Tests::Campaign)
     }
 
@@ -51,7 +51,7 @@ impl Campaign<'_> {
         shards: u32,
         baseline: &Baseline,
         any_machine: bool,
-    ) -> Result<Definition, Failure> {
+    ) -> Result<Definition, Error> {
         self.define(shards, |campaign| Tests::Gate { campaign, baseline: baseline.clone(), any_machine })
     }
 
@@ -59,7 +59,7 @@ impl Campaign<'_> {
         &self,
         shards: u32,
         tests: impl FnOnce(CampaignSettings) -> Tests,
-    ) -> Result<Definition, Failure> {
+    ) -> Result<Definition, Error> {
         let tests = tests(CampaignSettings::new(self.plan, self.check_time, self.check_memory));
         let plans = self.plan.cells.iter().map(|cell| &cell.plan);
         Ok(Definition::new(tests, shards, plans, self.fingerprint())?.with_campaign_file(self.text))
@@ -76,7 +76,7 @@ impl Campaign<'_> {
         round: usize,
         watcher: &dyn Watcher,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<Worked, Failure> {
+    ) -> Result<Worked, Error> {
         let directory = worker.directory();
         let journal = ConfinedPath::new(&directory).join(format!("journal-{}.jsonl", round + 1));
         let (journal, past) = resume_journal(&journal, worker.system(), watcher)?;
@@ -106,7 +106,7 @@ impl Campaign<'_> {
         rounds: &[Worked],
         machine: Option<String>,
         note: Note<'_>,
-    ) -> Result<Published, Failure> {
+    ) -> Result<Published, Error> {
         let of_round = |(worked, round): (&Worked, u8)| Row::all(self.plan, worked, round);
         let mut rows: Vec<Row> = rounds.iter().zip(0..=u8::MAX).flat_map(of_round).collect();
         for row in rows.iter_mut().filter(|row| row.verdict == Verdict::Valid) {
@@ -174,7 +174,7 @@ pub fn merge(
     divide: fn(&Plan) -> Division,
     results: &Path,
     note: Note<'_>,
-) -> Result<MergedCampaign, Failure> {
+) -> Result<MergedCampaign, Error> {
     let plan = settings.plan().map_err(|why| as_failure(shards.wrong_settings(why)))?;
     let division = divide(&plan);
     let mut merged: Merged<Totals, Row> =
@@ -198,7 +198,7 @@ pub fn merge(
 }
 
 /// The record of the plan, with the build of the workers and the start of the first.
-fn record(plan: &Plan, shards: &Shards, attempts: &[Attempt<Totals>]) -> Result<PlanRecord, Failure> {
+fn record(plan: &Plan, shards: &Shards, attempts: &[Attempt<Totals>]) -> Result<PlanRecord, Error> {
     let own = PlanRecord::new(plan);
     let settings = shards.settings::<IgnoredAny>().map_err(as_failure)?;
     let started =
@@ -263,7 +263,7 @@ fn import_run(
     attempt: &Attempt<Totals>,
     run: &str,
     results: &Path,
-) -> Result<String, Failure> {
+) -> Result<String, Error> {
     let directory = import(attempt, run, results)?;
     let root = results.join(&directory);
     // A shrunk test cannot be repeated from its seed.

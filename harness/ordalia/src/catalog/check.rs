@@ -6,15 +6,16 @@ use ordalia_generator::unsupported;
 use ordalia_node::OptionInfo;
 
 use super::{Catalog, TargetEntry};
-use crate::Failure;
+use crate::Error;
 
+#[doc(hidden)]
 impl Catalog {
     /// Checks that there is a target, that names are unique, and that everything they refer to exists.
     ///
     /// # Errors
     /// Fails at the first problem. The message says what is wrong.
-    pub fn check(&self) -> Result<(), Failure> {
-        let wrong = |why: String| Failure::usage(format!("the catalog of this program: {why}"));
+    pub fn check(&self) -> Result<(), Error> {
+        let wrong = |why: String| Error::usage(format!("the catalog of this program: {why}"));
         if self.infos().next().is_none() {
             return Err(wrong("expected at least one target".to_owned()));
         }
@@ -127,7 +128,7 @@ mod tests {
         let kv = Arc::new(Kv(Declaration { name: "kv".to_owned(), ..Declaration::default() }));
         let failure = Catalog::default().system(kv.clone()).system(kv).check().unwrap_err();
         assert_eq!(failure.to_string(), "the catalog of this program: two targets are named \"kv\"");
-        assert!(matches!(failure, Failure::Usage(_)));
+        assert!(matches!(failure, Error::Usage(_)));
     }
 
     #[test]

@@ -13,7 +13,7 @@ use ordalia_store::plan::{Mode, TestPlan};
 use ordalia_store::record::{Fingerprint, TargetSettings};
 
 use super::{Catalog, Startable, TargetEntry, unknown};
-use crate::Failure;
+use crate::Error;
 use crate::resume::plan_fingerprint;
 
 /// The option that selects the ensemble.
@@ -77,10 +77,10 @@ impl TargetEntry {
     ///
     /// # Errors
     /// Fails if the target is only simulated.
-    pub fn run_node(&self) -> Result<RunNode, Failure> {
+    pub fn run_node(&self) -> Result<RunNode, Error> {
         let name = self.info.name;
         self.host.ok_or_else(|| {
-            Failure::usage(format!(
+            Error::usage(format!(
                 "{name} is built for the simulator: use `sim`, or run its real build from a target file with `ordalia run FILE.toml`"
             ))
         })
@@ -97,13 +97,13 @@ impl TargetEntry {
     ///
     /// # Errors
     /// Fails if the executable does not exist.
-    pub(crate) fn built_in(&self, plan: &TestPlan) -> Result<BuiltIn, Failure> {
+    pub(crate) fn built_in(&self, plan: &TestPlan) -> Result<BuiltIn, Error> {
         let running = std::env::current_exe().context("cannot find the running executable")?;
         let executable = match &plan.executable {
             None => running.clone(),
             Some(build) if !build.is_file() => {
                 let why = format!("--executable {}: no such file", build.display());
-                return Err(Failure::wrong("target", why));
+                return Err(Error::setting("target", why));
             }
             Some(build) => build.canonicalize().with_context(|| build.display().to_string())?,
         };
@@ -113,7 +113,7 @@ impl TargetEntry {
         if !hosts.is_empty() && (self.own_transport.is_some() || has_service()) {
             let why =
                 format!("--hosts: the nodes of {} use addresses that only this machine has", self.info.name);
-            return Err(Failure::wrong("target", why));
+            return Err(Error::setting("target", why));
         }
         let settings = TargetSettings { name: self.info.name.to_owned(), options, bugs };
         Ok(BuiltIn {
@@ -130,6 +130,7 @@ impl TargetEntry {
     }
 }
 
+#[doc(hidden)]
 impl Catalog {
     /// Adds a target whose real nodes and clients have a transport of their own, such as gRPC.
     #[must_use]
@@ -157,8 +158,8 @@ impl Catalog {
     ///
     /// # Errors
     /// Fails if the program does not take files as targets.
-    pub fn files(&self) -> Result<Files, Failure> {
-        self.files.ok_or_else(|| Failure::usage("this program does not take files as targets"))
+    pub fn files(&self) -> Result<Files, Error> {
+        self.files.ok_or_else(|| Error::usage("this program does not take files as targets"))
     }
 
     /// Adds an external system.
@@ -189,17 +190,17 @@ impl Catalog {
     ///
     /// # Errors
     /// Fails if there is no such target. The message lists all targets.
-    pub fn startable(&self, name: &str) -> Result<Startable, Failure> {
+    pub fn startable(&self, name: &str) -> Result<Startable, Error> {
         if TestPlan::is_file(name) {
             return (self.files()?.load)(Path::new(name))
                 .map(Startable::System)
-                .map_err(|why| Failure::wrong("target", why));
+                .map_err(|why| Error::setting("target", why));
         }
         if name.contains(['/', '.']) && self.files.is_some() {
             let why = format!(
                 "expected a name or a .toml file, found {name:?}; `target new` writes a file for a server, and `run --maelstrom` takes a program"
             );
-            return Err(Failure::wrong("target", why));
+            return Err(Error::setting("target", why));
         }
         self.check_built(name)?;
         let system = self.systems.iter().find(|system| system.info().name == name);
@@ -208,7 +209,7 @@ impl Catalog {
             (Some(system), _) => Ok(Startable::System(Arc::clone(system))),
             (None, Some(target)) => target.run_node().map(|_| Startable::Own(*target)),
             (None, None) if self.files.is_some() && Path::new(&format!("{name}.toml")).is_file() => {
-                Err(Failure::wrong(
+                Err(Error::setting(
                     "target",
                     format!("unknown target {name:?}; did you mean the file {name}.toml?"),
                 ))
@@ -221,11 +222,7 @@ impl Catalog {
 
     /// The target of that name, for real processes. If the options select an external system as the ensemble, the
     /// target uses it.
-    pub fn startable_with(
-        &self,
-        name: &str,
-        options: &BTreeMap<String, String>,
-    ) -> Result<Startable, Failure> {
+    pub fn startable_with(&self, name: &str, options: &BTreeMap<String, String>) -> Result<Startable, Error> {
         let found = self.startable(name)?;
         let Startable::Own(entry) = found else { return Ok(found) };
         let requested = options.get(ENSEMBLE);
@@ -257,9 +254,9 @@ impl Catalog {
     }
 
     /// The error if an external system cannot be the ensemble.
-    pub(super) fn no_ensemble(&self, target: &str, system: &str) -> Failure {
+    pub(super) fn no_ensemble(&self, target: &str, system: &str) -> Error {
         let is_mixed = self.mixed.iter().any(|mixed| mixed.target == target && mixed.system == system);
-        Failure::usage(match is_mixed {
+        Error::usage(match is_mixed {
             true => format!(
                 "--ensemble {system}: {system} is an external system, which only runs as real processes: \
                  ordalia run {target} --ensemble {system}"

@@ -9,6 +9,7 @@ use ordalia_store::record::{Experiment, RunDirectory, read_json};
 use super::Catalog;
 use crate::run::{info_of, repeat_command, repeated};
 
+#[doc(hidden)]
 impl Catalog {
     /// Writes the report of a run, and returns the path of its page.
     pub fn render(&self, run: &RunDirectory) -> Result<PathBuf, ReportError> {

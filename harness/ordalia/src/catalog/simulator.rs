@@ -99,6 +99,7 @@ impl TargetEntry {
     }
 }
 
+#[doc(hidden)]
 impl Catalog {
     /// Lets each simulator [take over](Simulator::take_over) this process. Returns true if the process was started for a test that
     /// is not in this catalog; the caller must then do nothing.

@@ -8,7 +8,7 @@ use ordalia_runner::target::Target;
 use ordalia_store::plan::TestPlan;
 
 use super::{Catalog, ENSEMBLE, MixedEntry, SystemEntry, TargetEntry, check_bugs, unknown};
-use crate::Failure;
+use crate::Error;
 
 /// Whether a missing external system is an error. By default it is skipped.
 pub fn is_required() -> bool {
@@ -36,7 +36,7 @@ impl Startable {
         catalog: &Catalog,
         options: &BTreeMap<String, String>,
         bugs: &[String],
-    ) -> Result<(), Failure> {
+    ) -> Result<(), Error> {
         check_bugs(&self.info(), bugs)?;
         let Startable::Mixed(_, mixed) = self else { return catalog.check_options(&self.info(), options) };
         mixed.check(options, bugs)?;
@@ -49,12 +49,12 @@ impl Startable {
     ///
     /// # Errors
     /// Fails if the target refuses the size. The message says what is expected.
-    pub fn check_size(&self, nodes: u16, options: &BTreeMap<String, String>) -> Result<(), Failure> {
+    pub fn check_size(&self, nodes: u16, options: &BTreeMap<String, String>) -> Result<(), Error> {
         match self {
             Startable::Own(entry) | Startable::Mixed(entry, _) => entry.check_size(nodes, options),
-            Startable::System(system) => system
-                .check_size(nodes)
-                .map_err(|why| Failure::usage(format!("{}: {why}", system.info().name))),
+            Startable::System(system) => {
+                system.check_size(nodes).map_err(|why| Error::usage(format!("{}: {why}", system.info().name)))
+            }
         }
     }
 
@@ -102,18 +102,17 @@ impl Startable {
     ///
     /// # Errors
     /// Fails if the system is not installed, or if the executable does not exist.
-    pub fn make(&self, plan: &TestPlan) -> Result<Box<dyn Target>, Failure> {
-        let not_installed = |why: String| Failure::from(anyhow::Error::msg(why));
+    pub fn make(&self, plan: &TestPlan) -> Result<Box<dyn Target>, Error> {
+        let not_installed = |why: String| Error::from(anyhow::Error::msg(why));
         match self {
             Startable::Own(entry) => Ok(Box::new(entry.built_in(plan)?)),
             Startable::Mixed(entry, mixed) => mixed.make(entry.built_in(plan)?).map_err(not_installed),
-            Startable::System(entry) if plan.executable.is_some() => Err(Failure::usage(format!(
-                "--executable: {} is not part of this program",
-                entry.info().name
-            ))),
+            Startable::System(entry) if plan.executable.is_some() => {
+                Err(Error::usage(format!("--executable: {} is not part of this program", entry.info().name)))
+            }
             Startable::System(entry) => {
                 // Wrong usage comes first: installing the system would not help a program that lacks its client.
-                let target = entry.target(plan).map_err(|why| Failure::wrong("options", why))?;
+                let target = entry.target(plan).map_err(|why| Error::setting("options", why))?;
                 // Hosts are asked for their programs when they are reached.
                 if let Some(why) = entry.missing()
                     && plan.hosts.is_empty()
@@ -139,10 +138,10 @@ impl MixedEntry {
     }
 
     /// Checks that no option or bug needs the built-in ensemble.
-    fn check(&self, options: &BTreeMap<String, String>, bugs: &[String]) -> Result<(), Failure> {
+    fn check(&self, options: &BTreeMap<String, String>, bugs: &[String]) -> Result<(), Error> {
         let system = self.system;
         if let Some(bug) = self.absent_bugs.iter().find(|bug| bugs.iter().any(|name| name == bug.name)) {
-            return Err(Failure::usage(format!(
+            return Err(Error::usage(format!(
                 "--bug {}: this bug is in the built-in ensemble and cannot be planted in {system}; leave out \
                  --ensemble {system}, or choose a bug of {} itself",
                 bug.name, self.target
@@ -157,7 +156,7 @@ impl MixedEntry {
                     return Err(unknown("options", &what, value, values.iter().copied()));
                 }
                 None if is_absent => {
-                    return Err(Failure::usage(format!(
+                    return Err(Error::usage(format!(
                         "--{name} is an option of the built-in ensemble, which is not used with --ensemble {system}"
                     )));
                 }

@@ -27,6 +27,7 @@ pub struct WorkloadEntry {
     pub checkers: &'static [CheckerInfo],
 }
 
+#[doc(hidden)]
 impl WorkloadEntry {
     /// Creates the workload for a small cluster, to ask it for what does not depend on the settings, such as its claims.
     pub fn example(&self) -> Box<dyn Workload> {
@@ -35,6 +36,7 @@ impl WorkloadEntry {
 }
 
 #[cfg(feature = "real")]
+#[doc(hidden)]
 impl WorkloadEntry {
     /// The workload whose operations come from a program. Only [`with_programs`](Self::with_programs) knows which one.
     pub(super) fn own() -> Self {

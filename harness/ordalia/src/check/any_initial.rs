@@ -6,7 +6,7 @@
 
 use std::collections::{HashMap, HashSet};
 
-use crate::Failure;
+use crate::Error;
 use ordalia_checker::linearizable::LinearizabilityChecker;
 use ordalia_checker::{Budget, History, Verdict};
 use ordalia_history::{Event, EventType, Numbering, Operation, Outcome, Process, Value, pair};
@@ -30,13 +30,13 @@ pub fn is_asked(check: &Check) -> bool {
 ///
 /// # Errors
 /// Fails if another checker or a proof is asked for. A proof would hold for only one of the initial values.
-pub fn check_flags(check: &Check, as_transactions: Option<bool>) -> Result<(), Failure> {
+pub fn check_flags(check: &Check, as_transactions: Option<bool>) -> Result<(), Error> {
     match is_asked(check) {
         true if as_transactions == Some(true) || check.checkers.iter().any(|name| name != LINEARIZABLE) => {
-            Err(Failure::usage(NEEDS))
+            Err(Error::usage(NEEDS))
         }
         true if check.certificate.is_some() || check.minimal.is_some() => {
-            Err(Failure::usage("--certificate and --minimal need a known initial value, found --initial any"))
+            Err(Error::usage("--certificate and --minimal need a known initial value, found --initial any"))
         }
         _ => Ok(()),
     }
@@ -59,7 +59,7 @@ pub fn assume(
     numbering: &mut Numbering,
     checker: &dyn LinearizabilityChecker,
     budget: &Budget,
-) -> Result<(), Failure> {
+) -> Result<(), Error> {
     let used: HashSet<Process> = history.operations.iter().map(|operation| operation.process).collect();
     let number = (0..).find(|number| !used.contains(&Process::Client(*number))).unwrap_or_default();
     // Less order can only help, and the verdict is that of the history without the order of equal times.
@@ -123,7 +123,7 @@ fn candidates(operations: &[&Operation]) -> Vec<Value> {
 }
 
 /// Adds writes of these keys and values that end before all other events.
-fn prepend(history: &mut History, process: u64, writes: Vec<(Option<Value>, Value)>) -> Result<(), Failure> {
+fn prepend(history: &mut History, process: u64, writes: Vec<(Option<Value>, Value)>) -> Result<(), Error> {
     let mut events = Vec::new();
     for (key, value) in writes {
         let process = Process::Client(process);
@@ -159,7 +159,7 @@ fn prepend(history: &mut History, process: u64, writes: Vec<(Option<Value>, Valu
         operation.complete_index = operation.complete_index.map(|index| index + added);
         operation.completed_ns = operation.completed_ns.map(|time| time.saturating_add(delay));
     }
-    history.operations.splice(..0, pair(&events)?);
+    history.operations.splice(..0, pair(&events).map_err(Error::harness)?);
     history.events.splice(..0, events);
     Ok(())
 }

@@ -6,6 +6,7 @@ use serde::Serialize;
 
 /// The result of [`Check::run`](super::Check::run).
 #[derive(Debug)]
+#[non_exhaustive]
 pub struct Checked {
     /// The judgements of all checkers. They name events as the file does.
     pub verdict: TestVerdict,
@@ -33,6 +34,7 @@ pub enum Subject {
 
 /// How the operations of clients have ended.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
+#[non_exhaustive]
 pub struct Outcomes {
     /// The number of operations that succeeded.
     pub ok: u64,

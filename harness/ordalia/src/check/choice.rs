@@ -1,6 +1,6 @@
 //! Chooses the model for a history: the given one, or the one that its operations fit.
 
-use crate::Failure;
+use crate::Error;
 use ordalia_checker::linearizable::{MODELS, ModelInfo, Words};
 use ordalia_checker::transactions::Isolation;
 use ordalia_checker::{Judgement, TestVerdict, Verdict};
@@ -17,10 +17,10 @@ const FOR_EMPTY: &str = "cas-register";
 ///
 /// # Errors
 /// Fails if the flags contradict each other.
-pub fn as_transactions(check: &Check) -> Result<Option<bool>, Failure> {
+pub fn as_transactions(check: &Check) -> Result<Option<bool>, Error> {
     let has_level = check.level.is_some() || check.checkers.iter().any(|name| name == Isolation::NAME);
     match check.model.as_deref() {
-        Some(model) if has_level && !is_of_transactions(model) => Err(Failure::usage(format!(
+        Some(model) if has_level && !is_of_transactions(model) => Err(Error::usage(format!(
             "isolation levels need the model list-append or rw-register, found {model}"
         ))),
         Some(model) => Ok(Some(is_of_transactions(model))),
@@ -70,7 +70,7 @@ fn reads_only_pairs(operations: Operations<'_>) -> bool {
 ///
 /// # Errors
 /// Fails if no model is given, and the operations fit none or several.
-pub fn model(check: &Check, operations: Operations<'_>) -> Result<String, Failure> {
+pub fn model(check: &Check, operations: Operations<'_>) -> Result<String, Error> {
     if let Some(named) = &check.model {
         return Ok(named.clone());
     }
@@ -87,8 +87,8 @@ pub fn model(check: &Check, operations: Operations<'_>) -> Result<String, Failur
             ));
             Ok(only_model.to_owned())
         }
-        [] => Err(Failure::usage(no_model(&words))),
-        _ => Err(Failure::usage(format!(
+        [] => Err(Error::usage(no_model(&words))),
+        _ => Err(Error::usage(format!(
             "several models have the operations {names}; select {} with --model{}",
             fitting.join(" or "),
             alternatives::offered(&fitting)

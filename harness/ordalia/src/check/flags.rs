@@ -3,7 +3,7 @@
 //! Every flag that was given is refused, unless one of the selected checkers claims it. [`Unclaimed::new`] names all fields of
 //! the arguments, so a new flag does not compile before it is listed there.
 
-use crate::Failure;
+use crate::Error;
 use crate::check::Source;
 use ordalia_checker::transactions::{Isolation, Transactions};
 use ordalia_checker::{Checker, Inputs};
@@ -93,9 +93,9 @@ impl Unclaimed {
     }
 
     /// Fails if a flag was not claimed. `found` describes what is checked, for the message.
-    fn refuse(self, found: &str) -> Result<(), Failure> {
+    fn refuse(self, found: &str) -> Result<(), Error> {
         let Some(flag) = self.0.first() else { return Ok(()) };
-        Err(Failure::usage(format!("{flag} has no effect: it needs {}, found {found}", flag.needs())))
+        Err(Error::usage(format!("{flag} has no effect: it needs {}, found {found}", flag.needs())))
     }
 }
 
@@ -109,16 +109,16 @@ pub fn for_objects(
     model: Option<&str>,
     others: &[Box<dyn Checker>],
     initial: Option<&Value>,
-) -> Result<(), Failure> {
+) -> Result<(), Error> {
     use Flag::*;
     if let (Some(model @ ("versioned-register" | "revision-register")), Some(word)) =
         (model, &check.import.nil)
         && word.parse::<u64>().is_ok()
     {
-        return Err(Failure::usage(format!("--nil {word} would also replace versions of the model {model}")));
+        return Err(Error::usage(format!("--nil {word} would also replace versions of the model {model}")));
     }
-    if check.certificate.is_some() && model.and_then(crate::programs::named).is_some() {
-        return Err(Failure::usage(
+    if check.certificate.is_some() && model.and_then(ordalia_external::programs::named).is_some() {
+        return Err(Error::usage(
             "--certificate needs a built-in model, because `history verify` runs no programs",
         ));
     }
@@ -149,13 +149,13 @@ pub fn for_transactions(
     history: &Transactions,
     format: Format,
     initial: Option<&Value>,
-) -> Result<(), Failure> {
+) -> Result<(), Error> {
     use Flag::*;
     if let Some(other) = check.checkers.iter().find(|name| *name != Isolation::NAME) {
-        return Err(Failure::usage(format!("--checker {other} cannot be combined with an isolation level")));
+        return Err(Error::usage(format!("--checker {other} cannot be combined with an isolation level")));
     }
     if initial.is_some_and(Value::is_object) {
-        return Err(Failure::usage(
+        return Err(Error::usage(
             "an --initial for each key does not apply to isolation levels; see --model multi-register",
         ));
     }
@@ -178,12 +178,12 @@ pub fn for_transactions(
 ///
 /// # Errors
 /// Fails if another flag has changed nothing.
-pub fn for_reading(source: &mut Source) -> Result<(), Failure> {
+pub fn for_reading(source: &mut Source) -> Result<(), Error> {
     for setting in std::mem::take(&mut source.reading.idle) {
         let why = why_idle(&setting);
         match setting {
             Setting::Rename(..) | Setting::Nil(_) | Setting::Ignore(_) => source.notice(why),
-            Setting::Map(..) | Setting::PlainKeys | Setting::Coerce => return Err(Failure::usage(why)),
+            Setting::Map(..) | Setting::PlainKeys | Setting::Coerce => return Err(Error::usage(why)),
         }
     }
     Ok(())

@@ -3,7 +3,7 @@
 use crate::check::Source;
 use std::path::Path;
 
-use crate::Failure;
+use crate::Error;
 use anyhow::anyhow;
 use ordalia_checker::History;
 use ordalia_checker::transactions::{Assumptions, Builder, Transactions};
@@ -37,9 +37,9 @@ fn is_elle_transaction(event: &Event) -> bool {
 }
 
 /// Converts an error of the reader. A foreign or ambiguous file is a usage error.
-fn failure(error: ReadError) -> Failure {
+fn failure(error: ReadError) -> Error {
     if matches!(error, ReadError::Foreign { .. } | ReadError::Ambiguous { .. }) {
-        Failure::usage(error.to_string())
+        Error::usage(error.to_string())
     } else {
         error.into()
     }
@@ -84,15 +84,15 @@ pub fn implied_initial(check: &Check, source: &mut Source) -> Option<Value> {
 ///
 /// # Errors
 /// Fails if an unused field may hold the sessions.
-pub fn require_plain_sessions(source: &Source) -> Result<(), Failure> {
+pub fn require_plain_sessions(source: &Source) -> Result<(), Error> {
     let Some(name) = &source.reading.session_candidate else { return Ok(()) };
-    Err(Failure::usage(format!(
+    Err(Error::usage(format!(
         "the unused field {name} looks like a session, and the verdict depends on sessions; use --map process={name}, or --ignore {name}"
     )))
 }
 
 /// Reads all events.
-pub fn read_events(check: &Check) -> Result<Source, Failure> {
+pub fn read_events(check: &Check) -> Result<Source, Error> {
     let recorded = check.reader().read(&check.file).map_err(failure)?;
     Ok(observed(check, recorded))
 }
@@ -101,7 +101,7 @@ pub fn read_events(check: &Check) -> Result<Source, Failure> {
 ///
 /// # Errors
 /// Fails if they would need more memory than a history may take.
-pub fn require_room(check: &Check, events: &PackedEvents, source: &Source) -> Result<(), Failure> {
+pub fn require_room(check: &Check, events: &PackedEvents, source: &Source) -> Result<(), Error> {
     let max_bytes = check.max_history_bytes();
     let Some(beyond) = events.first_beyond(max_bytes) else { return Ok(()) };
     Err(anyhow!("{}: {}", source.lines.location(&check.file, beyond), too_large(max_bytes)).into())
@@ -111,14 +111,14 @@ pub fn require_room(check: &Check, events: &PackedEvents, source: &Source) -> Re
 ///
 /// # Errors
 /// Fails if they would need more memory than a history may take.
-pub fn unpack(check: &Check, events: &PackedEvents, source: &mut Source) -> Result<(), Failure> {
+pub fn unpack(check: &Check, events: &PackedEvents, source: &mut Source) -> Result<(), Error> {
     require_room(check, events, source)?;
     source.events = events.iter().collect();
     Ok(())
 }
 
 /// The error for events that cannot be paired.
-pub fn unpaired(file: &Path, source: &Recorded, error: PairError) -> Failure {
+pub fn unpaired(file: &Path, source: &Recorded, error: PairError) -> Error {
     anyhow!("{}: {}", source.lines.location(file, error.index()), error.renumbered(&source.numbering)).into()
 }
 
@@ -129,7 +129,7 @@ pub fn read(
     as_transactions: Option<bool>,
     initial: Option<&Value>,
     guesses_keys: bool,
-) -> Result<Input, Failure> {
+) -> Result<Input, Error> {
     let file = check.file.as_path();
     let keys = &check.keys;
     let builder = || {
@@ -191,7 +191,7 @@ fn transactions(mut history: Transactions, mut source: Source) -> Input {
 ///
 /// Returns `None` if the file has no transactions, or if sorting or splitting its events may help. `is_certain` is true if
 /// the file is already known to hold transactions.
-fn streamed(check: &Check, mut builder: Builder, mut is_certain: bool) -> Result<Option<Input>, Failure> {
+fn streamed(check: &Check, mut builder: Builder, mut is_certain: bool) -> Result<Option<Input>, Error> {
     let mut event_count = 0;
     let max_bytes = check.max_history_bytes();
     let result = check.reader().stream(&check.file, &mut |streamed| {
@@ -240,7 +240,7 @@ fn streamed(check: &Check, mut builder: Builder, mut is_certain: bool) -> Result
 }
 
 /// Takes the events out of `recorded`, and pairs them into operations.
-pub fn history(check: &Check, recorded: &mut Recorded, initial: Option<&Value>) -> Result<History, Failure> {
+pub fn history(check: &Check, recorded: &mut Recorded, initial: Option<&Value>) -> Result<History, Error> {
     let file = check.file.as_path();
     let initial = initial.unwrap_or(&Value::Null);
     let unknown_reads = recorded.forget_unknown_reads(initial);

@@ -3,7 +3,7 @@
 use crate::check::Source;
 use std::collections::BTreeSet;
 
-use crate::Failure;
+use crate::Error;
 use ordalia_history::{Dropped, Operation, Value};
 
 /// How many keys an error message names.
@@ -13,14 +13,14 @@ const NAMED: usize = 8;
 ///
 /// # Errors
 /// Fails if the history does not have one of the keys.
-pub fn keep(operations: &mut Vec<Operation>, keys: &[String], source: &mut Source) -> Result<(), Failure> {
+pub fn keep(operations: &mut Vec<Operation>, keys: &[String], source: &mut Source) -> Result<(), Error> {
     if keys.is_empty() {
         return Ok(());
     }
     if let Some(absent) =
         keys.iter().find(|key| !operations.iter().any(|operation| is(operation.key.as_ref(), key)))
     {
-        return Err(Failure::usage(format!(
+        return Err(Error::usage(format!(
             "--key: {}",
             unknown_key(absent, operations.iter().filter_map(|operation| operation.key.as_ref()))
         )));
@@ -41,7 +41,7 @@ pub fn keep(operations: &mut Vec<Operation>, keys: &[String], source: &mut Sourc
 ///
 /// # Errors
 /// Fails if no transaction has one of the keys.
-pub fn keep_steps(source: &mut Source, keys: &[String]) -> Result<(), Failure> {
+pub fn keep_steps(source: &mut Source, keys: &[String]) -> Result<(), Error> {
     if keys.is_empty() {
         return Ok(());
     }
@@ -57,7 +57,7 @@ pub fn keep_steps(source: &mut Source, keys: &[String]) -> Result<(), Failure> {
         })
     };
     if let Some(absent) = keys.iter().find(|key| !used_keys().any(|found| is(Some(found), key))) {
-        return Err(Failure::usage(format!("--key: {}", unknown_key(absent, used_keys()))));
+        return Err(Error::usage(format!("--key: {}", unknown_key(absent, used_keys()))));
     }
     for event in source.events.iter_mut().filter(|event| event.process.is_client()) {
         let is_kept = |step: &Value| {

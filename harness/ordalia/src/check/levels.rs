@@ -1,6 +1,6 @@
 //! The names of isolation levels: ours, and those of Elle that are not supported.
 
-use crate::Failure;
+use crate::Error;
 use ordalia_checker::transactions::Level;
 
 use super::unsupported::Unsupported;
@@ -32,14 +32,14 @@ fn folded(name: &str) -> String {
 ///
 /// # Errors
 /// Fails with [`Unsupported`] for a level of the literature that cannot be checked, and as wrong usage for any other name.
-pub fn named(name: &str) -> Result<Level, Failure> {
+pub fn named(name: &str) -> Result<Level, Error> {
     let folded = folded(name);
     let level = name.parse().or_else(|_| folded.parse());
     level.map_err(|expected| match UNSUPPORTED.iter().find(|(names, ..)| names.contains(&folded.as_str())) {
         Some((_, stronger, weaker)) => Unsupported::level(format!(
             "the level {name} is not supported; it holds if --level {stronger} is valid, and is violated if --level {weaker} is invalid"
         )),
-        None => Failure::usage(format!("--level: {expected}, found {name:?}")),
+        None => Error::usage(format!("--level: {expected}, found {name:?}")),
     })
 }
 
@@ -47,7 +47,7 @@ pub fn named(name: &str) -> Result<Level, Failure> {
 ///
 /// # Errors
 /// Fails with [`Unsupported`] if one of them cannot be checked, or if none implies all others.
-pub fn strongest(names: &[String], origin: &str) -> Result<Level, Failure> {
+pub fn strongest(names: &[String], origin: &str) -> Result<Level, Error> {
     let unsupported = |why| Unsupported::level(format!("{origin} has {}: {why}", names.join(", ")));
     let levels = names.iter().map(|name| named(name).map_err(|why| unsupported(why.to_string())));
     let levels: Vec<Level> = levels.collect::<Result<_, _>>()?;

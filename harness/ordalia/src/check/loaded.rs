@@ -5,7 +5,7 @@
 use crate::check::Source;
 use std::borrow::Cow;
 
-use crate::Failure;
+use crate::Error;
 use ordalia_checker::History;
 use ordalia_history::{EventType, Head, Operations, PackedEvents, PackedHistory, Value};
 
@@ -24,7 +24,7 @@ impl Loaded {
         packed: Option<PackedEvents>,
         source: &mut Source,
         initial: Option<&Value>,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, Error> {
         match packed {
             Some(events) if needs_lists(check, &events, source, initial) => {
                 input::unpack(check, &events, source)?
@@ -81,7 +81,7 @@ impl Loaded {
     ///
     /// # Errors
     /// Fails if they need more memory than a history may take.
-    pub fn listed_mut(&mut self, check: &Check, source: &Source) -> Result<&mut History, Failure> {
+    pub fn listed_mut(&mut self, check: &Check, source: &Source) -> Result<&mut History, Error> {
         match self {
             Self::Listed(history) => Ok(history),
             Self::Packed(history) => {

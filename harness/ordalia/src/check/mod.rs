@@ -5,11 +5,10 @@
 //! use ordalia::check::Check;
 //! use ordalia::checker::Verdict;
 //!
-//! # fn example(catalog: &Catalog) -> Result<(), ordalia::Failure> {
-//! let checked = Check::new("history.jsonl").run(catalog)?;
+//! let catalog = Catalog::default().with_built_in_workloads();
+//! let checked = Check::new("history.jsonl").run(&catalog)?;
 //! assert_eq!(checked.verdict.valid, Verdict::Valid);
-//! # Ok(())
-//! # }
+//! # Ok::<(), ordalia::Error>(())
 //! ```
 //!
 //! The checkers judge operations whose meaning is known. This module finds that meaning: the model, the initial value, what
@@ -52,6 +51,7 @@ mod verify;
 mod writes;
 
 pub use checked::{Checked, Outcomes, Subject};
+#[doc(hidden)]
 pub use model::{LINEARIZABLE, TRANSACTION_MODELS, has_proofs};
 use observer::Source;
 pub use observer::{Observer, Phase};

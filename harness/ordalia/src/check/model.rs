@@ -4,8 +4,8 @@ use ordalia_checker::linearizability_checker;
 use ordalia_checker::linearizable::LinearizabilityChecker;
 use ordalia_history::Value;
 
-use crate::Failure;
-use crate::programs::{self, OwnModel};
+use crate::Error;
+use ordalia_external::programs::{self, OwnModel};
 
 /// The name of the only checker with models and algorithms.
 pub const LINEARIZABLE: &str = "linearizable";
@@ -31,18 +31,16 @@ pub fn make(
     model: &str,
     initial: Option<&Value>,
     algorithm: &str,
-) -> Result<Box<dyn LinearizabilityChecker>, Failure> {
+) -> Result<Box<dyn LinearizabilityChecker>, Error> {
     let Some(program) = programs::named(model) else {
         return linearizability_checker(model, initial, algorithm)
-            .map_err(|error| Failure::usage(error.to_string()));
+            .map_err(|error| Error::usage(error.to_string()));
     };
     if initial.is_some() {
-        return Err(Failure::usage(
-            "--initial needs a built-in model; a program names its own initial state",
-        ));
+        return Err(Error::usage("--initial needs a built-in model; a program names its own initial state"));
     }
     if algorithm != "auto" {
-        return Err(Failure::usage("--algorithm needs a built-in model"));
+        return Err(Error::usage("--algorithm needs a built-in model"));
     }
     Ok(Box::new(OwnModel::new(program)))
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use crate::Catalog;
-use crate::Failure;
+use crate::Error;
 use ordalia_checker::linearizable::{Examination, LinearizabilityChecker, Progress};
 use ordalia_checker::properties::GlobalRevision;
 use ordalia_checker::{Checker, History, Scope, TestVerdict, Verdict, wording};
@@ -66,7 +66,7 @@ pub fn judge(
     is_guessed: bool,
     packed: Option<PackedEvents>,
     mut source: Source,
-) -> Result<Checked, Failure> {
+) -> Result<Checked, Error> {
     // Create the checkers other than linearizability, and check that the flags and the file suit them.
     let others = properties::named(catalog, check, initial)?;
     flags::for_objects(check, check.model.as_deref(), &others, initial)?;
@@ -133,7 +133,7 @@ impl<'a> Checks<'a> {
         initial: Option<&'a Value>,
         others: Vec<Box<dyn Checker>>,
         history: &Loaded,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, Error> {
         let mut checks = Self {
             check,
             initial,
@@ -169,7 +169,7 @@ impl<'a> Checks<'a> {
         source: &mut Source,
         uses_sessions: bool,
         has_test: bool,
-    ) -> Result<TestVerdict, Failure> {
+    ) -> Result<TestVerdict, Error> {
         let check = self.check;
         let initial = self.initial;
 
@@ -197,7 +197,7 @@ impl<'a> Checks<'a> {
         if let Some(model) = self.model() {
             let is_of_test = has_test || !input::has_ties(&check.file);
             results::require_checked(model, history.operations(), is_of_test, source, &mut verdict);
-            if !is_of_test && crate::programs::named(model).is_none() {
+            if !is_of_test && ordalia_external::programs::named(model).is_none() {
                 results::require_no_arguments(
                     model,
                     history.operations(),
@@ -211,19 +211,19 @@ impl<'a> Checks<'a> {
     }
 
     /// Implements `--initial any`: gives each key an initial value that fits its operations.
-    fn assume_any_initial(&self, history: &mut History, source: &mut Source) -> Result<(), Failure> {
+    fn assume_any_initial(&self, history: &mut History, source: &mut Source) -> Result<(), Error> {
         match &self.linearizable {
             Some((model, checker)) if any_initial::supports(model, history) => {
                 source
                     .notice("the initial value that fits each key counts as a write by the process initial");
                 any_initial::assume(history, &mut source.numbering, checker.as_ref(), &self.check.budget())
             }
-            _ => Err(Failure::usage(any_initial::NEEDS)),
+            _ => Err(Error::usage(any_initial::NEEDS)),
         }
     }
 
     /// Checks a history, and writes the requested files. Events are named as in the file.
-    fn judge(&self, history: &mut Loaded, source: &Source) -> Result<TestVerdict, Failure> {
+    fn judge(&self, history: &mut Loaded, source: &Source) -> Result<TestVerdict, Error> {
         let mut found = self.examine(history);
 
         // Events with equal times may have happened in another order than the file lists them. Removing that order can only
@@ -267,11 +267,11 @@ impl<'a> Checks<'a> {
     }
 
     /// Fails as wrong usage if a model or a checker of the user has failed.
-    fn require_working_programs(&self) -> Result<(), Failure> {
+    fn require_working_programs(&self) -> Result<(), Error> {
         let model_failure = self.linearizable.as_ref().and_then(|(_, checker)| checker.failure());
         let failure = model_failure.or_else(|| self.others.iter().find_map(|checker| checker.failure()));
         match failure {
-            Some(why) => Err(Failure::usage(why)),
+            Some(why) => Err(Error::usage(why)),
             None => Ok(()),
         }
     }
@@ -332,7 +332,7 @@ impl<'a> Checks<'a> {
         history: &Loaded,
         numbering: &Numbering,
         examination: &mut Examination,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), Error> {
         let Some((model, checker)) = &self.linearizable else { return Ok(()) };
         let checker = checker.as_ref();
         let check = self.check;
@@ -349,7 +349,7 @@ impl<'a> Checks<'a> {
         }
 
         // An invalid history may only have been misread. Look for flags or weaker properties with which it is valid.
-        let is_built_in = crate::programs::named(model).is_none();
+        let is_built_in = ordalia_external::programs::named(model).is_none();
         let hints = if judgement.valid == Verdict::Invalid && !any_initial::is_asked(check) && is_built_in {
             let alternative =
                 self.guessed_from.and_then(|catalog| alternatives::hint(catalog, model, history, initial));

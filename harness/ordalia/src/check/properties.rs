@@ -4,11 +4,11 @@ use crate::check::Source;
 use std::collections::BTreeMap;
 
 use crate::Catalog;
-use crate::Failure;
-use crate::programs::{self, OwnChecker};
+use crate::Error;
 use ordalia_checker::linearizable::Progress;
 use ordalia_checker::properties::{Bank, EtcdRequests, StaleElements};
 use ordalia_checker::{Budget, Checker, History, Judgement, TestVerdict, Verdict};
+use ordalia_external::programs::{self, OwnChecker};
 use ordalia_history::verdict::text::many;
 use ordalia_history::{Operations, Value};
 use ordalia_store::plan::unknown;
@@ -65,7 +65,7 @@ const TIMELESS: [&str; 8] = [
 ///
 /// # Errors
 /// Fails if a selected checker needs the real invocations.
-pub fn allow_completions_only(check: &Check, recorded: &mut Source) -> Result<(), Failure> {
+pub fn allow_completions_only(check: &Check, recorded: &mut Source) -> Result<(), Error> {
     if !recorded.invent_invocations() {
         return Ok(());
     }
@@ -86,14 +86,14 @@ pub fn named(
     catalog: &Catalog,
     check: &Check,
     initial: Option<&Value>,
-) -> Result<Vec<Box<dyn Checker>>, Failure> {
+) -> Result<Vec<Box<dyn Checker>>, Error> {
     let names = || std::iter::once(LINEARIZABLE).chain(catalog.checkers().map(|checker| checker.name));
-    let make = |name: &String| -> Result<Box<dyn Checker>, Failure> {
+    let make = |name: &String| -> Result<Box<dyn Checker>, Error> {
         if let Some(program) = programs::named(name) {
             return Ok(Box::new(OwnChecker::new(name, program)));
         }
         let info = catalog.checkers().find(|checker| checker.name == name);
-        let info = info.ok_or_else(|| Failure::usage(unknown("checker", name, names())))?;
+        let info = info.ok_or_else(|| Error::usage(unknown("checker", name, names())))?;
         Ok(match name.as_str() {
             BANK => Box::new(Bank { total: check.total, allow_negative: check.negative_balances }),
             _ => (info.make)(initial.unwrap_or(&Value::Null)),

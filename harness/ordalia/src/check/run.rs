@@ -10,15 +10,16 @@ use super::{
     Check, Checked, Phase, Source, any_initial, choice, flags, levels, objects, properties, recognition,
     transactions, unsupported,
 };
-use crate::{Catalog, Failure, programs};
+use crate::{Catalog, Error};
+use ordalia_external::programs;
 
 impl Check {
     /// Checks the history, and writes the requested files. `catalog` has the checkers other than linearizability and isolation.
     ///
     /// # Errors
-    /// Fails with [`Failure::Usage`] if a setting is unknown or has no effect, or if the model cannot be guessed. Fails
+    /// Fails with [`Error::Usage`] if a setting is unknown or has no effect, or if the model cannot be guessed. Fails
     /// otherwise if the file cannot be read as a history, or if a file cannot be written.
-    pub fn run(&self, catalog: &Catalog) -> Result<Checked, Failure> {
+    pub fn run(&self, catalog: &Catalog) -> Result<Checked, Error> {
         // The check fills in the settings that follow from the file and its directory.
         let mut check = self.clone();
         read_and_judge(catalog, &mut check).or_else(unsupported::as_unknown)
@@ -29,7 +30,7 @@ impl Check {
     ///
     /// # Errors
     /// Fails if the file cannot be read as a history, or if a setting of the reader has no effect.
-    pub fn read(&self, keeps_plain_keys: bool) -> Result<Recorded, Failure> {
+    pub fn read(&self, keeps_plain_keys: bool) -> Result<Recorded, Error> {
         let mut check = self.clone();
         check.file = jepsen::history_file(self)?;
         let mut source = input::read_events(&check)?;
@@ -41,7 +42,7 @@ impl Check {
     }
 }
 
-fn read_and_judge(catalog: &Catalog, check: &mut Check) -> Result<Checked, Failure> {
+fn read_and_judge(catalog: &Catalog, check: &mut Check) -> Result<Checked, Error> {
     // Errors in the settings are reported before a large file is read, as far as they do not depend on it.
     check.level = check.level_name.as_deref().map(levels::named).transpose()?;
     let has_any_initial = any_initial::is_asked(check);
@@ -91,7 +92,7 @@ fn judge_objects(
     initial: Option<&Value>,
     events: PackedEvents,
     mut source: Source,
-) -> Result<Checked, Failure> {
+) -> Result<Checked, Error> {
     let is_guessed = check.model.is_none() && check.checkers.is_empty() && !any_initial::is_asked(check);
     let packed = if is_guessed && !recognition::is_of_registers(&events) {
         input::unpack(check, &events, &mut source)?;

@@ -9,7 +9,7 @@ use ordalia_checker::transactions::Level;
 use ordalia_history::{Import, Value};
 
 use super::observer::{Observer, Silent};
-use crate::Failure;
+use crate::Error;
 
 /// The memory that a history may take, in bytes. A larger [`Check::check_memory`] raises it.
 pub(super) const DEFAULT_HISTORY_BYTES: u64 = 4 << 30;
@@ -107,12 +107,12 @@ impl Check {
     }
 
     /// The given initial value, as the operations have it after `--nil`.
-    pub(super) fn initial_value(&self) -> Result<Option<Value>, Failure> {
+    pub(super) fn initial_value(&self) -> Result<Option<Value>, Error> {
         let Some(text) = &self.initial else {
             return Ok(None);
         };
         let mut value = ordalia_checker::initial_value(text)
-            .map_err(|error| Failure::usage(format!("--initial: {error}")))?;
+            .map_err(|error| Error::usage(format!("--initial: {error}")))?;
         if let Some(word) = &self.import.nil {
             ordalia_history::replace_by_nil("write", &mut value, word);
         }

@@ -5,7 +5,7 @@ use std::io::Write;
 use std::path::Path;
 use std::time::Instant;
 
-use crate::{Catalog, Failure};
+use crate::{Catalog, Error};
 use ordalia_checker::transactions::{Analysis, Isolation, IsolationDetails, Level, Order, Transactions};
 use ordalia_checker::{Judgement, TestVerdict, Verdict};
 use ordalia_history::verdict::details::CheckTime;
@@ -34,7 +34,7 @@ pub fn judge(
     test: Option<&Test>,
     history: &Transactions,
     mut source: Source,
-) -> Result<Checked, Failure> {
+) -> Result<Checked, Error> {
     if check.model.is_none() {
         check.note(&format!(
             "using the model {}, because of the micro-operations of its transactions",

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::Failure;
+use crate::Error;
 use ordalia_checker::transactions::Isolation;
 use ordalia_checker::{Judgement, TestVerdict, Verdict};
 
@@ -15,8 +15,8 @@ pub struct Unsupported(String);
 
 impl Unsupported {
     /// The failure for a level that cannot be checked.
-    pub fn level(why: String) -> Failure {
-        Self(why).into()
+    pub fn level(why: String) -> Error {
+        Error::harness(Self(why))
     }
 }
 
@@ -29,9 +29,9 @@ impl fmt::Display for Unsupported {
 impl std::error::Error for Unsupported {}
 
 /// Turns the failure for an [`Unsupported`] level into an unknown verdict, and returns any other failure.
-pub fn as_unknown(failure: Failure) -> Result<Checked, Failure> {
-    let Failure::Harness(error) = &failure else { return Err(failure) };
-    let Some(Unsupported(why)) = error.downcast_ref() else { return Err(failure) };
+pub fn as_unknown(failure: Error) -> Result<Checked, Error> {
+    let Error::Harness(error) = &failure else { return Err(failure) };
+    let Some(Unsupported(why)) = error.find_cause() else { return Err(failure) };
     let mut judgement = Judgement::new(Verdict::Unknown);
     judgement.unknown("unsupported-level", why.clone());
     let verdict = TestVerdict::compose([(Isolation::NAME.to_owned(), judgement)].into());

@@ -5,7 +5,7 @@
 
 use std::fmt;
 
-use crate::Failure;
+use crate::Error;
 use anyhow::{Context, anyhow};
 use ordalia_checker::certificate::{Fingerprint, Proved, Refusal};
 use ordalia_checker::transactions::{Certificate as IsolationCertificate, Level, Order, Transactions};
@@ -39,7 +39,7 @@ impl Check {
     ///
     /// # Errors
     /// Fails if the certificate is wrong or proves something else, or if a file cannot be read.
-    pub fn verify(&self, certificate: &Path) -> Result<Verified, Failure> {
+    pub fn verify(&self, certificate: &Path) -> Result<Verified, Error> {
         let mut check = self.clone();
         check.level = check.level_name.as_deref().map(levels::named).transpose()?;
         let initial = check.initial_value()?;
@@ -49,9 +49,7 @@ impl Check {
             None => check.level.is_some() || serde_json::from_str::<IsolationCertificate>(&text).is_ok(),
         };
         if check.level.is_some() && !as_transactions {
-            return Err(Failure::usage(
-                "--level has no effect: it needs the model list-append or rw-register",
-            ));
+            return Err(Error::usage("--level has no effect: it needs the model list-append or rw-register"));
         }
 
         check.file = jepsen::history_file(&check)?;
@@ -77,7 +75,7 @@ fn verify_objects(
     text: &str,
     initial: Option<Value>,
     mut source: Source,
-) -> Result<Verified, Failure> {
+) -> Result<Verified, Error> {
     let named = || path.display().to_string();
     let certificate = Certificate::read(text.as_bytes()).with_context(named)?;
 
@@ -116,8 +114,8 @@ fn verify_objects(
 }
 
 /// The error for a model that cannot be guessed. That of `check` suggests checkers, which have no certificates.
-fn unguessed(certificate: &Certificate) -> Failure {
-    Failure::usage(format!(
+fn unguessed(certificate: &Certificate) -> Error {
+    Error::usage(format!(
         "the operations do not show which model is meant; repeat the --model and --rename of the check; the certificate is for {}",
         shorten(&certificate.model, 60)
     ))

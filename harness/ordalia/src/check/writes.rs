@@ -5,7 +5,7 @@ use std::collections::{HashMap, HashSet};
 use std::mem::discriminant;
 use std::path::Path;
 
-use crate::Failure;
+use crate::Error;
 use anyhow::anyhow;
 use ordalia_checker::History;
 use ordalia_history::verdict::text::value;
@@ -44,7 +44,7 @@ pub fn interpret(
     history: &mut History,
     initial: Option<&Value>,
     source: &mut Source,
-) -> Result<(), Failure> {
+) -> Result<(), Error> {
     appends::interpret(&mut history.operations, initial, source);
     let ok = || history.operations.iter().filter(|operation| operation.outcome == Outcome::Ok);
     let location = |operation: &Operation| {
@@ -95,7 +95,7 @@ pub fn interpret(
     {
         let location = location(write);
         let word = value(&write.output);
-        return Err(Failure::usage(format!(
+        return Err(Error::usage(format!(
             "{location}: the result {word} of a {} looks like an outcome; --rename WORD=ok, WORD=fail or WORD=info says what it means",
             write.f
         )));

@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 pub use testing::campaign;
 
 use crate::Catalog;
-use crate::Failure;
+use crate::Error;
 use crate::catalog::TargetEntry;
 
 /// A claim of a target, with its results if there are any.
@@ -77,7 +77,7 @@ fn file(results: &Path) -> ConfinedPath {
 ///
 /// # Errors
 /// Fails if the file with the results is damaged.
-pub fn read(catalog: &Catalog, results: &Path) -> Result<Vec<Row>, Failure> {
+pub fn read(catalog: &Catalog, results: &Path) -> Result<Vec<Row>, Error> {
     let file = file(results);
     let stored: Vec<Tested> =
         if file.exists() { read_json(&file, "a list of tested claims")? } else { Vec::new() };
@@ -98,7 +98,7 @@ pub fn read(catalog: &Catalog, results: &Path) -> Result<Vec<Row>, Failure> {
 ///
 /// # Errors
 /// Fails if the file cannot be written.
-pub fn write(rows: &[Row], results: &Path) -> Result<(), Failure> {
+pub fn write(rows: &[Row], results: &Path) -> Result<(), Error> {
     std::fs::create_dir_all(results).with_context(|| results.display().to_string())?;
     let tested: Vec<&Tested> = rows.iter().filter_map(|row| row.tested.as_ref()).collect();
     Ok(write_json(&file(results), &tested)?)
@@ -111,13 +111,13 @@ impl Row {
     }
 
     /// The simulated tests of the claim with these options.
-    fn plan(&self, options: &str) -> Result<TestPlan, Failure> {
+    fn plan(&self, options: &str) -> Result<TestPlan, Error> {
         let plan = TestPlan {
             mode: Mode::Sim,
             workload: self.claim.workload.map(str::to_owned),
             ..TestPlan::default()
         };
-        plan.with_target(&format!("{} {options}", self.target.info.name)).map_err(Failure::usage)
+        plan.with_target(&format!("{} {options}", self.target.info.name)).map_err(Error::usage)
     }
 
     /// The assumptions in words.

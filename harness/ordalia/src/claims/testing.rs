@@ -12,7 +12,7 @@ use ordalia_store::plan::TestPlan;
 
 use super::{Example, Outcome, Row, Tested};
 use crate::run::SimTests;
-use crate::{Catalog, Failure};
+use crate::{Catalog, Error};
 
 /// The length of each load.
 pub(super) const TIME_LIMIT: Duration = Duration::from_secs(10);
@@ -25,7 +25,7 @@ pub(super) const SEEDS_BEYOND: u64 = 5_000;
 ///
 /// # Errors
 /// Fails if a claim names an option, a workload or a fault that does not exist, or if there are too many seeds.
-pub fn campaign(catalog: &Catalog, rows: &[&Row], seeds: &Range<u64>) -> Result<Plan, Failure> {
+pub fn campaign(catalog: &Catalog, rows: &[&Row], seeds: &Range<u64>) -> Result<Plan, Error> {
     let mut cells: Vec<Cell> = Vec::new();
     for row in rows {
         let checker = row.claim.checker.to_owned();
@@ -52,7 +52,7 @@ pub fn campaign(catalog: &Catalog, rows: &[&Row], seeds: &Range<u64>) -> Result<
     }
     let jobs = cells.iter().map(|cell| cell.plan.seeds.len()).fold(0, u64::saturating_add);
     if !(1..=Plan::MAX_JOBS).contains(&jobs) {
-        return Err(Failure::usage(format!(
+        return Err(Error::usage(format!(
             "expected claims with 1 to {} tests, found {jobs}",
             Plan::MAX_JOBS
         )));
@@ -70,7 +70,7 @@ impl Row {
     }
 
     /// The tests that must break the claim. `None` if no fault is known to.
-    fn plan_beyond(&self) -> Result<Option<TestPlan>, Failure> {
+    fn plan_beyond(&self) -> Result<Option<TestPlan>, Error> {
         let Some(beyond) = self.claim.beyond else { return Ok(None) };
         let checker = self.claim.checker;
         let is_invariant = (self.target.topology.invariants)().iter().any(|info| info.name == checker);

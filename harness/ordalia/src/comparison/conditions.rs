@@ -7,7 +7,7 @@ use ordalia_store::record::{UNOPTIMISED_NOTE, is_optimised};
 
 use super::side::Side;
 use crate::Catalog;
-use crate::Failure;
+use crate::Error;
 use crate::catalog::Startable;
 use crate::run::fitting;
 use crate::run::{check_schedule, random_schedule, resolve, wrong_faults};
@@ -31,7 +31,7 @@ impl Conditions {
         mut plan: TestPlan,
         sides: &[Side],
         mut notes: Vec<String>,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, Error> {
         plan.workload.get_or_insert_with(|| sides[0].entry.workload().to_owned());
         let given = resolve(catalog, &sides[0].plan(&plan))?.1.schedule;
         let own = sides.iter().map(|side| side.entry.nodes()).min().unwrap_or(1);
@@ -87,7 +87,7 @@ impl Conditions {
     }
 
     /// The fault schedule of a seed.
-    pub fn schedule(&self, seed: u64) -> Result<Schedule, Failure> {
+    pub fn schedule(&self, seed: u64) -> Result<Schedule, Error> {
         if let Some(schedule) = &self.given {
             return Ok(schedule.clone());
         }
@@ -117,15 +117,15 @@ fn common_scope(sides: &[Side]) -> Scope {
 }
 
 /// Checks that every side supports the given schedule.
-fn check_all_sides(schedule: &Schedule, sides: &[Side]) -> Result<(), Failure> {
+fn check_all_sides(schedule: &Schedule, sides: &[Side]) -> Result<(), Error> {
     sides.iter().try_for_each(|side| {
-        let about = |failure: Failure| Failure::usage(format!("{}: {failure}", side.name));
+        let about = |failure: Error| Error::usage(format!("{}: {failure}", side.name));
         check_schedule(&side.scope, schedule).map_err(about)
     })
 }
 
 /// The selected faults. Each must be supported by all sides, except that a default fault is left out with a note.
-fn profile(plan: &TestPlan, sides: &[Side], notes: &mut Vec<String>) -> Result<Profile, Failure> {
+fn profile(plan: &TestPlan, sides: &[Side], notes: &mut Vec<String>) -> Result<Profile, Error> {
     let mut left: Vec<String> = Vec::new();
     let mut kept: Vec<&str> = Vec::new();
     let requested = plan.faults.clone().unwrap_or_else(|| Profile::default().to_string());
@@ -147,7 +147,7 @@ fn profile(plan: &TestPlan, sides: &[Side], notes: &mut Vec<String>) -> Result<P
     let common = common_scope(sides);
     if plan.faults.is_some() && !left.is_empty() {
         let names: Vec<&str> = common.claimed.iter().map(|kind| kind.name()).collect();
-        return Err(Failure::usage(format!(
+        return Err(Error::usage(format!(
             "--faults: expected faults that all sides support, found {}; supported by all: {}",
             left.join(", "),
             if names.is_empty() { "none".to_owned() } else { names.join(", ") }

@@ -17,7 +17,7 @@ use super::conditions::Conditions;
 use super::seeds::{FinishedSeed, Progress, Step};
 use super::side::{self, Side};
 use super::{By, Directory, Sides};
-use crate::Failure;
+use crate::Error;
 
 /// The settings of a test that a curve can vary.
 const NUMERIC_SETTINGS: [&str; 5] = ["nodes", "concurrency", "rate", "keys", "value-size"];
@@ -49,7 +49,7 @@ impl Sides<'_> {
         trade_off: Option<[String; 2]>,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<(Curves, Directory), Failure> {
+    ) -> Result<(Curves, Directory), Error> {
         let (sides, notes) = side::sides(self, 1)?;
         let step = |value: &u64| self.step(&sides, &by.setting, *value, notes.clone());
         let steps: Vec<Step> = by.values.iter().map(step).collect::<Result<_, _>>()?;
@@ -84,19 +84,19 @@ impl Sides<'_> {
     }
 
     /// Checks the sides with one value. A side without such an option stays as it is.
-    fn step(&self, sides: &[Side], setting: &str, value: u64, notes: Vec<String>) -> Result<Step, Failure> {
+    fn step(&self, sides: &[Side], setting: &str, value: u64, notes: Vec<String>) -> Result<Step, Error> {
         let has_option = |side: &Side| side.entry.info().options.iter().any(|option| option.name == setting);
         let mut plan = self.plan.clone();
         if setting == "nodes" && plan.nodes.is_some() {
-            return Err(Failure::usage("expected -n or --by nodes, not both"));
+            return Err(Error::usage("expected -n or --by nodes, not both"));
         } else if NUMERIC_SETTINGS.contains(&setting) {
-            plan.set(setting, &value.to_string()).map_err(|why| Failure::usage(format!("--by: {why}")))?;
+            plan.set(setting, &value.to_string()).map_err(|why| Error::usage(format!("--by: {why}")))?;
         } else if !sides.iter().any(has_option) {
             let options = BTreeSet::from_iter(
                 sides.iter().flat_map(|side| side.entry.info().options).map(|option| option.name),
             );
             let known = NUMERIC_SETTINGS.into_iter().chain(options.iter().map(String::as_str));
-            return Err(Failure::usage(unknown("setting for --by", setting, known)));
+            return Err(Error::usage(unknown("setting for --by", setting, known)));
         }
         let text = |side: &Side| {
             let words = side.plan(&plan).target_words();
@@ -145,7 +145,7 @@ impl Sides<'_> {
         progress: &mut Progress,
         interrupted: &watch::Receiver<bool>,
         runs: &mut Vec<MeasuredRun>,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), Error> {
         // Reuse the results of the seeds that were finished before the comparison was resumed.
         let Progress { checkpoint, earlier } = progress;
         for line in earlier.values().filter(|line| line.value == step.value) {
@@ -232,10 +232,10 @@ fn predicted(steps: &[Step], side: usize, metric: &str) -> Option<Predicted> {
 }
 
 /// Checks that the metrics of a trade-off exist, which is known only after the runs.
-fn check_trade_off(curves: &Curves, directory: &Directory) -> Result<(), Failure> {
+fn check_trade_off(curves: &Curves, directory: &Directory) -> Result<(), Error> {
     let Some(name) = curves.trade_off.iter().flatten().find(|name| curves.curve(name).is_none()) else {
         return Ok(());
     };
     let why = unknown("metric", name, curves.curves.iter().map(|curve| curve.metric.as_str()));
-    Err(Failure::usage(format!("--trade-off: {why}; the other plots are in {}", directory.page().display())))
+    Err(Error::usage(format!("--trade-off: {why}; the other plots are in {}", directory.page().display())))
 }

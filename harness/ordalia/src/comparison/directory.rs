@@ -12,7 +12,7 @@ use ordalia_store::record::{
     ConfinedPath, DirectoryLock, RunDirectory, create_directory, link_latest, write_json,
 };
 
-use crate::Failure;
+use crate::Error;
 
 /// The directory of one comparison.
 pub struct Directory {
@@ -22,7 +22,7 @@ pub struct Directory {
 
 impl Directory {
     /// Creates the directory.
-    pub(super) fn create(results: &Path) -> Result<Self, Failure> {
+    pub(super) fn create(results: &Path) -> Result<Self, Error> {
         let parent = ConfinedPath::new(results).join("comparisons");
         let name = create_directory(&parent, &ordalia_store::record::time_stamp())?;
         let root = parent.path().join(name);
@@ -40,7 +40,7 @@ impl Directory {
     }
 
     /// Writes the fault schedule of a seed to `schedules/NAME.json`. The commands that repeat the runs use it.
-    pub(super) fn keep_schedule(&self, name: &str, schedule: &Schedule) -> Result<PathBuf, Failure> {
+    pub(super) fn keep_schedule(&self, name: &str, schedule: &Schedule) -> Result<PathBuf, Error> {
         let directory = ConfinedPath::new(&self.root).join("schedules");
         directory.create_dir_all().with_context(|| directory.display().to_string())?;
         let path = directory.join(format!("{name}.json"));
@@ -63,7 +63,7 @@ impl Directory {
     }
 
     /// Makes the link to a run, unless it exists.
-    fn link(&self, side: usize, seed: u64, run: &RunDirectory) -> Result<(), Failure> {
+    fn link(&self, side: usize, seed: u64, run: &RunDirectory) -> Result<(), Error> {
         let link = self.links().join(format!("seed-{seed}-side-{}", side + 1));
         if !link.is_symlink() {
             // Joining an absolute path does not change it.
@@ -80,7 +80,7 @@ impl Directory {
         &self,
         comparison: &Comparison,
         runs: &[((usize, u64), RunDirectory)],
-    ) -> Result<(), Failure> {
+    ) -> Result<(), Error> {
         write_json(&self.json(), comparison)?;
         for ((side, seed), run) in runs {
             self.link(*side, *seed, run)?;
@@ -89,13 +89,13 @@ impl Directory {
     }
 
     /// Writes `compare.json` and the page of curves.
-    pub(super) fn write_curves(&self, curves: &Curves) -> Result<(), Failure> {
+    pub(super) fn write_curves(&self, curves: &Curves) -> Result<(), Error> {
         write_json(&self.json(), curves)?;
         Ok(ordalia_report::render_curves(curves, &self.page())?)
     }
 
     /// Links `results/comparisons/latest` to this directory. The link is replaced atomically.
-    pub(super) fn point_latest(&self, results: &Path) -> Result<(), Failure> {
+    pub(super) fn point_latest(&self, results: &Path) -> Result<(), Error> {
         let name = Path::new(self.root.file_name().unwrap_or_default());
         Ok(link_latest(&results.join("comparisons"), name)?)
     }

@@ -37,7 +37,7 @@ pub use shards::{MergedComparison, merge};
 pub use stored::stored;
 use tokio::sync::watch;
 
-use crate::Failure;
+use crate::Error;
 use crate::calibration::{slowest, with_timing};
 use crate::run::RealTest;
 
@@ -70,7 +70,7 @@ impl Sides<'_> {
         &mut self,
         observer: Option<&dyn Observer>,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), Error> {
         if self.plan.mode == Mode::Sim {
             return Ok(());
         }
@@ -86,7 +86,7 @@ impl Sides<'_> {
                 continue;
             }
             let Some(observer) = observer else {
-                return Err(Failure::usage(format!(
+                return Err(Error::usage(format!(
                     "all shards need the same timing of {}; put the lines that `target check` prints into its file, or give --failover-time",
                     side.name
                 )));
@@ -110,7 +110,7 @@ impl Sides<'_> {
         &self,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<(Comparison, Directory), Failure> {
+    ) -> Result<(Comparison, Directory), Error> {
         let (sides, notes) = side::sides(self, 2)?;
         let conditions = Conditions::new(self.catalog, self.plan.clone(), &sides, notes)?;
         for note in &conditions.notes {
@@ -157,7 +157,7 @@ impl Sides<'_> {
 }
 
 /// The entry of a stored run with a verdict. `directory` is its path in `compare.json`.
-fn entry(side: usize, info: RunInfo, run: &RunDirectory, directory: String) -> Result<Entry, Failure> {
+fn entry(side: usize, info: RunInfo, run: &RunDirectory, directory: String) -> Result<Entry, Error> {
     Ok(Entry {
         side,
         info,
@@ -175,7 +175,7 @@ impl Runs {
         directory: &Directory,
         results: &Path,
         min_verdict: Verdict,
-    ) -> Result<Comparison, Failure> {
+    ) -> Result<Comparison, Error> {
         let Runs { names, entries, mut notes, interrupted, command } = self;
         if entries.is_empty() {
             let why = "nothing to compare: interrupted before every side had a run";
@@ -184,7 +184,7 @@ impl Runs {
         let (entries, runs): (Vec<Entry>, Vec<RunDirectory>) = entries.into_iter().unzip();
         let sides_and_seeds = entries.iter().map(|entry| (entry.side, entry.info.seed)).collect::<Vec<_>>();
         // Runs that cannot be compared are wrong usage.
-        let refused = |unlike: Unlike| Failure::usage(unlike.to_string());
+        let refused = |unlike: Unlike| Error::usage(unlike.to_string());
         let mut pools = vec![Pool::default(); names.len()];
         for entry in &entries {
             pools[entry.side].add(entry.verdict.valid, Coverage::from_verdict(&entry.verdict).as_ref());

@@ -11,7 +11,7 @@ use tokio::sync::watch;
 use super::Sides;
 use super::conditions::Conditions;
 use super::side::Side;
-use crate::Failure;
+use crate::Error;
 use crate::run::{RealTest, SimTest, SimTests, keep};
 
 impl Sides<'_> {
@@ -24,7 +24,7 @@ impl Sides<'_> {
         schedule: &Path,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<RunDirectory, Failure> {
+    ) -> Result<RunDirectory, Error> {
         let schedule = Some(schedule.to_owned());
         let plan = TestPlan { schedule, faults: None, ..side.plan(&conditions.plan).with_seed(seed) };
         let test = RealTest::new(self.catalog, &plan, self.results)?;
@@ -42,7 +42,7 @@ impl Sides<'_> {
         conditions: &Conditions,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), Error> {
         for side in sides {
             observer.note(&format!("warming up, {}", side.name));
             let plan = TestPlan {
@@ -65,7 +65,7 @@ impl Sides<'_> {
         conditions: &Conditions,
         seed: u64,
         schedule: &Schedule,
-    ) -> Result<SimTest, Failure> {
+    ) -> Result<SimTest, Error> {
         let without_faults =
             TestPlan { faults: Some("none".to_owned()), schedule: None, ..conditions.plan.clone() };
         let plan = side.plan(&without_faults);
@@ -83,7 +83,7 @@ impl Sides<'_> {
     }
 
     /// Runs a simulated test, and stores it with its report.
-    pub(super) fn store(&self, test: &SimTest) -> Result<RunDirectory, Failure> {
+    pub(super) fn store(&self, test: &SimTest) -> Result<RunDirectory, Error> {
         let kept = keep(self.catalog, test, self.results, &self.plan.budget(), &|_| {})?;
         self.catalog.render(&kept.directory)?;
         Ok(RunDirectory::open(kept.directory.root())?)

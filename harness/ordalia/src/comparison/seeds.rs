@@ -18,7 +18,7 @@ use super::conditions::Conditions;
 use super::curves::MeasuredRun;
 use super::side::Side;
 use super::{By, Directory, Runs, Sides, entry};
-use crate::Failure;
+use crate::Error;
 use crate::resume::Resume;
 use crate::run::info_of;
 
@@ -53,7 +53,7 @@ pub(super) struct Progress {
 
 impl Progress {
     /// Removes the journal, unless the comparison is to be resumed.
-    pub fn finish_unless(self, is_interrupted: bool) -> Result<(), Failure> {
+    pub fn finish_unless(self, is_interrupted: bool) -> Result<(), Error> {
         if !is_interrupted {
             self.checkpoint.finish()?;
         }
@@ -69,7 +69,7 @@ impl Sides<'_> {
         conditions: &Conditions,
         by: Option<&By>,
         observer: &dyn Observer,
-    ) -> Result<Progress, Failure> {
+    ) -> Result<Progress, Error> {
         let settings = (self.command().to_string(), by.map(By::to_string));
         let plans: Vec<TestPlan> = sides.iter().map(|side| side.plan(&conditions.plan)).collect();
         let resume = Resume { directory: self.results, fresh: self.fresh };
@@ -100,7 +100,7 @@ impl Sides<'_> {
         progress: &mut Progress,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<Runs, Failure> {
+    ) -> Result<Runs, Error> {
         let seed_count = seeds.end - seeds.start;
         let mut finished = BTreeMap::new();
         for (_, line) in progress.earlier.range((step.value, seeds.start)..(step.value, seeds.end)) {
@@ -160,10 +160,11 @@ impl Sides<'_> {
         progress: &mut Progress,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), Error> {
         let mut seeds = self.plan.seeds.range().unwrap_or_default();
         while seeds.end - seeds.start < MAX_SEQUENTIAL_SEEDS && self.may_go_on(interrupted) {
-            let so_far = compare(&runs.names, runs.entries.iter().map(|(entry, _)| entry.clone()).collect())?;
+            let so_far = compare(&runs.names, runs.entries.iter().map(|(entry, _)| entry.clone()).collect())
+                .map_err(Error::harness)?;
             let undecided = so_far.undecided();
             if undecided.is_empty() {
                 break;
@@ -188,7 +189,7 @@ impl Sides<'_> {
         directory: &Directory,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<Option<Vec<RunDirectory>>, Failure> {
+    ) -> Result<Option<Vec<RunDirectory>>, Error> {
         let Step { value, sides, conditions } = step;
         let schedule = conditions.schedule(seed)?;
         let schedule_name = match value {
@@ -224,7 +225,7 @@ impl Sides<'_> {
 }
 
 /// Reads the runs of one seed, which are in the order of the sides.
-fn entries(runs: Vec<RunDirectory>, directory: &Directory) -> Result<Vec<(Entry, RunDirectory)>, Failure> {
+fn entries(runs: Vec<RunDirectory>, directory: &Directory) -> Result<Vec<(Entry, RunDirectory)>, Error> {
     let mut entries = Vec::new();
     for (side, run) in runs.into_iter().enumerate() {
         entries.push((entry(side, info_of(&run)?, &run, directory.relative(&run))?, run));

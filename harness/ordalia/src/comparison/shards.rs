@@ -21,7 +21,7 @@ use crate::shard::{
     Assignment, Definition, Note, Outcome, Published, Tests, Worker, as_failure, import, note_attempts,
     replace_command,
 };
-use crate::{Catalog, Failure};
+use crate::{Catalog, Error};
 
 /// The runs of one seed.
 #[derive(Serialize, Deserialize)]
@@ -53,7 +53,7 @@ impl Sides<'_> {
     ///
     /// # Errors
     /// Fails if the sides cannot be compared, or if this executable cannot be read.
-    pub fn definition(&self, shards: u32) -> Result<Definition, Failure> {
+    pub fn definition(&self, shards: u32) -> Result<Definition, Error> {
         let (sides, notes) = side::sides(self, 2)?;
         let conditions = Conditions::new(self.catalog, self.plan.clone(), &sides, notes)?;
         let settings = ComparisonSettings {
@@ -80,7 +80,7 @@ impl Sides<'_> {
         assignment: &Assignment,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<Published, Failure> {
+    ) -> Result<Published, Error> {
         let (sides, notes) = side::sides(self, 2)?;
         let conditions = Conditions::new(self.catalog, self.plan.clone(), &sides, notes)?;
         for note in &conditions.notes {
@@ -149,7 +149,7 @@ pub fn merge(
     settings: &ComparisonSettings,
     results: &Path,
     note: Note<'_>,
-) -> Result<MergedComparison, Failure> {
+) -> Result<MergedComparison, Error> {
     let ComparisonSettings { sides, seeds, command, .. } = settings.clone();
     let merged: Merged<Notes, Pair> = shards
         .merge(|shard, pair: &Pair| shard.part(&seeds).contains(&pair.seed) && pair.runs.len() == sides.len())
@@ -177,7 +177,7 @@ pub fn merge(
     let with_entry = |(side, run): (usize, RunDirectory)| {
         Ok((entry(side, info_of(&run)?, &run, directory.relative(&run))?, run))
     };
-    let entries = runs.into_iter().map(with_entry).collect::<Result<_, Failure>>()?;
+    let entries = runs.into_iter().map(with_entry).collect::<Result<_, Error>>()?;
     let runs = Runs { names: sides, entries, notes: notes(&attempts, &gaps), interrupted: false, command };
     Ok(MergedComparison::Compared(Box::new(runs.compare(&directory, results, verdict)?), directory))
 }
@@ -187,7 +187,7 @@ fn import_pair(
     attempt: &Attempt<Notes>,
     pair: &Pair,
     results: &Path,
-) -> Result<Vec<RunDirectory>, Failure> {
+) -> Result<Vec<RunDirectory>, Error> {
     let copy = |run: &String| {
         let run = RunDirectory::open(&results.join(import(attempt, run, results)?))?;
         replace_command(catalog, &run).map(|()| run)

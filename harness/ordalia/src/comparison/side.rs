@@ -7,7 +7,7 @@ use ordalia_store::plan::{Mode, TestPlan};
 
 use super::Sides;
 use crate::Catalog;
-use crate::Failure;
+use crate::Error;
 use crate::catalog::{Startable, is_required};
 use crate::run::{real_scope, resolve, simulated_scope};
 
@@ -27,12 +27,12 @@ pub struct Side {
 
 impl Side {
     /// Parses and checks a side. The inner `Err` says why an external system is not available.
-    fn new(catalog: &Catalog, common: &TestPlan, text: &str) -> Result<Result<Self, String>, Failure> {
+    fn new(catalog: &Catalog, common: &TestPlan, text: &str) -> Result<Result<Self, String>, Error> {
         let about = |failure| match failure {
-            Failure::Usage(why) => Failure::usage(format!("side {text:?}: {why}")),
+            Error::Usage(why) => Error::usage(format!("side {text:?}: {why}")),
             other => other,
         };
-        let plan = common.with_target(text).map_err(|why| about(Failure::usage(why)))?;
+        let plan = common.with_target(text).map_err(|why| about(Error::usage(why)))?;
         // The workload, the number of nodes and the faults are chosen later, for all sides together.
         let alone = TestPlan {
             workload: None,
@@ -53,7 +53,7 @@ impl Side {
                 let scope = real_scope(real.as_ref(), entry.nodes(), &plan);
                 Ok(Ok(Self { name, scope, real: Some(real), own: plan, entry }))
             }
-            Err(Failure::Harness(why)) if !matches!(entry, Startable::Own(_)) => Ok(Err(format!("{why:#}"))),
+            Err(Error::Harness(why)) if !matches!(entry, Startable::Own(_)) => Ok(Err(why.to_string())),
             Err(failure) => Err(about(failure)),
         }
     }
@@ -103,10 +103,10 @@ impl Side {
 }
 
 /// The available sides, at least `min_sides`, and a note for each that is not available.
-pub fn sides(requested: &Sides<'_>, min_sides: usize) -> Result<(Vec<Side>, Vec<String>), Failure> {
+pub fn sides(requested: &Sides<'_>, min_sides: usize) -> Result<(Vec<Side>, Vec<String>), Error> {
     if requested.sides.len() < min_sides {
         let found = requested.sides.first().map_or("", String::as_str);
-        return Err(Failure::usage(format!("expected at least two sides, found only {found:?}")));
+        return Err(Error::usage(format!("expected at least two sides, found only {found:?}")));
     }
     let mut sides: Vec<Side> = Vec::new();
     let mut notes: Vec<String> = Vec::new();
@@ -134,7 +134,7 @@ pub fn sides(requested: &Sides<'_>, min_sides: usize) -> Result<(Vec<Side>, Vec<
         notes.push(requested.environment.note());
     }
     match sides.len() < min_sides {
-        true => Err(Failure::Harness(anyhow::anyhow!(
+        true => Err(Error::harness(anyhow::anyhow!(
             "nothing to compare, because fewer than two sides are available: {}",
             notes.join("; ")
         ))),

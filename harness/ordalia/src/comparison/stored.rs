@@ -10,18 +10,14 @@ use ordalia_store::record::{RunDirectory, RunInfo, TargetSettings};
 
 use super::{Directory, Runs, SimEnvironment, entry};
 use crate::Catalog;
-use crate::Failure;
+use crate::Error;
 use crate::run::{SimTest, info_of, target_of};
 
 /// Compares stored runs that have a verdict.
 ///
 /// # Errors
 /// Fails if a run cannot be read, or if the runs cannot be compared.
-pub fn stored(
-    catalog: &Catalog,
-    runs: &[PathBuf],
-    results: &Path,
-) -> Result<(Comparison, Directory), Failure> {
+pub fn stored(catalog: &Catalog, runs: &[PathBuf], results: &Path) -> Result<(Comparison, Directory), Error> {
     let mut command = Command::new([catalog.program(), "compare", "--runs"]);
     for run in runs {
         command.word(run.display());
@@ -43,11 +39,11 @@ fn environment_note(catalog: &Catalog, runs: &Runs) -> Option<String> {
 
 /// Reads the runs and sorts them into sides. Runs are on the same side if their target, options, bugs and build are the
 /// same and their seeds differ.
-fn read(runs: &[PathBuf], command: String) -> Result<Runs, Failure> {
+fn read(runs: &[PathBuf], command: String) -> Result<Runs, Error> {
     let mut sides: Vec<(TargetSettings, String, Vec<u64>)> = Vec::new();
     let mut entries = Vec::new();
     for path in runs {
-        let run = RunDirectory::open(path).map_err(|error| Failure::usage(error.to_string()))?;
+        let run = RunDirectory::open(path).map_err(|error| Error::usage(error.to_string()))?;
         let info = info_of(&run)?;
         let same = |side: &(TargetSettings, String, Vec<u64>)| {
             side.0 == info.target && side.1 == info.binary && !side.2.contains(&info.seed)
@@ -64,9 +60,9 @@ fn read(runs: &[PathBuf], command: String) -> Result<Runs, Failure> {
 }
 
 /// The entry of a stored run, with its absolute path.
-fn stored_entry(side: usize, info: RunInfo, run: &RunDirectory, path: &Path) -> Result<Entry, Failure> {
+fn stored_entry(side: usize, info: RunInfo, run: &RunDirectory, path: &Path) -> Result<Entry, Error> {
     if !run.verdict().exists() {
-        return Err(Failure::usage(format!(
+        return Err(Error::usage(format!(
             "{} has no verdict yet; run this first: ordalia results report {0}",
             run.root().display()
         )));

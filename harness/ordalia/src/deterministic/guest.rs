@@ -13,7 +13,7 @@ use tokio::sync::watch;
 
 use super::job::TEST_FILE;
 use crate::run::{as_usage, runtime};
-use crate::{Catalog, Failure};
+use crate::{Catalog, Error};
 
 /// A message from the guest to the controller.
 #[derive(Debug, Serialize, Deserialize)]
@@ -41,19 +41,16 @@ struct Relay {
 ///
 /// # Errors
 /// Fails outside of the engine. A failure of the test is told to the controller instead.
-pub fn serve_guest(catalog: &Catalog) -> Result<(), Failure> {
+pub fn serve_guest(catalog: &Catalog) -> Result<(), Error> {
     let control = Control::open().context("this command runs only inside of the deterministic engine")?;
     let relay = Relay { control: Mutex::new(control), interrupt: watch::Sender::new(false) };
     if let Err(failure) = run(catalog, &relay) {
-        relay.tell(&Told::Failed {
-            text: failure.to_string(),
-            is_usage: matches!(failure, Failure::Usage(_)),
-        });
+        relay.tell(&Told::Failed { text: failure.to_string(), is_usage: matches!(failure, Error::Usage(_)) });
     }
     Ok(())
 }
 
-fn run(catalog: &Catalog, relay: &Relay) -> Result<(), Failure> {
+fn run(catalog: &Catalog, relay: &Relay) -> Result<(), Error> {
     let settings: TestSettings =
         serde_json::from_slice(&fs::read(Path::new(GUEST_DIRECTORY).join(TEST_FILE))?)?;
     let plan = &settings.plan;

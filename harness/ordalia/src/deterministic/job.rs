@@ -10,7 +10,7 @@ use ordalia_store::record::{ConfinedPath, RunDirectory};
 use serde::{Deserialize, Serialize};
 
 use super::{GUEST_COMMAND, environment};
-use crate::Failure;
+use crate::Error;
 
 /// The file in the directory of the guests that has the settings of the test.
 pub(super) const TEST_FILE: &str = "test.json";
@@ -47,7 +47,7 @@ pub(super) fn engine_directory(run: &RunDirectory) -> ConfinedPath {
 impl Job {
     pub const FILE: &str = "job.json";
 
-    pub fn new(test: &TestSettings) -> Result<Self, Failure> {
+    pub fn new(test: &TestSettings) -> Result<Self, Error> {
         let mut environment = environment::common();
         // Otherwise the guest would read the key that seals runs, which does not exist before the user's first run.
         environment.insert("XDG_STATE_HOME".to_owned(), "/run/state".to_owned());
@@ -74,7 +74,7 @@ impl Job {
     }
 
     /// The settings of an engine that runs this job, and puts its records into a directory.
-    pub fn settings(&self, records: &Path) -> Result<Settings, Failure> {
+    pub fn settings(&self, records: &Path) -> Result<Settings, Error> {
         let program = env::current_exe()?;
         let test = serde_json::to_string(&self.test)?;
         let mut visible = vec![program.clone()];

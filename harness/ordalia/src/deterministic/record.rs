@@ -14,7 +14,7 @@ use super::job::{Job, engine_directory};
 use super::repeat::Original;
 use super::session::Session;
 use super::{environment, timeline};
-use crate::Failure;
+use crate::Error;
 use crate::run::{as_usage, runtime};
 
 /// The file of the [`Inputs`](ordalia_deterministic::Inputs), in the directory of the engine.
@@ -36,10 +36,10 @@ pub(crate) fn record(
     original: Option<&Original>,
     observer: &dyn Observer,
     interrupted: &watch::Receiver<bool>,
-) -> Result<RunDirectory, Failure> {
+) -> Result<RunDirectory, Error> {
     let (run, planned) = create_run(target, workload, test).map_err(as_usage)?;
     observer.directory(run.root());
-    runtime()?.block_on(target.setup().build(run.root())).map_err(Failure::usage)?;
+    runtime()?.block_on(target.setup().build(run.root())).map_err(Error::usage)?;
 
     // Only the build shows that the sources of a program have changed.
     let rebuilt = original.map(Original::changed_inputs).unwrap_or_default();
@@ -89,7 +89,7 @@ pub(crate) fn record(
 }
 
 /// Adds to the failure of a test that the engine may have caused it.
-fn with_engine_hint(failure: &Failure, refused_calls: &[String]) -> Failure {
+fn with_engine_hint(failure: &Error, refused_calls: &[String]) -> Error {
     let refused = if refused_calls.is_empty() {
         String::new()
     } else {
@@ -98,7 +98,7 @@ fn with_engine_hint(failure: &Failure, refused_calls: &[String]) -> Failure {
     let text = format!(
         "{failure}\nthis happened in the deterministic engine{refused}; try the test without --deterministic"
     );
-    if matches!(failure, Failure::Usage(_)) { Failure::usage(text) } else { anyhow::Error::msg(text).into() }
+    if matches!(failure, Error::Usage(_)) { Error::usage(text) } else { anyhow::Error::msg(text).into() }
 }
 
 fn note_withheld_variables(
@@ -116,7 +116,7 @@ fn note_withheld_variables(
 }
 
 /// Copies the guest's run into the stored one, and returns its record with what only this process knows.
-fn collect(session: &Session, run: &RunDirectory, planned: RunInfo) -> Result<RunInfo, Failure> {
+fn collect(session: &Session, run: &RunDirectory, planned: RunInfo) -> Result<RunInfo, Error> {
     if let Some(inside) = session.run_directory() {
         copy_directory(&inside, run.root()).context("cannot copy the run out of the engine")?;
     }
@@ -169,7 +169,7 @@ pub(crate) fn prove(
     run: &RunDirectory,
     observer: &dyn Observer,
     interrupted: &watch::Receiver<bool>,
-) -> Result<bool, Failure> {
+) -> Result<bool, Error> {
     let mut info = RunInfo::read(&run.run_json())?;
     let determinism = info.determinism.get_or_insert_default();
     // A repeat was compared with its original while it ran, and an interrupted run cannot be repeated.

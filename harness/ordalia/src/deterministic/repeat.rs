@@ -19,7 +19,7 @@ use tokio::sync::watch;
 use super::job::{Job, engine_directory};
 use super::record::read_inputs;
 use super::session::Session;
-use crate::Failure;
+use crate::Error;
 use crate::run::info_of;
 
 /// A stored run of the deterministic engine.
@@ -71,7 +71,7 @@ impl Original {
     ///
     /// # Errors
     /// Fails if the files of the run cannot be read.
-    pub fn open(directory: &Path, plan: &TestPlan) -> Result<Option<Self>, Failure> {
+    pub fn open(directory: &Path, plan: &TestPlan) -> Result<Option<Self>, Error> {
         let run = RunDirectory::open(directory)?;
         let info = info_of(&run)?;
         if plan.seeds != info.seed.into() {
@@ -88,7 +88,7 @@ impl Original {
         let stored = &job.test.plan;
         if stored.target != plan.target || stored.options != plan.options {
             let file = records.join(Job::FILE);
-            return Err(Failure::usage(format!(
+            return Err(Error::usage(format!(
                 "{}: expected the target and the options of run.json",
                 file.display()
             )));
@@ -164,14 +164,14 @@ impl Original {
         at: StopAt,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<Stopped, Failure> {
+    ) -> Result<Stopped, Error> {
         let at = match at {
             StopAt::Time(time) => time,
             StopAt::Finding => self.time_of_finding()?,
         };
         let load_start_ns = info_of(&self.run)?.determinism.and_then(|determinism| determinism.load_start_ns);
         let load_start_ns =
-            load_start_ns.ok_or_else(|| Failure::usage("--stop-at: the load of this run has never begun"))?;
+            load_start_ns.ok_or_else(|| Error::usage("--stop-at: the load of this run has never begun"))?;
         let stop_at_ns = Some(load_start_ns.saturating_add(u64::try_from(at.as_nanos()).unwrap_or(u64::MAX)));
 
         let scratch = tempfile::tempdir_in(self.run.root())?;
@@ -185,9 +185,8 @@ impl Original {
             return Err(anyhow::anyhow!("the run cannot be stopped at {}: {why}", span::text(at)).into());
         }
         let inside = if session.summary.ending == Ending::Stopped { session.run_directory() } else { None };
-        let inside = inside.ok_or_else(|| {
-            Failure::usage(format!("--stop-at: the run has ended before {}", span::text(at)))
-        })?;
+        let inside = inside
+            .ok_or_else(|| Error::usage(format!("--stop-at: the run has ended before {}", span::text(at))))?;
 
         let parent = self.run.file("stopped");
         let directory = parent.join(create_directory(&parent, &format!("{}ms", at.as_millis()))?);
@@ -207,13 +206,13 @@ impl Original {
         Ok(Stopped { at, directory: directory.path().to_owned(), cores })
     }
 
-    fn time_of_finding(&self) -> Result<Duration, Failure> {
+    fn time_of_finding(&self) -> Result<Duration, Error> {
         let verdict: TestVerdict = read_json(&self.run.verdict(), "a verdict")?;
         // The finding is the one with which the report begins.
         let story = read_json::<Story>(&self.run.file(Story::FILE), "a finding").ok();
         let finding = story.and_then(|story| verdict.checkers.get(&story.checker)?.main_finding());
         let end_ns = finding.and_then(|finding| finding.facts.interval).map(|interval| interval.end_ns);
         let why = "--stop-at finding: the run has no violation with a time; give a time such as 3.2s";
-        end_ns.map(Duration::from_nanos).ok_or_else(|| Failure::usage(why))
+        end_ns.map(Duration::from_nanos).ok_or_else(|| Error::usage(why))
     }
 }

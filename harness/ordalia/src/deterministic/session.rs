@@ -16,7 +16,7 @@ use super::ENGINE_COMMAND;
 use super::guest::Told;
 use super::job::NO_PURGE;
 use super::secrets::Secrets;
-use crate::Failure;
+use crate::Error;
 
 /// The real time between two looks at the user's interruption.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -34,7 +34,7 @@ pub(super) struct Session {
     /// The directory of the run as the guest has seen it; `None` if the guest has not created it.
     guest_run: Option<PathBuf>,
     /// Why the guest could not complete the test.
-    pub failure: Option<Failure>,
+    pub failure: Option<Error>,
     pub was_interrupted: bool,
     pub secrets: Secrets,
 }
@@ -57,9 +57,9 @@ impl Session {
         copy: Option<&Path>,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, Error> {
         let unavailable = |why| {
-            Failure::wrong("deterministic", format!("{why}; `ordalia doctor` says what this machine allows"))
+            Error::setting("deterministic", format!("{why}; `ordalia doctor` says what this machine allows"))
         };
         let mut engine = start(settings).map_err(unavailable)?;
         let mut guest_run = None;
@@ -92,7 +92,7 @@ impl Session {
                         Told::Progress(progress) => observer.progress(&progress),
                         Told::Note(text) => observer.note(&shown(text)),
                         Told::Schedule(schedule) => observer.schedule(&schedule),
-                        Told::Failed { text, is_usage: true } => failure = Some(Failure::usage(shown(text))),
+                        Told::Failed { text, is_usage: true } => failure = Some(Error::usage(shown(text))),
                         Told::Failed { text, .. } => failure = Some(anyhow::Error::msg(shown(text)).into()),
                     }
                 }
@@ -141,7 +141,7 @@ fn from_outside(engine: &Engine, inside: &Path) -> PathBuf {
 ///
 /// # Errors
 /// Fails with the reason if the engine does not work here.
-pub fn probe() -> Result<String, Failure> {
+pub fn probe() -> Result<String, Error> {
     let records = tempfile::tempdir()?;
     let script = "sleep 86400; date; head -c 8 /dev/urandom | od";
     let settings = Settings {
@@ -155,7 +155,7 @@ pub fn probe() -> Result<String, Failure> {
         let mut engine = start(&settings)?;
         loop {
             if let Event::Ended(summary) = engine.next_event(POLL_INTERVAL) {
-                return Ok::<_, Failure>(summary);
+                return Ok::<_, Error>(summary);
             }
         }
     };

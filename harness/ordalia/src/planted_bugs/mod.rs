@@ -20,7 +20,7 @@ use serde::Serialize;
 
 use crate::catalog::{TargetEntry, check_bugs};
 use crate::run::{SimTest, SimTests, fault_lines, shrink_if};
-use crate::{Catalog, Failure};
+use crate::{Catalog, Error};
 
 /// The distance between the first seeds of two rounds.
 const SEEDS_PER_ROUND: u64 = 1_000_000;
@@ -40,7 +40,7 @@ impl PlantedBug {
     ///
     /// # Errors
     /// Fails if there is no such target, if it does not have one of the bugs, or if there are no bugs at all.
-    pub fn all(catalog: &Catalog, target: Option<&str>, names: &[String]) -> Result<Vec<Self>, Failure> {
+    pub fn all(catalog: &Catalog, target: Option<&str>, names: &[String]) -> Result<Vec<Self>, Error> {
         let targets = match target {
             Some(name) => vec![catalog.find_target(name)?],
             None => catalog.targets().to_vec(),
@@ -64,7 +64,7 @@ impl PlantedBug {
         if planted.is_empty() {
             let program = catalog.program();
             let without = target.unwrap_or(program);
-            return Err(Failure::usage(format!("{without} has no planted bugs; see `{program} list bugs`")));
+            return Err(Error::usage(format!("{without} has no planted bugs; see `{program} list bugs`")));
         }
         Ok(planted)
     }
@@ -149,11 +149,11 @@ impl Measurement<'_> {
     ///
     /// # Errors
     /// Fails if the tests of a bug cannot be run, or if there would be too many.
-    pub fn campaign(&self) -> Result<Plan, Failure> {
+    pub fn campaign(&self) -> Result<Plan, Error> {
         let seeds = self.seeds.end - self.seeds.start;
         let jobs = seeds.saturating_mul(self.rounds).saturating_mul(self.bugs.len() as u64);
         if self.seeds.end > SEEDS_PER_ROUND || jobs > Plan::MAX_JOBS {
-            return Err(Failure::usage(format!(
+            return Err(Error::usage(format!(
                 "expected seeds below {SEEDS_PER_ROUND}, and at most {} tests for all bugs and rounds, found {jobs}",
                 Plan::MAX_JOBS
             )));
@@ -184,7 +184,7 @@ impl Measurement<'_> {
     ///
     /// # Errors
     /// Fails if a test cannot be run, or if a shrunk test cannot be written.
-    pub fn rows(&self, summary: &Summary) -> Result<Vec<Row>, Failure> {
+    pub fn rows(&self, summary: &Summary) -> Result<Vec<Row>, Error> {
         let mut rows = Vec::new();
         for cells in summary.cells.chunks(self.rounds as usize) {
             let plan = &cells[0].cell.plan;
@@ -212,7 +212,7 @@ impl Measurement<'_> {
     }
 
     /// Runs more seeds, and finds the drawn settings that the failing ones have in common.
-    fn correlations(&self, tests: &SimTests) -> Result<Vec<Correlation>, Failure> {
+    fn correlations(&self, tests: &SimTests) -> Result<Vec<Correlation>, Error> {
         let first_seed = self.rounds * SEEDS_PER_ROUND;
         let seeds = first_seed..first_seed.saturating_add(self.sample);
         let mut sampled = Vec::new();
@@ -225,7 +225,7 @@ impl Measurement<'_> {
     }
 
     /// Shrinks a failing test, and adds its faults and the number of its operations to the row.
-    fn shrink(&self, test: &SimTest, found: &Found, time: Duration, row: &mut Row) -> Result<(), Failure> {
+    fn shrink(&self, test: &SimTest, found: &Found, time: Duration, row: &mut Row) -> Result<(), Error> {
         let budget = Budget::default();
         let checkers: Vec<&str> = found.checkers.iter().map(String::as_str).collect();
         let passes_without_bug = |test: &SimTest| {
@@ -268,9 +268,9 @@ fn median(rounds: &[Option<Found>]) -> Option<&Found> {
 }
 
 /// True if a test fails, but passes without its planted bug.
-fn fails_because_of_bug(test: &SimTest) -> Result<bool, Failure> {
+fn fails_because_of_bug(test: &SimTest) -> Result<bool, Error> {
     let is_invalid =
-        |test: &SimTest| Ok::<_, Failure>(test.check(&Budget::default())?.0.valid == Verdict::Invalid);
+        |test: &SimTest| Ok::<_, Error>(test.check(&Budget::default())?.0.valid == Verdict::Invalid);
     Ok(is_invalid(test)? && !is_invalid(&test.without_bugs())?)
 }
 

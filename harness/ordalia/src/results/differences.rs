@@ -10,7 +10,7 @@ use ordalia_store::record::{RunDirectory, read_json};
 use serde::Serialize;
 use serde_json::{Map, Value};
 
-use crate::Failure;
+use crate::Error;
 use crate::results::named;
 use crate::run::info_of;
 
@@ -61,7 +61,7 @@ pub struct Differences {
 
 impl Differences {
     /// Compares two stored runs. With `with_metrics`, it loads both histories to compute their metrics.
-    pub fn new(results: &Path, first: &Path, second: &Path, with_metrics: bool) -> Result<Self, Failure> {
+    pub fn new(results: &Path, first: &Path, second: &Path, with_metrics: bool) -> Result<Self, Error> {
         let first = side(results, first, with_metrics)?;
         let second = side(results, second, with_metrics)?;
         Ok(Self {
@@ -97,7 +97,7 @@ struct Side {
     metrics: Map<String, Value>,
 }
 
-fn side(results: &Path, name: &Path, with_metrics: bool) -> Result<Side, Failure> {
+fn side(results: &Path, name: &Path, with_metrics: bool) -> Result<Side, Error> {
     let run = named(results, name)?;
     let directory = RunDirectory::open(&run.root)?;
     let info = info_of(&directory)?;

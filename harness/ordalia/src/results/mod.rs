@@ -17,7 +17,7 @@ use ordalia_store::record::{
 pub use removal::{remove, repair_links};
 use serde::{Deserialize, Serialize};
 
-use crate::Failure;
+use crate::Error;
 use crate::run::target_of;
 
 /// The directories in the results directory that have no runs.
@@ -68,17 +68,16 @@ pub struct Row {
 ///
 /// # Errors
 /// Fails if the directory does not exist.
-pub fn results_directory(results: &Path) -> Result<PathBuf, Failure> {
+pub fn results_directory(results: &Path) -> Result<PathBuf, Error> {
     let found = fs::canonicalize(results).ok().filter(|directory| directory.is_dir());
-    found
-        .ok_or_else(|| Failure::usage(format!("--results {}: there is no such directory", results.display())))
+    found.ok_or_else(|| Error::usage(format!("--results {}: there is no such directory", results.display())))
 }
 
 /// All stored runs, newest first.
 ///
 /// # Errors
 /// Fails if a directory cannot be read.
-pub fn runs(results: &Path) -> Result<Vec<StoredRun>, Failure> {
+pub fn runs(results: &Path) -> Result<Vec<StoredRun>, Error> {
     let mut runs = Vec::new();
     let results_root = ConfinedPath::new(results);
     for test in directories(&results_root)? {
@@ -147,7 +146,7 @@ impl StoredRun {
 ///
 /// # Errors
 /// Fails if there is no such run.
-pub fn named(results: &Path, name: &Path) -> Result<StoredRun, Failure> {
+pub fn named(results: &Path, name: &Path) -> Result<StoredRun, Error> {
     let root = resolve(results, name)?;
     let parts = root.parent().and_then(Path::file_name).zip(root.file_name());
     let texts = parts.and_then(|(test, directory)| Some((test.to_str()?, directory.to_str()?)));
@@ -155,7 +154,7 @@ pub fn named(results: &Path, name: &Path) -> Result<StoredRun, Failure> {
         Some((test, directory)) if ConfinedPath::new(&root).join("run.json").exists() => {
             Ok(StoredRun { root: root.clone(), ..StoredRun::at(results, test, directory) })
         }
-        _ => Err(Failure::usage(format!(
+        _ => Err(Error::usage(format!(
             "{} has no run; expected a directory with run.json, such as results/latest",
             name.display()
         ))),
@@ -166,10 +165,10 @@ pub fn named(results: &Path, name: &Path) -> Result<StoredRun, Failure> {
 ///
 /// # Errors
 /// Fails if there is no such directory.
-pub fn resolve(results: &Path, name: &Path) -> Result<PathBuf, Failure> {
+pub fn resolve(results: &Path, name: &Path) -> Result<PathBuf, Error> {
     let found = [results.join(name), name.to_owned()].into_iter().find(|path| path.exists());
     let missing = || {
-        Failure::usage(format!(
+        Error::usage(format!(
             "there is no {} in {}; see `ordalia results list`",
             name.display(),
             results.display()
@@ -183,7 +182,7 @@ pub fn resolve(results: &Path, name: &Path) -> Result<PathBuf, Failure> {
 ///
 /// # Errors
 /// Fails if a directory or a file cannot be read. Then it is unknown which runs are still needed.
-pub fn references(results: &Path) -> Result<BTreeMap<String, String>, Failure> {
+pub fn references(results: &Path) -> Result<BTreeMap<String, String>, Error> {
     let mut mentioned = BTreeMap::new();
     let results = ConfinedPath::new(results);
     for name in directories(&results.join("campaigns"))? {

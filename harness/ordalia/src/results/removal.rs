@@ -9,7 +9,7 @@ use ordalia_store::record::{ConfinedPath, DirectoryLock, append_line, directorie
 use serde::Serialize;
 
 use super::{bytes_of, runs};
-use crate::Failure;
+use crate::Error;
 
 /// A line of `removed.jsonl`.
 #[derive(Debug, Serialize)]
@@ -40,7 +40,7 @@ pub fn remove(
     verdict: Option<Verdict>,
     command: Option<String>,
     why: &str,
-) -> Result<u64, Failure> {
+) -> Result<u64, Error> {
     let root = results.join(directory);
     let _lock = DirectoryLock::new(&root)?;
     let bytes = bytes_of(&root);
@@ -54,7 +54,7 @@ pub fn remove(
 ///
 /// # Errors
 /// Fails if a directory cannot be read, or if a link cannot be created.
-pub fn repair_links(results: &Path) -> Result<(), Failure> {
+pub fn repair_links(results: &Path) -> Result<(), Error> {
     let newest = runs(results)?.into_iter().next().map(|run| run.name);
     repair(results, newest)?;
     let campaigns = ConfinedPath::new(results).join("campaigns");
@@ -66,7 +66,7 @@ pub fn repair_links(results: &Path) -> Result<(), Failure> {
     repair(comparisons.path(), directories(&comparisons)?.into_iter().max())
 }
 
-fn repair(parent: &Path, newest: Option<String>) -> Result<(), Failure> {
+fn repair(parent: &Path, newest: Option<String>) -> Result<(), Error> {
     let link = parent.join("latest");
     if !link.is_symlink() || link.exists() {
         return Ok(());

@@ -8,7 +8,7 @@ use ordalia_runner::target::TargetInfo;
 use ordalia_store::plan::unknown;
 
 use crate::catalog::WorkloadEntry;
-use crate::{Catalog, Failure};
+use crate::{Catalog, Error};
 
 /// Whether a workload has a claim of this name.
 pub(super) fn fits(workload: &dyn Workload, claim: &str) -> bool {
@@ -24,7 +24,7 @@ pub(super) fn check(
     name: &str,
     workload: &dyn Workload,
     claim: &str,
-) -> Result<(), Failure> {
+) -> Result<(), Error> {
     if fits(workload, claim) {
         return Ok(());
     }
@@ -39,7 +39,7 @@ pub(super) fn check(
     if !others.is_empty() {
         why.push_str(&format!("; {claim} is a claim of: {}", others.join(", ")));
     }
-    Err(Failure::wrong("claim", why))
+    Err(Error::setting("claim", why))
 }
 
 /// The workloads that have a claim of this name.
@@ -66,7 +66,7 @@ pub(super) fn choose(
     name: &str,
     workload: &dyn Workload,
     given: Option<&str>,
-) -> Result<Option<String>, Failure> {
+) -> Result<Option<String>, Error> {
     if let Some(claim) = given {
         check(catalog, name, workload, claim)?;
         return Ok(Some(claim.to_owned()));
@@ -77,7 +77,7 @@ pub(super) fn choose(
             workloads.iter().any(|other| unsupported(&other.requires, &target.supports).is_none());
         if !is_for_some {
             let in_file =
-                |why| Failure::wrong("claim", format!("in the file of {}: {why}", target.settings.name));
+                |why| Error::setting("claim", format!("in the file of {}: {why}", target.settings.name));
             check(catalog, name, workload, claim).map_err(in_file)?;
         }
     }
@@ -99,7 +99,7 @@ fn check_not_ignored(
     name: &str,
     workload: &dyn Workload,
     claim: &str,
-) -> Result<(), Failure> {
+) -> Result<(), Error> {
     let requests = &catalog.find_workload(name)?.requires;
     let mut others = workloads_with(catalog, claim);
     others.retain(|other| {
@@ -113,5 +113,5 @@ fn check_not_ignored(
          --claim {DEFAULT_CLAIM} to run {name} without it",
         target.settings.name, other.name
     );
-    Err(Failure::wrong("claim", why))
+    Err(Error::setting("claim", why))
 }

@@ -13,7 +13,7 @@ use tokio::sync::watch;
 
 use super::generator::Generator;
 use super::{RealTest, real_scope};
-use crate::Failure;
+use crate::Error;
 
 const NATIVE_RUNS: u32 = 3;
 /// The engine is blamed if none of this many further seeds passes, or only one of twice as many.
@@ -40,7 +40,7 @@ impl RealTest {
         verdict: &TestVerdict,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), Error> {
         let mut info = RunInfo::read(&run.run_json())?;
         // A repeat has the result of its original.
         let Some(engine) = info.determinism.as_mut().filter(|engine| engine.cross_check.is_none()) else {
@@ -62,7 +62,7 @@ impl RealTest {
 }
 
 impl Trials<'_> {
-    fn decide(&self, observer: &dyn Observer) -> Result<CrossCheck, Failure> {
+    fn decide(&self, observer: &dyn Observer) -> Result<CrossCheck, Error> {
         self.check_interruption()?;
         observer.phase("running the test natively, to cross-check the finding");
         observer.note(&format!("the cross-check is stored in {}", self.results.display()));
@@ -84,7 +84,7 @@ impl Trials<'_> {
         )
     }
 
-    fn run_natively(&self, mut settings: TestSettings) -> Result<Verdict, Failure> {
+    fn run_natively(&self, mut settings: TestSettings) -> Result<Verdict, Error> {
         settings.plan.deterministic = false;
         settings.command = settings.command.replace(" --deterministic", "");
         let _turn = lock(&NATIVE_RUN);
@@ -93,7 +93,7 @@ impl Trials<'_> {
 
     /// The same test with a later seed. A generated schedule is regenerated, because in virtual time a schedule can hit even a
     /// rare window with every seed.
-    fn with_seed(&self, offset: u64) -> Result<TestSettings, Failure> {
+    fn with_seed(&self, offset: u64) -> Result<TestSettings, Error> {
         let mut settings = self.test.settings().clone();
         let seed = settings.seed().wrapping_add(offset);
         settings.command =
@@ -110,7 +110,7 @@ impl Trials<'_> {
     }
 
     /// Runs a test, and returns the worst verdict among the checkers of the finding.
-    fn run(&self, settings: TestSettings) -> Result<Verdict, Failure> {
+    fn run(&self, settings: TestSettings) -> Result<Verdict, Error> {
         self.check_interruption()?;
         let settings = TestSettings { results: self.results.to_owned(), ..settings };
         let directory = self.test.with_settings(settings)?.record(&Silent, self.interrupted)?;
@@ -120,16 +120,16 @@ impl Trials<'_> {
         Ok(judgements.map(|judgement| judgement.valid).max().unwrap_or(verdict.valid.min(Verdict::Unknown)))
     }
 
-    fn check_interruption(&self) -> Result<(), Failure> {
+    fn check_interruption(&self) -> Result<(), Error> {
         if *self.interrupted.borrow() { Err(anyhow::anyhow!("it was interrupted").into()) } else { Ok(()) }
     }
 }
 
 /// Classifies a finding whose own seed passes natively. Both functions run the seed at an offset from that one.
 fn try_other_seeds(
-    in_engine: impl Fn(u64) -> Result<Verdict, Failure>,
-    natively: impl Fn(u64) -> Result<Verdict, Failure>,
-) -> Result<CrossCheck, Failure> {
+    in_engine: impl Fn(u64) -> Result<Verdict, Error>,
+    natively: impl Fn(u64) -> Result<Verdict, Error>,
+) -> Result<CrossCheck, Error> {
     let mut passes = 0;
     for offset in 1..=2 * OTHER_SEEDS {
         match in_engine(offset)? {

@@ -16,7 +16,7 @@ use ordalia_store::plan::{
 use super::generator::Generator;
 use super::{SimTests, real_scope, with_default_rate};
 use crate::catalog::{Startable, TargetEntry};
-use crate::{Catalog, Failure};
+use crate::{Catalog, Error};
 
 /// The maximum number of nodes in a cluster whose size is drawn.
 const MAX_NODES: u16 = 5;
@@ -78,7 +78,7 @@ pub(super) fn sample_plan(
     entry: &Startable,
     given: &TestPlan,
     seed: u64,
-) -> Result<(TestPlan, Chosen), Failure> {
+) -> Result<(TestPlan, Chosen), Error> {
     let draws = Draws(seed);
 
     // Choose the cluster first, because it determines which faults are possible.

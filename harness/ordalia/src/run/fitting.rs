@@ -9,7 +9,7 @@ use ordalia_nemesis::{Agenda, Profile, Schedule, Subject, Suspect, needed_ms};
 use ordalia_node::Group;
 use ordalia_store::plan::{Rate, TestPlan, ValueSize, span};
 
-use crate::Failure;
+use crate::Error;
 
 /// The shortest load of a test whose faults and load are drawn. Two faults that outlast a quick election fit into it.
 pub(crate) const DRAWN_TIME_LIMIT: Duration = Duration::from_secs(8);
@@ -113,7 +113,7 @@ pub(crate) fn time_limit(plan: &TestPlan, subject: &Subject, profile: &Profile) 
 ///
 /// # Errors
 /// Fails with the time that is needed.
-pub(crate) fn check_time_limit(plan: &TestPlan, subject: &Subject, profile: &Profile) -> Result<(), Failure> {
+pub(crate) fn check_time_limit(plan: &TestPlan, subject: &Subject, profile: &Profile) -> Result<(), Error> {
     check_failover_time(plan, subject, profile)?;
     let (Some(limit), Some(first_write)) = (plan.time_limit, plan.first_write_time) else { return Ok(()) };
     if first_write < limit || profile.all_kinds().is_empty() {
@@ -126,10 +126,10 @@ pub(crate) fn check_time_limit(plan: &TestPlan, subject: &Subject, profile: &Pro
         span::text(first_write),
         span::text(time_limit(&TestPlan { time_limit: None, ..plan.clone() }, subject, profile)),
     );
-    Err(Failure::wrong("time-limit", why))
+    Err(Error::setting("time-limit", why))
 }
 
-fn check_failover_time(plan: &TestPlan, subject: &Subject, profile: &Profile) -> Result<(), Failure> {
+fn check_failover_time(plan: &TestPlan, subject: &Subject, profile: &Profile) -> Result<(), Error> {
     let (Some(limit), Some(failover)) =
         (plan.time_limit, plan.failover_time.and_then(|failover| failover.time()))
     else {
@@ -167,7 +167,7 @@ fn check_failover_time(plan: &TestPlan, subject: &Subject, profile: &Profile) ->
         span::text(whole_seconds(Duration::from_millis(required_ms))),
         span::text(time_limit(&TestPlan { time_limit: None, ..plan.clone() }, subject, profile)),
     );
-    Err(Failure::wrong("time-limit", why))
+    Err(Error::setting("time-limit", why))
 }
 
 /// Checks that a generated schedule has each requested fault.
@@ -179,11 +179,11 @@ pub(crate) fn check_complete(
     subject: &Subject,
     profile: &Profile,
     schedule: &Schedule,
-) -> Result<(), Failure> {
+) -> Result<(), Error> {
     let missing = schedule.missing_faults();
     if let Some(fault) = missing.iter().find(|fault| !profile.is_possible(fault.kind, subject)) {
         let nodes = many(schedule.nodes, "node");
-        return Err(Failure::wrong(
+        return Err(Error::setting(
             "faults",
             format!("{fault} is not possible with {nodes}; use more --nodes, or leave it out"),
         ));
@@ -198,7 +198,7 @@ pub(crate) fn check_complete(
         span::text(plan.time_limit()),
         span::text(required.max(plan.time_limit().saturating_add(Duration::from_secs(1)))),
     );
-    Err(Failure::wrong("time-limit", why))
+    Err(Error::setting("time-limit", why))
 }
 
 /// The load after the last fault of a schedule, for a test without an explicit time limit. With a known timing, the faults decide
@@ -331,7 +331,7 @@ mod tests {
         plan
     }
 
-    fn check(plan: &TestPlan) -> Result<(), Failure> {
+    fn check(plan: &TestPlan) -> Result<(), Error> {
         let profile = Profile { needs_failover: true, ..Profile::default() };
         check_time_limit(plan, &Subject::new(3), &timed_profile(profile, plan))
     }

@@ -8,7 +8,7 @@ use ordalia_runner::target::Target;
 use ordalia_store::plan::{Failover, TestPlan};
 
 use super::{fitting, random_schedule, wrong_faults};
-use crate::Failure;
+use crate::Error;
 
 /// The election timeout of a system that neither declares one nor has been calibrated.
 const ASSUMED_ELECTION_TIMEOUT: Duration = Duration::from_millis(300);
@@ -28,8 +28,8 @@ impl Generator<'_> {
         &self,
         plan: &mut TestPlan,
         seed: u64,
-        explain: impl Fn(Failure) -> Failure,
-    ) -> Result<Schedule, Failure> {
+        explain: impl Fn(Error) -> Error,
+    ) -> Result<Schedule, Error> {
         let subject = self.subject(plan);
         if plan.faults.is_none() {
             plan.faults = Some(self.default_faults(plan, &subject));
@@ -47,7 +47,7 @@ impl Generator<'_> {
     }
 
     /// Generates the schedule of a seed with the faults of a plan.
-    pub fn generate(&self, plan: &TestPlan, seed: u64) -> Result<Schedule, Failure> {
+    pub fn generate(&self, plan: &TestPlan, seed: u64) -> Result<Schedule, Error> {
         let subject = self.subject(plan);
         let profile = self.profile(plan, &subject)?;
         Ok(self.scope.fit(random_schedule(plan, seed, &subject, &profile)?))
@@ -65,11 +65,11 @@ impl Generator<'_> {
     }
 
     /// Parses the faults of the plan, and checks that the target supports them.
-    fn profile(&self, plan: &TestPlan, subject: &Subject) -> Result<Profile, Failure> {
+    fn profile(&self, plan: &TestPlan, subject: &Subject) -> Result<Profile, Error> {
         let usage = |error: ProfileError| match error {
             ProfileError::Scope(_) => {
                 let names: Vec<_> = self.scope.claimed.iter().map(|kind| kind.name()).collect();
-                Failure::wrong("faults", format!("{error}; {} supports: {}", plan.target, names.join(", ")))
+                Error::setting("faults", format!("{error}; {} supports: {}", plan.target, names.join(", ")))
             }
             _ => wrong_faults(&error),
         };

@@ -10,7 +10,7 @@ use ordalia_store::record::RunDirectory;
 
 use super::SimTest;
 use crate::Catalog;
-use crate::Failure;
+use crate::Error;
 
 /// A simulated run that was stored.
 pub struct Kept {
@@ -32,7 +32,7 @@ pub fn keep(
     results: &Path,
     budget: &Budget,
     on_directory: &dyn Fn(&Path),
-) -> Result<Kept, Failure> {
+) -> Result<Kept, Error> {
     let mut run = test.run(Watch { status: true, trace: true })?;
     let name = format!("{}.{}.sim", test.settings.plan.target, test.workload_name());
     let directory =

@@ -46,17 +46,17 @@ pub use simulated::{SimTest, SimTests};
 pub(crate) use stored::target_of;
 pub use stored::{INTERACTIVE, command_for_file, info_of, plan_of, read_info, repeated};
 
-use crate::Failure;
+use crate::Error;
 
 /// The error for a wrong list of faults.
-pub(crate) fn wrong_faults(error: &ProfileError) -> Failure {
+pub(crate) fn wrong_faults(error: &ProfileError) -> Error {
     let why = match error {
         ProfileError::Unknown { name, known } => {
             unknown("fault", name, ["none"].into_iter().chain(known.iter().map(String::as_str)))
         }
         _ => error.to_string(),
     };
-    Failure::wrong("faults", why)
+    Error::setting("faults", why)
 }
 
 /// The size of the largest schedule that is generated, in bytes of its file.
@@ -66,7 +66,7 @@ const MAX_SCHEDULE: u64 = 100_000_000;
 ///
 /// # Errors
 /// Fails if the schedule would be larger than 100 MB.
-pub(crate) fn check_length(plan: &TestPlan, nodes: usize, profile: &Profile) -> Result<(), Failure> {
+pub(crate) fn check_length(plan: &TestPlan, nodes: usize, profile: &Profile) -> Result<(), Error> {
     if profile.is_none() {
         return Ok(());
     }
@@ -88,7 +88,7 @@ pub(crate) fn check_length(plan: &TestPlan, nodes: usize, profile: &Profile) -> 
     let time = span::text(plan.time_limit());
     let size = bytes(size);
     let max_size = bytes(MAX_SCHEDULE);
-    Err(Failure::usage(format!(
+    Err(Error::usage(format!(
         "about {faults} in {time} are a schedule of {size}, but at most {max_size} are possible; use less time, a longer \
          --fault-interval, or --faults none"
     )))
@@ -104,7 +104,7 @@ pub(crate) fn random_schedule(
     seed: u64,
     subject: &Subject,
     profile: &Profile,
-) -> Result<Schedule, Failure> {
+) -> Result<Schedule, Error> {
     let plan = &TestPlan { time_limit: Some(fitting::time_limit(plan, subject, profile)), ..plan.clone() };
     check_length(plan, subject.groups.iter().map(|group| group.nodes.len()).sum(), profile)?;
     let schedule = generate_for(seed, subject, span::in_ms(plan.time_limit()), profile);
@@ -126,12 +126,12 @@ pub(crate) fn random_schedule(
 }
 
 /// Returns the error for a requested mix that is not possible. The profile contains only that mix.
-fn impossible_mix(plan: &TestPlan, nodes: u16, mix: &Profile) -> Failure {
+fn impossible_mix(plan: &TestPlan, nodes: u16, mix: &Profile) -> Error {
     impossible_faults(&TestPlan { faults: None, ..plan.clone() }, nodes, mix)
 }
 
 /// Returns the error for a test in which none of the requested faults is possible.
-fn impossible_faults(plan: &TestPlan, nodes: u16, profile: &Profile) -> Failure {
+fn impossible_faults(plan: &TestPlan, nodes: u16, profile: &Profile) -> Error {
     let faults = plan.faults.clone().unwrap_or_else(|| profile.to_string());
     let nodes = many(nodes, "node");
     let limit = span::text(plan.time_limit());
@@ -148,7 +148,7 @@ fn impossible_faults(plan: &TestPlan, nodes: u16, profile: &Profile) -> Failure 
     } else {
         ""
     };
-    Failure::usage(format!(
+    Error::usage(format!(
         "no fault of {faults:?} is possible with {nodes} in {limit}{hint}; use more nodes or time, or --faults none"
     ))
 }

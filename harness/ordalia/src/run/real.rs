@@ -20,7 +20,7 @@ use super::generator::Generator;
 use super::runner::{as_usage, block_on};
 use super::{Resolved, check_schedule, claim, real_scope, resolve, with_default_rate};
 use crate::Catalog;
-use crate::Failure;
+use crate::Error;
 use crate::catalog::{Startable, WorkloadEntry};
 use crate::deterministic::{self, Original};
 use crate::script::Script;
@@ -50,7 +50,7 @@ impl RealTest {
     ///
     /// # Errors
     /// Fails if the plan names something that does not exist, or if its settings do not fit together.
-    pub fn new(catalog: &Catalog, given: &TestPlan, results: &Path) -> Result<Self, Failure> {
+    pub fn new(catalog: &Catalog, given: &TestPlan, results: &Path) -> Result<Self, Error> {
         let (entry, resolved) = resolve(catalog, given)?;
         let seed = given.seeds.get(0).unwrap_or_default();
         let default_plan = entry.with_defaults(given.clone());
@@ -128,14 +128,14 @@ impl RealTest {
     ///
     /// # Errors
     /// Fails like [`RealTest::new`].
-    pub fn with_plan(&self, catalog: &Catalog, plan: &TestPlan) -> Result<Self, Failure> {
+    pub fn with_plan(&self, catalog: &Catalog, plan: &TestPlan) -> Result<Self, Error> {
         let mut test = Self::new(catalog, plan, &self.results)?.stored_in(&self.settings.results);
         test.settings.allows_hazards = self.settings.allows_hazards;
         Ok(test)
     }
 
     /// A new test of the same target and workload, with settings that are already complete.
-    pub(super) fn with_settings(&self, settings: TestSettings) -> Result<Self, Failure> {
+    pub(super) fn with_settings(&self, settings: TestSettings) -> Result<Self, Error> {
         let (entry, workload) = &self.entries;
         let target = entry.make(&settings.plan)?;
         Ok(Self {
@@ -198,7 +198,7 @@ impl RealTest {
         catalog: &Catalog,
         name: &str,
         command: String,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, Error> {
         let plan = &self.settings.plan;
         if let Startable::Own(own) = catalog.startable(&plan.target)? {
             self.target = Box::new(BuiltIn { test_function: Some(name.to_owned()), ..own.built_in(plan)? });
@@ -249,7 +249,7 @@ impl RealTest {
     ///
     /// # Errors
     /// Fails if `given` asks for parallel tests, but they would disturb each other.
-    pub fn jobs(&self, given: Option<usize>) -> Result<usize, Failure> {
+    pub fn jobs(&self, given: Option<usize>) -> Result<usize, Error> {
         let info = self.target.info();
         // A deterministic test never waits, and it shares nothing with another one.
         if self.settings.plan.deterministic {
@@ -261,7 +261,7 @@ impl RealTest {
         }
         match given {
             None | Some(1) => Ok(1),
-            Some(_) => Err(Failure::usage(
+            Some(_) => Err(Error::usage(
                 "--jobs: expected 1, because the nodes have hosts, containers, files or a fixed port that two tests would share",
             )),
         }
@@ -277,13 +277,13 @@ impl RealTest {
         &self,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<RunDirectory, Failure> {
+    ) -> Result<RunDirectory, Error> {
         let target = self.target.as_ref();
         let workload = self.workload.as_ref();
         if self.settings.plan.deterministic {
             if !self.is_in_catalog {
                 let why = "this kind of test cannot run in the deterministic engine; use `run` or another command of the program";
-                return Err(Failure::wrong("deterministic", why));
+                return Err(Error::setting("deterministic", why));
             }
             let original = self.original.as_ref();
             return deterministic::record(target, workload, &self.settings, original, observer, interrupted);
@@ -301,7 +301,7 @@ impl RealTest {
         &self,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<(RunDirectory, RunVerdict), Failure> {
+    ) -> Result<(RunDirectory, RunVerdict), Error> {
         self.conclude(self.record(observer, interrupted)?, observer, interrupted)
     }
 
@@ -311,7 +311,7 @@ impl RealTest {
         directory: RunDirectory,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<(RunDirectory, RunVerdict), Failure> {
+    ) -> Result<(RunDirectory, RunVerdict), Error> {
         let mut verdict = self.judge_and_prove(&directory, observer, interrupted)?;
         if self.settings.plan.deterministic && verdict.valid == Verdict::Invalid {
             self.cross_check(&directory, &verdict, observer, interrupted)?;
@@ -320,7 +320,7 @@ impl RealTest {
         Ok((directory, verdict))
     }
 
-    pub(super) fn judge(&self, directory: &RunDirectory) -> Result<RunVerdict, Failure> {
+    pub(super) fn judge(&self, directory: &RunDirectory) -> Result<RunVerdict, Error> {
         let plan = &self.settings.plan;
         let criteria = self.workload.criteria(plan.claim.as_deref(), &self.target.info().settings.options);
         judge_run(directory, &criteria, &plan.budget())
@@ -331,7 +331,7 @@ impl RealTest {
         &self,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<(RunDirectory, RunVerdict), Failure> {
+    ) -> Result<(RunDirectory, RunVerdict), Error> {
         let directory = self.record(observer, interrupted)?;
         let verdict = self.judge_and_prove(&directory, observer, interrupted)?;
         Ok((directory, verdict))
@@ -342,7 +342,7 @@ impl RealTest {
         directory: &RunDirectory,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<RunVerdict, Failure> {
+    ) -> Result<RunVerdict, Error> {
         observer.phase("checking the history");
         let verdict = self.judge(directory)?;
         if self.settings.plan.deterministic
@@ -361,10 +361,10 @@ fn choose_schedule(
     recorded: Option<Schedule>,
     plan: &mut TestPlan,
     seed: u64,
-) -> Result<Schedule, Failure> {
+) -> Result<Schedule, Error> {
     // The target's note may explain why a fault is not possible.
-    let with_note = |failure: Failure| match generator.target.info().note {
-        Some(note) => Failure::wrong("faults", format!("{failure}; {note}")),
+    let with_note = |failure: Error| match generator.target.info().note {
+        Some(note) => Error::setting("faults", format!("{failure}; {note}")),
         None => failure,
     };
     let Some(mut schedule) = recorded else { return generator.fit_and_generate(plan, seed, with_note) };
@@ -410,7 +410,7 @@ fn choose_claim(
     target: &dyn Target,
     workload: &WorkloadEntry,
     plan: &mut TestPlan,
-) -> Result<(), Failure> {
+) -> Result<(), Error> {
     let info = target.info();
     let judged = judged_by(workload.example(), &info.programs);
     plan.claim = claim::choose(catalog, &info, &workload.name, judged.as_ref(), plan.claim.as_deref())?;
@@ -427,12 +427,12 @@ pub fn judge_run(
     directory: &RunDirectory,
     criteria: &Criteria,
     budget: &Budget,
-) -> Result<RunVerdict, Failure> {
+) -> Result<RunVerdict, Error> {
     judge_directory(directory, criteria, budget).map_err(|error| match error {
         JudgeError::Checker(why) => {
             let again =
                 Command::new(["ordalia", "results", "report", &directory.root().display().to_string()]);
-            Failure::usage(format!(
+            Error::usage(format!(
                 "{why}\nThe history is kept. When that is fixed, this checks it again: {again}"
             ))
         }

@@ -16,7 +16,7 @@ use ordalia_store::record::{RecordError, TargetSettings, read_text};
 #[cfg(feature = "real")]
 use crate::catalog::Startable;
 use crate::catalog::{TargetEntry, WorkloadEntry, check_bugs};
-use crate::{Catalog, Failure};
+use crate::{Catalog, Error};
 
 /// The settings of a plan whose names were looked up, apart from its target.
 pub(crate) struct Resolved {
@@ -34,15 +34,15 @@ pub(crate) struct Resolved {
 pub(crate) fn resolve_simulated(
     catalog: &Catalog,
     plan: &TestPlan,
-) -> Result<(TargetEntry, Resolved), Failure> {
+) -> Result<(TargetEntry, Resolved), Error> {
     let target = catalog.find_target(&plan.target)?;
     if plan.executable.is_some() {
         let why = "--executable needs real processes; the simulator can only run this build";
-        return Err(Failure::wrong("target", why));
+        return Err(Error::setting("target", why));
     }
     #[cfg(feature = "real")]
     if let Some((name, value)) = target.chosen_store(plan).map(|store| store.option) {
-        return Err(Failure::wrong("options", format!("--{name} {value} needs real processes: ordalia run")));
+        return Err(Error::setting("options", format!("--{name} {value} needs real processes: ordalia run")));
     }
     let info = target.info.into();
     check_bugs(&info, &plan.bugs)?;
@@ -63,7 +63,7 @@ pub(crate) fn resolve_simulated(
 /// # Errors
 /// Fails if a name is unknown, or a value is not possible. The message says what is possible.
 #[cfg(feature = "real")]
-pub(crate) fn resolve(catalog: &Catalog, plan: &TestPlan) -> Result<(Startable, Resolved), Failure> {
+pub(crate) fn resolve(catalog: &Catalog, plan: &TestPlan) -> Result<(Startable, Resolved), Error> {
     if plan.mode == ordalia_store::plan::Mode::Sim {
         return resolve_simulated(catalog, plan).map(|(own, resolved)| (Startable::Own(own), resolved));
     }
@@ -81,7 +81,7 @@ pub(crate) fn resolve(catalog: &Catalog, plan: &TestPlan) -> Result<(Startable, 
     match &target {
         Startable::Own(own) => check_own(own, plan, resolved.nodes)?,
         other if plan.byzantine_nodes.is_some() => {
-            return Err(Failure::usage(format!(
+            return Err(Error::usage(format!(
                 "--byzantine-nodes: {} does not support Byzantine faults",
                 other.info().name
             )));
@@ -92,7 +92,7 @@ pub(crate) fn resolve(catalog: &Catalog, plan: &TestPlan) -> Result<(Startable, 
 }
 
 /// Returns the groups and the custom faults of a cluster with this size, or with the default size of its target.
-type Cluster<'a> = &'a dyn Fn(Option<u16>) -> Result<(Vec<Group>, Vec<CustomKind>), Failure>;
+type Cluster<'a> = &'a dyn Fn(Option<u16>) -> Result<(Vec<Group>, Vec<CustomKind>), Error>;
 
 /// Checks the workload, the claim, the load, the schedule and the number of nodes, for a target of any kind.
 fn settings(
@@ -100,12 +100,12 @@ fn settings(
     plan: &TestPlan,
     info: &Declaration,
     default_workload: &str,
-    check_size: &dyn Fn(u16) -> Result<(), Failure>,
+    check_size: &dyn Fn(u16) -> Result<(), Error>,
     cluster: Cluster<'_>,
-) -> Result<Resolved, Failure> {
+) -> Result<Resolved, Error> {
     let name = plan.workload.as_deref().unwrap_or(default_workload);
     if name.is_empty() && default_workload.is_empty() {
-        return Err(Failure::wrong("workload", without_default_workload(catalog, info)));
+        return Err(Error::setting("workload", without_default_workload(catalog, info)));
     }
     let workload = catalog.find_workload(name)?;
     if let Some(request) = unsupported(&workload.requires, &info.supports) {
@@ -115,7 +115,7 @@ fn settings(
         let why = format!(
             "{target} does not support {request} requests, which {workload} requires; it can run: {possible}"
         );
-        return Err(Failure::wrong("workload", why));
+        return Err(Error::setting("workload", why));
     }
     if let Some(claim) = &plan.claim {
         super::claim::check(catalog, &workload.name, workload.example().as_ref(), claim)?;
@@ -124,12 +124,12 @@ fn settings(
     // A recorded schedule gives the number of nodes, unless the plan has its own. Then the schedule must fit that number.
     let schedule = plan.schedule.as_deref().map(|path| read_schedule(path, plan, cluster)).transpose()?;
     let nodes = plan.nodes.or(schedule.as_ref().map(|schedule| schedule.nodes));
-    TestPlan { nodes, ..plan.clone() }.check().map_err(Failure::Usage)?;
-    plan.load_shape().check().map_err(Failure::usage)?;
+    TestPlan { nodes, ..plan.clone() }.check().map_err(Error::Usage)?;
+    plan.load_shape().check().map_err(Error::usage)?;
     if let Some(nodes) = nodes {
         check_size(nodes)?;
         if let Some(schedule) = &schedule {
-            schedule.check_fits(nodes).map_err(|error| Failure::wrong("schedule", error.to_string()))?;
+            schedule.check_fits(nodes).map_err(|error| Error::setting("schedule", error.to_string()))?;
         }
     }
     Ok(Resolved { workload, schedule, nodes })
@@ -151,7 +151,7 @@ fn without_default_workload(catalog: &Catalog, info: &Declaration) -> String {
 }
 
 /// Checks that the nodes of this program accept their options, and tolerate the requested number of Byzantine nodes.
-fn check_own(own: &TargetEntry, plan: &TestPlan, nodes: Option<u16>) -> Result<(), Failure> {
+fn check_own(own: &TargetEntry, plan: &TestPlan, nodes: Option<u16>) -> Result<(), Error> {
     let name = own.info.name;
     let nodes = nodes.unwrap_or(own.nodes);
 
@@ -159,18 +159,18 @@ fn check_own(own: &TargetEntry, plan: &TestPlan, nodes: Option<u16>) -> Result<(
     if plan.executable.is_none() && !plan.options.is_empty() {
         let settings =
             TargetSettings { name: plan.target.clone(), options: plan.options.clone(), bugs: Vec::new() };
-        (own.check_options)(settings, nodes).map_err(|why| Failure::wrong("options", why))?;
+        (own.check_options)(settings, nodes).map_err(|why| Error::setting("options", why))?;
     }
 
     let Some(byzantine) = plan.byzantine_nodes else { return Ok(()) };
     let tolerated = (own.topology.fault_model)(&plan.options).assumes.byzantine_nodes.count(nodes);
     if byzantine > nodes {
-        return Err(Failure::usage(format!(
+        return Err(Error::usage(format!(
             "--byzantine-nodes: expected at most the {nodes} nodes of the cluster, found {byzantine}"
         )));
     }
     if byzantine > tolerated && !plan.beyond_assumptions {
-        return Err(Failure::usage(format!(
+        return Err(Error::usage(format!(
             "--byzantine-nodes: {name} tolerates {tolerated} of {nodes} nodes, found {byzantine}; --beyond-assumptions allows more"
         )));
     }
@@ -178,26 +178,26 @@ fn check_own(own: &TargetEntry, plan: &TestPlan, nodes: Option<u16>) -> Result<(
 }
 
 /// Reads a recorded schedule or a script. Invalid content is a usage error, whereas an I/O error is a failure of the harness.
-fn read_schedule(path: &Path, plan: &TestPlan, cluster: Cluster<'_>) -> Result<Schedule, Failure> {
+fn read_schedule(path: &Path, plan: &TestPlan, cluster: Cluster<'_>) -> Result<Schedule, Error> {
     let text = read_text(path).map_err(|error| {
         let cannot_read =
             matches!(&error, RecordError::Io { source, .. } if source.kind() != ErrorKind::InvalidData);
-        if cannot_read { Failure::from(error) } else { Failure::wrong("schedule", error.to_string()) }
+        if cannot_read { Error::harness(error) } else { Error::setting("schedule", error.to_string()) }
     })?;
     let name = path.display().to_string();
     if !Script::is_script(path) {
         return Schedule::from_json(&text, &name)
-            .map_err(|error| Failure::wrong("schedule", error.to_string()));
+            .map_err(|error| Error::setting("schedule", error.to_string()));
     }
 
-    let script = Script::parse(&text, &name).map_err(|why| Failure::wrong("schedule", why))?;
+    let script = Script::parse(&text, &name).map_err(|why| Error::setting("schedule", why))?;
     let (groups, custom) = cluster(plan.nodes.or(script.nodes))?;
     let subject = Subject { groups, ..Subject::new(1) };
     let pace = plan.pace().unwrap_or_default();
     let seed = plan.seeds.get(0).unwrap_or_default();
     let schedule = Schedule::from_steps(&script.steps, &subject, &custom, &pace, seed);
-    let mut schedule = schedule.map_err(|error| Failure::wrong("schedule", error.to_string()))?;
+    let mut schedule = schedule.map_err(|error| Error::setting("schedule", error.to_string()))?;
     schedule.leader = script.leader;
-    schedule.check().map_err(|error| Failure::wrong("schedule", format!("{name}: {error}")))?;
+    schedule.check().map_err(|error| Error::setting("schedule", format!("{name}: {error}")))?;
     Ok(schedule)
 }

@@ -4,7 +4,7 @@ use anyhow::Context;
 use ordalia_runner::target::{Target, Transport};
 use tokio::runtime::Runtime;
 
-use crate::Failure;
+use crate::Error;
 
 /// The async runtime of clients, proxies and faults. It has a single thread, because the nodes need the other
 /// processors, and switching between threads costs more than it gains.
@@ -26,17 +26,17 @@ pub fn block_on<T: Send>(target: &dyn Target, work: impl AsyncFnOnce() -> T + Se
 
 /// Converts an error of the runner. Contradictory settings and a node that panics at its start are usage errors;
 /// everything else is a failure of the harness.
-pub fn as_usage(error: ordalia_runner::RunError) -> Failure {
+pub fn as_usage(error: ordalia_runner::RunError) -> Error {
     use ordalia_runner::NotReady::Exited;
     use ordalia_runner::RunError::{NotReady, Panicked, Placement, Settings, Target};
     use ordalia_runner::placement::PlacementError::{Supervisor, Unusable};
     match error {
         Settings(_) | Target(_) | Panicked { .. } | Placement(Supervisor { .. } | Unusable { .. }) => {
-            Failure::usage(error.to_string())
+            Error::usage(error.to_string())
         }
         NotReady { why: Exited(ref exit), .. } if exit.is_missing_program() => {
-            Failure::usage(error.to_string())
+            Error::usage(error.to_string())
         }
-        _ => Failure::Harness(error.into()),
+        _ => Error::harness(error),
     }
 }

@@ -7,7 +7,7 @@ use ordalia_node::{NodeConfig, NodeId, Reconfigure};
 use ordalia_runner::target::Target;
 use ordalia_store::plan::TestPlan;
 
-use crate::Failure;
+use crate::Error;
 use crate::catalog::{Abilities, TargetEntry};
 
 /// The faults that a target can have in the simulator.
@@ -57,8 +57,8 @@ pub(crate) fn real(target: &dyn Target, default_nodes: u16, plan: &TestPlan) -> 
 ///
 /// # Errors
 /// Fails if a fault is not supported. The message names the first one.
-pub(crate) fn check_schedule(scope: &Scope, schedule: &Schedule) -> Result<(), Failure> {
+pub(crate) fn check_schedule(scope: &Scope, schedule: &Schedule) -> Result<(), Error> {
     scope.check_schedule(schedule).map_err(|(timed, why)| {
-        Failure::wrong("schedule", format!("{} is a {}: {why}", timed.name(), timed.fault.kind()))
+        Error::setting("schedule", format!("{} is a {}: {why}", timed.name(), timed.fault.kind()))
     })
 }

@@ -7,14 +7,14 @@ use ordalia_nemesis::TimedFault;
 use ordalia_sim::{ShrinkBudget, Shrunk, SimRun, SimSettings, Tried, Watch};
 
 use super::SimTest;
-use crate::Failure;
+use crate::Error;
 
 /// Shrinks a failing test, as long as one of these checkers fails in the same way as before. The search normally ends
 /// at a limit of simulated events; `time` is an additional limit.
 ///
 /// # Errors
 /// Fails if the test cannot be run.
-pub fn shrink(test: &SimTest, checkers: &[&str], budget: &Budget, time: Duration) -> Result<Shrunk, Failure> {
+pub fn shrink(test: &SimTest, checkers: &[&str], budget: &Budget, time: Duration) -> Result<Shrunk, Error> {
     shrink_if(test, checkers, budget, time, &|_| Ok(Tried { fails: true, events: 0 }))
 }
 
@@ -27,13 +27,13 @@ pub fn shrink_if(
     checkers: &[&str],
     budget: &Budget,
     time: Duration,
-    condition: &dyn Fn(&SimTest) -> Result<Tried, Failure>,
-) -> Result<Shrunk, Failure> {
+    condition: &dyn Fn(&SimTest) -> Result<Tried, Error>,
+) -> Result<Shrunk, Error> {
     // Run the original test first, because each smaller test must fail in the same way.
     let (original_verdict, original_run, _) = test.judged(Watch::default(), budget)?;
     let was_beyond_assumptions = !original_run.info.beyond_assumptions.is_empty();
 
-    let try_settings = |settings: &SimSettings| -> Result<Tried, Failure> {
+    let try_settings = |settings: &SimSettings| -> Result<Tried, Error> {
         let smaller = test.with(settings);
         smaller.check_size()?;
         let (verdict, SimRun { effort, info, .. }, _) = smaller.judged(Watch::default(), budget)?;

@@ -21,7 +21,7 @@ use super::{
     simulated_scope, wrong_faults,
 };
 use crate::Catalog;
-use crate::Failure;
+use crate::Error;
 use crate::catalog::{TargetEntry, WorkloadEntry};
 
 /// The content of `sim.json`: everything that is needed to repeat a simulated test exactly.
@@ -47,7 +47,7 @@ struct Versioned {
 }
 
 impl SimFile {
-    fn read(file: &ConfinedPath) -> Result<Self, Failure> {
+    fn read(file: &ConfinedPath) -> Result<Self, Error> {
         const EXPECTED: &str = "the settings of a simulated run";
         let shown = file.display();
         let Versioned { version } = read_json(file, EXPECTED).with_context(|| {
@@ -55,11 +55,11 @@ impl SimFile {
         })?;
         if version != VERSION {
             let why = format!("{shown}: expected version {VERSION}, found {version}");
-            return Err(Failure::usage(why));
+            return Err(Error::usage(why));
         }
         let sim_file: Self = read_json(file, EXPECTED)?;
         // The file is not damaged, but such a test cannot be run: that is wrong usage.
-        sim_file.settings.check().map_err(|why| Failure::usage(format!("{shown}: {why}")))?;
+        sim_file.settings.check().map_err(|why| Error::usage(format!("{shown}: {why}")))?;
         Ok(sim_file)
     }
 }
@@ -80,7 +80,7 @@ impl SimTest {
     ///
     /// # Errors
     /// Fails if the file cannot be read, or if this program cannot run the test.
-    pub fn read(catalog: &Catalog, path: &Path) -> Result<Self, Failure> {
+    pub fn read(catalog: &Catalog, path: &Path) -> Result<Self, Error> {
         let named = ConfinedPath::new(path);
         let file = if path.is_dir() { named.join("sim.json") } else { named };
         let SimFile { workload, settings, command, .. } = SimFile::read(&file)?;
@@ -103,7 +103,7 @@ impl SimTest {
     ///
     /// # Errors
     /// Fails if the file cannot be written.
-    pub fn write(&self, file: &Path) -> Result<(), Failure> {
+    pub fn write(&self, file: &Path) -> Result<(), Error> {
         let settings = self.settings.clone();
         let command = self.command.clone();
         let workload = self.workload.name.clone();
@@ -124,7 +124,7 @@ impl SimTest {
     ///
     /// # Errors
     /// Fails if the target refuses the size.
-    pub fn check_size(&self) -> Result<(), Failure> {
+    pub fn check_size(&self) -> Result<(), Error> {
         self.target.check_size(self.settings.nodes(), &self.settings.plan.options)
     }
 
@@ -151,7 +151,7 @@ impl SimTest {
     ///
     /// # Errors
     /// Fails if the [simulator](crate::catalog::Simulator) of the target fails. Ours never does.
-    pub fn run(&self, watch: Watch) -> Result<SimRun, Failure> {
+    pub fn run(&self, watch: Watch) -> Result<SimRun, Error> {
         let simulated = self.target.simulator.simulate(
             &self.settings,
             &self.workload.name,
@@ -167,12 +167,12 @@ impl SimTest {
     ///
     /// # Errors
     /// Fails like [`SimTest::run`].
-    pub fn difference(&self) -> Result<Option<String>, Failure> {
+    pub fn difference(&self) -> Result<Option<String>, Error> {
         // The output is not compared, because it may contain addresses and process ids.
         let run = |trace| {
             self.run(Watch { status: true, trace }).map(|run| SimRun { output: String::new(), ..run })
         };
-        let compare = |trace| Ok::<_, Failure>(first_difference(&run(trace)?, &run(trace)?));
+        let compare = |trace| Ok::<_, Error>(first_difference(&run(trace)?, &run(trace)?));
         if self.target.simulator.abilities().is_in_process {
             return compare(true);
         }
@@ -187,7 +187,7 @@ impl SimTest {
     ///
     /// # Errors
     /// Fails if the simulator recorded no history.
-    pub fn check(&self, budget: &Budget) -> Result<(RunVerdict, Effort), Failure> {
+    pub fn check(&self, budget: &Budget) -> Result<(RunVerdict, Effort), Error> {
         let (verdict, run, _) = self.judged(Watch::default(), budget)?;
         Ok((verdict, run.effort))
     }
@@ -200,7 +200,7 @@ impl SimTest {
         &self,
         watch: Watch,
         budget: &Budget,
-    ) -> Result<(RunVerdict, SimRun, History), Failure> {
+    ) -> Result<(RunVerdict, SimRun, History), Error> {
         let mut run = self.run(watch)?;
         let history = History::new(std::mem::take(&mut run.events))
             .map_err(|error| anyhow::anyhow!("the simulator recorded no history: {error}"))?;
@@ -212,7 +212,7 @@ impl SimTest {
     ///
     /// # Errors
     /// Fails if the simulator recorded no history.
-    pub fn measured(&self, budget: &Budget) -> Result<(RunVerdict, Metrics, RunInfo), Failure> {
+    pub fn measured(&self, budget: &Budget) -> Result<(RunVerdict, Metrics, RunInfo), Error> {
         let (verdict, run, history) = self.judged(Watch { status: true, ..Watch::default() }, budget)?;
         let metrics = metrics(&RunRecord {
             info: &run.info,
@@ -249,7 +249,7 @@ impl SimTests {
     ///
     /// # Errors
     /// Fails if the plan names something that does not exist, or if its settings do not fit together.
-    pub fn new(catalog: &Catalog, plan: &TestPlan) -> Result<Self, Failure> {
+    pub fn new(catalog: &Catalog, plan: &TestPlan) -> Result<Self, Error> {
         let mut plan = TestPlan { mode: Mode::Sim, ..plan.clone() };
         let (target, Resolved { workload, schedule, nodes }) = resolve_simulated(catalog, &plan)?;
 
@@ -267,12 +267,12 @@ impl SimTests {
         // Check that the target has what the plan asks for: the invariant, a leader, and the faults of the schedule.
         let invariants: Vec<&str> = (target.topology.invariants)().iter().map(|info| info.name).collect();
         if let Some(name) = plan.invariant.as_deref().filter(|name| !invariants.contains(name)) {
-            return Err(Failure::usage(unknown("invariant", name, invariants)));
+            return Err(Error::usage(unknown("invariant", name, invariants)));
         }
         if plan.rotate_leaders && (target.topology.fault_model)(&plan.options).election_timeout.is_none() {
             let why =
                 format!("rotate-leaders: expected a target that elects a leader, found {}", plan.target);
-            return Err(Failure::wrong("rotate-leaders", why));
+            return Err(Error::setting("rotate-leaders", why));
         }
         let scope = simulated_scope(&target, &plan);
         if let Some(schedule) = &schedule {
@@ -308,7 +308,7 @@ impl SimTests {
     ///
     /// # Errors
     /// Fails if the plan names something that does not exist, or if its settings do not fit together.
-    pub fn with_all_workloads(catalog: &Catalog, plan: &TestPlan) -> Result<Self, Failure> {
+    pub fn with_all_workloads(catalog: &Catalog, plan: &TestPlan) -> Result<Self, Error> {
         let mut tests = Self::new(catalog, plan)?;
         let Self { target, swarm, .. } = &tests;
         let nodes =
@@ -409,7 +409,7 @@ fn limit_rate(settings: &mut SimSettings, max_rate: f64) {
 }
 
 /// Checks that the requested faults are possible: there are not too many, and one of a few seeds has some.
-fn check_faults(swarm: &Swarm) -> Result<(), Failure> {
+fn check_faults(swarm: &Swarm) -> Result<(), Error> {
     // Estimate the size of the schedule for the largest cluster that a seed can draw.
     if swarm.schedule.is_none() {
         let nodes = swarm.plan.nodes.or(swarm.sizes.iter().copied().max()).unwrap_or(1);
@@ -442,7 +442,7 @@ fn has_faults(swarm: &Swarm) -> bool {
 }
 
 /// Checks that the target has all triggers of a schedule.
-fn check_triggers(target: &TargetEntry, plan: &TestPlan, schedule: &Schedule) -> Result<(), Failure> {
+fn check_triggers(target: &TargetEntry, plan: &TestPlan, schedule: &Schedule) -> Result<(), Error> {
     let declared = (target.topology.fault_model)(&plan.options).triggers.iter().map(|trigger| trigger.name);
     let simulated = target.simulator.abilities().triggers.iter().copied();
     let names = Vec::from_iter(declared.chain([TimedFault::NEW_LEADER]).chain(simulated));
@@ -450,7 +450,7 @@ fn check_triggers(target: &TargetEntry, plan: &TestPlan, schedule: &Schedule) ->
         for name in timed.triggers() {
             if !names.contains(&name) {
                 let why = unknown("trigger", name, names);
-                return Err(Failure::wrong("schedule", format!("{}: {why}", timed.name())));
+                return Err(Error::setting("schedule", format!("{}: {why}", timed.name())));
             }
         }
     }
@@ -463,7 +463,7 @@ fn sizes(
     entry: &TargetEntry,
     nodes: Option<u16>,
     options: &BTreeMap<String, String>,
-) -> Result<Vec<u16>, Failure> {
+) -> Result<Vec<u16>, Error> {
     let default_sizes = (entry.topology.sizes)();
     if let Some(nodes) = nodes {
         entry.check_size(nodes, options)?;

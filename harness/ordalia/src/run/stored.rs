@@ -9,7 +9,7 @@ use ordalia_store::record::{
     ConfinedPath, PlacementKind, RecordError, RunDirectory, RunInfo, TargetSettings, read_json,
 };
 
-use crate::Failure;
+use crate::Error;
 
 /// The name of the workload of a run whose operations were made by a person.
 pub const INTERACTIVE: &str = "interactive";
@@ -18,17 +18,17 @@ pub const INTERACTIVE: &str = "interactive";
 ///
 /// # Errors
 /// Fails if the file cannot be read. A run in the format of another version, or with impossible values, is a usage error.
-pub fn info_of(directory: &RunDirectory) -> Result<RunInfo, Failure> {
+pub fn info_of(directory: &RunDirectory) -> Result<RunInfo, Error> {
     read_info(&directory.run_json())
 }
 
 /// Reads and checks a `run.json`, as [`info_of`] does.
-pub fn read_info(file: &ConfinedPath) -> Result<RunInfo, Failure> {
+pub fn read_info(file: &ConfinedPath) -> Result<RunInfo, Error> {
     let info = RunInfo::read(file).map_err(|error| match error {
-        RecordError::OtherFormat { .. } => Failure::usage(error.to_string()),
+        RecordError::OtherFormat { .. } => Error::usage(error.to_string()),
         _ => error.into(),
     })?;
-    plan_of(&info).check().map_err(|why| Failure::usage(format!("{}: {why}", file.display())))?;
+    plan_of(&info).check().map_err(|why| Error::usage(format!("{}: {why}", file.display())))?;
     Ok(info)
 }
 
@@ -66,7 +66,7 @@ pub fn plan_of(info: &RunInfo) -> TestPlan {
 ///
 /// # Errors
 /// Fails if the directory has no run.
-pub fn command_for_file(directory: &Path) -> Result<String, Failure> {
+pub fn command_for_file(directory: &Path) -> Result<String, Error> {
     let plan = TestPlan {
         target: "FILE.toml".to_owned(),
         bugs: Vec::new(),
@@ -80,7 +80,7 @@ pub fn command_for_file(directory: &Path) -> Result<String, Failure> {
 ///
 /// # Errors
 /// Fails if the directory has no run.
-pub fn repeated(directory: &Path) -> Result<TestPlan, Failure> {
+pub fn repeated(directory: &Path) -> Result<TestPlan, Error> {
     let directory = RunDirectory::open(directory)?;
     let info = info_of(&directory)?;
 

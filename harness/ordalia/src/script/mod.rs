@@ -26,7 +26,7 @@ use ordalia_store::plan::{Command, Seeds, TestPlan};
 use ordalia_store::record::{RecordError, RunDirectory, read_json};
 
 use crate::run::{info_of, plan_of};
-use crate::{Catalog, Failure};
+use crate::{Catalog, Error};
 
 /// The settings of faults that have the name of a key of a step, each with its key in a script.
 const RENAMED_SETTINGS: [(&str, &str); 2] = [("after", "after-effects"), ("fault", "disk-fault")];
@@ -57,7 +57,7 @@ impl Script {
 ///
 /// # Errors
 /// Fails if the run cannot be read, or the script cannot be written.
-pub fn store(catalog: &Catalog, run: &RunDirectory) -> Result<Option<(Script, Command)>, Failure> {
+pub fn store(catalog: &Catalog, run: &RunDirectory) -> Result<Option<(Script, Command)>, Error> {
     let info = info_of(run)?;
     let schedule: Schedule = read_json(&run.schedule(), "a fault schedule")?;
     if schedule.faults.is_empty() {

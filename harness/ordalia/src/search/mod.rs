@@ -26,7 +26,7 @@ use tokio::sync::watch;
 
 use crate::resume::{Note, Resume};
 use crate::run::RealTest;
-use crate::{Catalog, Failure, InvalidCalibration};
+use crate::{Catalog, Error, InvalidCalibration};
 
 /// A multiple of every number of profiles. With such a seed, a search begins with the first profile, and they are listed in the order of
 /// what they have found.
@@ -72,7 +72,7 @@ impl<'a> Search<'a> {
         results: &'a Path,
         jobs: Option<usize>,
         time: Duration,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, Error> {
         let entry = catalog.startable_with(&plan.target, &plan.options)?;
         let mut plan = TestPlan { randomize: true, ..entry.with_defaults(plan.clone()) };
         let seed = plan.seeds.get(0).unwrap_or_else(|| u64::from(rand::random::<u32>()) / ROUND * ROUND);
@@ -111,10 +111,10 @@ impl<'a> Search<'a> {
         self,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, Error> {
         let first = self.first.with_plan(self.catalog, self.first.given())?;
         match first.calibrated(self.catalog, observer, interrupted) {
-            Err(Failure::Calibration(invalid)) => Ok(Self { invalid_calibration: Some(invalid), ..self }),
+            Err(Error::Calibration(invalid)) => Ok(Self { invalid_calibration: Some(invalid), ..self }),
             calibrated => Ok(Self { first: calibrated?, ..self }),
         }
     }
@@ -125,7 +125,7 @@ impl<'a> Search<'a> {
         first_seed: u64,
         resume: Resume<'_>,
         watcher: SearchWatcher<'_>,
-    ) -> Result<(Vec<Tested>, Expected), Failure> {
+    ) -> Result<(Vec<Tested>, Expected), Error> {
         let Some(invalid) = &self.invalid_calibration else {
             return TestSource::new(self, first_seed, resume, watcher)?.run();
         };
@@ -161,7 +161,7 @@ impl<'a> Search<'a> {
     ///
     /// # Errors
     /// Fails if no test could be completed yet, if another process runs the same search, or if a file cannot be written.
-    pub fn run(&self, fresh: bool, watcher: SearchWatcher<'_>) -> Result<Searched, Failure> {
+    pub fn run(&self, fresh: bool, watcher: SearchWatcher<'_>) -> Result<Searched, Error> {
         let resume = Resume { directory: self.results, fresh };
         let (tests, expected) = self.run_tests(self.first.settings().seed(), resume, watcher)?;
         let searched = Searched::new(&tests, &expected, *watcher.interrupted.borrow(), &[]);
@@ -171,7 +171,7 @@ impl<'a> Search<'a> {
 }
 
 /// Makes the run of the finding, or else the first unknown run, the latest in a directory of results.
-fn link_worst_run(searched: &Searched, results: &Path) -> Result<(), Failure> {
+fn link_worst_run(searched: &Searched, results: &Path) -> Result<(), Error> {
     let worst = searched.finding.iter().chain(&searched.unknown).find_map(|tested| tested.run.as_ref());
     if let Some(name) = worst.and_then(|run| run.strip_prefix(results).ok()) {
         link_latest(results, name)?;

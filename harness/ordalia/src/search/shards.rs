@@ -7,7 +7,7 @@ use ordalia_checker::Verdict;
 
 use super::summary::Expected;
 use super::{Search, SearchSettings, SearchWatcher, Searched, Tested, link_worst_run};
-use crate::Failure;
+use crate::Error;
 use crate::resume::{Note, Resume};
 use crate::shard::{
     Assignment, Definition, Outcome, Published, Tests, Worker, as_failure, import, note_attempts,
@@ -28,7 +28,7 @@ impl Search<'_> {
     ///
     /// # Errors
     /// Fails if this executable cannot be read.
-    pub fn definition(&self, shards: u32) -> Result<Definition, Failure> {
+    pub fn definition(&self, shards: u32) -> Result<Definition, Error> {
         let settings = SearchSettings { plan: self.plan.clone(), time: self.time };
         Definition::new(
             Tests::Search(Box::new(settings)),
@@ -42,11 +42,7 @@ impl Search<'_> {
     ///
     /// # Errors
     /// Fails like [`Search::run`], or if the results cannot be published.
-    pub fn run_shard(
-        &self,
-        assignment: &Assignment,
-        watcher: SearchWatcher<'_>,
-    ) -> Result<Published, Failure> {
+    pub fn run_shard(&self, assignment: &Assignment, watcher: SearchWatcher<'_>) -> Result<Published, Error> {
         let worker = Worker::begin(assignment, self.definition(assignment.shard.count())?)?;
         let directory = worker.directory();
         let offset = u64::from(assignment.shard.number() - 1) * SEEDS_PER_SHARD;
@@ -79,7 +75,7 @@ pub fn merge(
     settings: &SearchSettings,
     results: &Path,
     note: Note<'_>,
-) -> Result<Searched, Failure> {
+) -> Result<Searched, Error> {
     let belongs = |shard, tested: &Tested| settings.belongs_to(shard, tested.seed);
     let merged: Merged<Expected, Tested> = shards.merge(belongs).map_err(as_failure)?;
     note_attempts(&merged, note);

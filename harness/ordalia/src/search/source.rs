@@ -19,7 +19,7 @@ use tokio::sync::watch;
 
 use super::summary::Expected;
 use super::{Search, SearchWatcher, Tested};
-use crate::Failure;
+use crate::Error;
 use crate::resume::{Resume, StoredBatch};
 use crate::run::RealTest;
 
@@ -49,7 +49,7 @@ pub(super) struct TestSource<'a> {
     /// The finished tests, including those of earlier processes.
     tests: Vec<Tested>,
     /// Why the first test could not be completed, as long as no test has a verdict.
-    first_failure: Option<Failure>,
+    first_failure: Option<Error>,
     next_seed: u64,
     /// The profiles that the cluster of some test has allowed.
     profiles: BTreeSet<&'static str>,
@@ -69,7 +69,7 @@ pub(super) struct Ended {
     was_stopped: bool,
     /// The directory of its run, which may exist even if the test has failed.
     run: Option<PathBuf>,
-    verdict: Result<RunVerdict, Failure>,
+    verdict: Result<RunVerdict, Error>,
 }
 
 impl<'a> TestSource<'a> {
@@ -79,7 +79,7 @@ impl<'a> TestSource<'a> {
         first_seed: u64,
         resume: Resume<'a>,
         watcher: SearchWatcher<'a>,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, Error> {
         let system = search.catalog.fingerprint([&search.plan]);
         let batch = resume.batch(CHECKPOINT_KIND, &search.plan, system, watcher.note)?;
         let batch = batch.with_time_limit(Some(search.time))?;
@@ -118,7 +118,7 @@ impl<'a> TestSource<'a> {
     }
 
     /// Runs tests until the search ends, and returns all of them with what the search was expected to try.
-    pub fn run(mut self) -> Result<(Vec<Tested>, Expected), Failure> {
+    pub fn run(mut self) -> Result<(Vec<Tested>, Expected), Error> {
         let cancelled = self.cancel.subscribe();
         let stopped = self.stop.subscribe();
         let threads = self.search.jobs;
@@ -201,7 +201,7 @@ impl<'a> TestSource<'a> {
     }
 
     /// Removes the run of a test. Without a verdict, the test was stopped early.
-    fn discard(&self, test: &RealTest, run: Option<&Path>, verdict: Option<Verdict>) -> Result<(), Failure> {
+    fn discard(&self, test: &RealTest, run: Option<&Path>, verdict: Option<Verdict>) -> Result<(), Error> {
         let Some(name) = run.and_then(|run| run.strip_prefix(self.directory).ok()) else {
             return Ok(());
         };
@@ -218,7 +218,7 @@ impl<'a> TestSource<'a> {
 impl JobSource for TestSource<'_> {
     type Job = Box<RealTest>;
     type Outcome = Ended;
-    type Error = Failure;
+    type Error = Error;
 
     fn tick(&mut self, has_failed: bool) {
         if has_failed || *self.watcher.interrupted.borrow() || self.has_finding() {
@@ -229,7 +229,7 @@ impl JobSource for TestSource<'_> {
         }
     }
 
-    fn next_job(&mut self) -> Result<Option<Self::Job>, Failure> {
+    fn next_job(&mut self) -> Result<Option<Self::Job>, Error> {
         if *self.stop.borrow() {
             return Ok(None);
         }
@@ -249,7 +249,7 @@ impl JobSource for TestSource<'_> {
         Ok(Some(Box::new(test.stored_in(self.directory))))
     }
 
-    fn finish(&mut self, test: Self::Job, ended: Ended) -> Result<(), Failure> {
+    fn finish(&mut self, test: Self::Job, ended: Ended) -> Result<(), Error> {
         if let Some(admission) = &mut self.admission
             && ended.run.as_deref().is_some_and(has_suffered)
             && let Some(limit) = admission.note_overload(self.running)

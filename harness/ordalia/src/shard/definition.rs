@@ -11,7 +11,7 @@ use ordalia_store::record::{Fingerprint, RecordError, binary_checksum, time_stam
 use serde::{Deserialize, Serialize};
 
 use super::SweepSettings;
-use crate::Failure;
+use crate::Error;
 use crate::comparison::ComparisonSettings;
 use crate::search::SearchSettings;
 
@@ -62,7 +62,7 @@ impl Definition {
         shards: u32,
         plans: impl IntoIterator<Item = &'a TestPlan>,
         system: Fingerprint,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, Error> {
         let name = match &tests {
             Tests::Campaign(campaign) | Tests::Gate { campaign, .. } => campaign.name(),
             Tests::Sweep(_) => "sim",
@@ -130,16 +130,16 @@ impl Definition {
     }
 
     /// Checks that a worker has the build and the tests of its submitter.
-    pub(super) fn check(&self, submission: &Submission) -> Result<(), Failure> {
+    pub(super) fn check(&self, submission: &Submission) -> Result<(), Error> {
         let Submission { settings, build, .. } = submission;
         if *build != self.build {
-            return Err(Failure::usage(format!(
+            return Err(Error::usage(format!(
                 "this worker is refused: expected the build {build} of the submitter, found {}; give both the same executable",
                 self.build
             )));
         }
         if *settings != self.checksum {
-            return Err(Failure::usage(format!(
+            return Err(Error::usage(format!(
                 "this worker is refused: expected the tests of the submitter, with the checksum {settings}, found {}; the \
                  campaign's file, a target file, a program or a schedule has another content or path here",
                 self.checksum

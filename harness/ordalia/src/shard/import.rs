@@ -11,7 +11,7 @@ use ordalia_store::record::{
 };
 
 use crate::run::info_of;
-use crate::{Catalog, Failure};
+use crate::{Catalog, Error};
 
 /// Copies a run of an attempt, and returns its directory relative to `results`. That has another name than `run` if two shards
 /// have used the same one. A run that an earlier merge has copied is not copied again.
@@ -61,7 +61,7 @@ fn is_copy(root: &ConfinedPath, files: &RunFiles) -> bool {
 }
 
 /// Lets a copied run be repeated from its new directory. This is for runs whose command names a file of their worker.
-pub(crate) fn replace_command(catalog: &Catalog, run: &RunDirectory) -> Result<(), Failure> {
+pub(crate) fn replace_command(catalog: &Catalog, run: &RunDirectory) -> Result<(), Error> {
     let run = run.locked()?;
     let mut info = info_of(&run)?;
     let mut command = Command::new([catalog.program(), if info.simulated { "sim" } else { "run" }]);

@@ -21,7 +21,7 @@ pub use sweep_settings::SweepSettings;
 pub(crate) use worker::Outcome;
 pub use worker::{Published, Worker};
 
-use crate::Failure;
+use crate::Error;
 pub use crate::resume::Note;
 
 /// Where shards write their results.
@@ -47,10 +47,10 @@ pub struct Assignment {
 }
 
 /// Converts an error of shards. All but those of the storage are wrong usage.
-pub fn as_failure(error: ShardError) -> Failure {
+pub fn as_failure(error: ShardError) -> Error {
     match error {
         ShardError::Storage(error) => error.into(),
-        _ => Failure::usage(error.to_string()),
+        _ => Error::usage(error.to_string()),
     }
 }
 

@@ -16,7 +16,7 @@ use super::{
 use crate::resume::{Resume, plan_fingerprint};
 use crate::run::SimTests;
 use crate::sweep::{SeedResult, Sweep, SweepWatcher, Swept};
-use crate::{Catalog, Failure};
+use crate::{Catalog, Error};
 
 #[derive(Serialize, Deserialize)]
 struct Totals {
@@ -45,7 +45,7 @@ impl SweepSettings {
     ///
     /// # Errors
     /// Fails if this executable cannot be read.
-    pub fn definition(&self, shards: u32) -> Result<Definition, Failure> {
+    pub fn definition(&self, shards: u32) -> Result<Definition, Error> {
         Definition::new(
             Tests::Sweep(Box::new(self.clone())),
             shards,
@@ -70,7 +70,7 @@ pub fn sweep_shard(
     assignment: &Assignment,
     jobs: usize,
     watcher: SweepWatcher<'_>,
-) -> Result<Published, Failure> {
+) -> Result<Published, Error> {
     let worker = Worker::begin(assignment, settings.definition(assignment.shard.count())?)?;
     let directory = worker.directory();
     let seeds = assignment.shard.part(&settings.seeds);
@@ -95,7 +95,7 @@ pub fn merge_sweep(
     shards: &Shards,
     settings: &SweepSettings,
     note: Note<'_>,
-) -> Result<(SimTests, Swept), Failure> {
+) -> Result<(SimTests, Swept), Error> {
     let stored = shards.settings::<IgnoredAny>().map_err(as_failure)?;
     let wrong = |why: String| as_failure(shards.wrong_settings(why));
     settings.plan.check().map_err(|error| wrong(error.to_string()))?;

@@ -15,7 +15,7 @@ use ordalia_store::record::{
 use serde::Serialize;
 
 use super::{Assignment, Definition, Note};
-use crate::Failure;
+use crate::Error;
 
 /// The files of a run that mean something only on the machine that made it.
 const LOCAL_FILES: [&str; 3] = ["run.lock", "report.lock", "run.seal"];
@@ -77,7 +77,7 @@ impl Worker {
     ///
     /// # Errors
     /// Fails if the worker differs from its submitter, or if the storage or the work directory cannot be written.
-    pub fn begin(assignment: &Assignment, definition: Definition) -> Result<Self, Failure> {
+    pub fn begin(assignment: &Assignment, definition: Definition) -> Result<Self, Error> {
         let Assignment { shard, destination, submission, fresh } = assignment;
         if let Some(submission) = &submission {
             definition.check(submission)?;
@@ -130,7 +130,7 @@ impl Worker {
         self,
         outcome: &Outcome<'_, X, T>,
         note: Note<'_>,
-    ) -> Result<Published, Failure> {
+    ) -> Result<Published, Error> {
         let verdicts: Vec<Verdict> = outcome.tests.iter().map(T::verdict).collect();
         let mut left_out = Vec::new();
         let address = self.upload(&self.set, outcome, &mut left_out);
@@ -220,7 +220,7 @@ impl Worker {
         &self,
         error: &RecordError,
         outcome: &Outcome<'_, X, T>,
-    ) -> Failure {
+    ) -> Error {
         let written = self.definition.write(&self.local_set);
         let remedy = match written.and_then(|()| self.upload(&self.local_set, outcome, &mut Vec::new())) {
             Ok(_) => {
@@ -235,7 +235,7 @@ impl Worker {
     fn finish_work(self, removes: bool, note: Note<'_>) {
         let Self { local, work, lock, .. } = self;
         let mut finished =
-            ConfinedPath::new(&local).join(&work).join(RESUMABLE).remove().map_err(Failure::from);
+            ConfinedPath::new(&local).join(&work).join(RESUMABLE).remove().map_err(Error::from);
         drop(lock);
         if removes {
             finished = crate::results::remove(

@@ -31,7 +31,7 @@ use tokio::sync::watch;
 use trials::RealTrials;
 
 use crate::run::RealTest;
-use crate::{Catalog, Failure};
+use crate::{Catalog, Error};
 
 /// The directory of the trials, in that of the run.
 const DIRECTORY: &str = "shrink";
@@ -144,10 +144,10 @@ impl<'a> Shrink<'a> {
         run: &'a RunDirectory,
         plan: TestPlan,
         jobs: Option<usize>,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, Error> {
         let verdict: TestVerdict = read_json(&run.verdict(), "a verdict; `report` writes one")?;
         if verdict.valid != Verdict::Invalid {
-            return Err(Failure::usage(format!(
+            return Err(Error::usage(format!(
                 "{}: expected an invalid run, but this one is {}",
                 run.root().display(),
                 verdict.valid
@@ -198,7 +198,7 @@ impl<'a> Shrink<'a> {
     ///
     /// # Errors
     /// Fails if another process is shrinking the run, or if the files cannot be removed.
-    pub fn forget(&self) -> Result<(), Failure> {
+    pub fn forget(&self) -> Result<(), Error> {
         if self.run.file(DIRECTORY).exists() {
             crate::results::remove(self.run.root(), DIRECTORY, None, None, "it was shrunk anew")?;
         }
@@ -216,7 +216,7 @@ impl<'a> Shrink<'a> {
         time: Duration,
         interrupted: watch::Receiver<bool>,
         on_progress: &dyn Fn(Progress<'_>),
-    ) -> Result<Shrunk, Failure> {
+    ) -> Result<Shrunk, Error> {
         let directory = self.run.file(DIRECTORY);
         let begun = Instant::now();
         directory.create_dir_all().map_err(RecordError::at(&directory))?;
@@ -264,7 +264,7 @@ impl<'a> Shrink<'a> {
         strategy: &Strategy,
         ordinary: Option<Repeats>,
         directory: &Path,
-    ) -> Result<(PathBuf, Experiment), Failure> {
+    ) -> Result<(PathBuf, Experiment), Error> {
         let Strategy { smallest, test, repeats, controls, .. } = strategy;
         let control = |(at, Traced { timed, .. }): (usize, &Traced)| Control {
             fault: at as u64,
@@ -302,7 +302,7 @@ impl<'a> Shrink<'a> {
         Ok((root, experiment))
     }
 
-    fn write(&self, run: &RunDirectory, experiment: &Experiment) -> Result<(), Failure> {
+    fn write(&self, run: &RunDirectory, experiment: &Experiment) -> Result<(), Error> {
         let run = run.locked()?;
         write_json(&run.file(Experiment::FILE), experiment)?;
         Ok(self.catalog.render(&run).map(drop)?)

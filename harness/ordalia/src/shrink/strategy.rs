@@ -15,7 +15,7 @@ use ordalia_store::record::Repeats;
 use serde::{Deserialize, Serialize};
 
 use super::candidate::{Candidate, Failing, Timing};
-use crate::Failure;
+use crate::Error;
 
 /// The repetitions from which a rate is computed, and the most if these do not tell a fault from chance.
 const REPEATS: u8 = 10;
@@ -51,7 +51,7 @@ pub(super) enum Outcome {
 pub(super) enum Stop {
     OutOfTime,
     Interrupted,
-    Broken(Failure),
+    Broken(Error),
 }
 
 /// Runs trials. A trial that was run before gives the same outcome at no cost, so all of the strategy can be replayed.

@@ -24,7 +24,7 @@ use tokio::sync::watch;
 use super::candidate::{Candidate, Failing, Traced};
 use super::strategy::{Outcome, Stop, Trial, Trials};
 use super::{Progress, RESULTS, Shrink};
-use crate::Failure;
+use crate::Error;
 use crate::run::RealTest;
 
 const JOURNAL: &str = "trials.jsonl";
@@ -65,7 +65,7 @@ impl<'a> RealTrials<'a> {
         directory: PathBuf,
         interrupted: watch::Receiver<bool>,
         on_progress: &'a dyn Fn(Progress<'_>),
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, Error> {
         let path = ConfinedPath::new(&directory).join(JOURNAL);
         let (journal, restored) = Journal::<Line>::open(&path, &shrink.catalog.fingerprint([&shrink.plan]))?;
         if let Err(stale) = &restored {
@@ -92,7 +92,7 @@ impl<'a> RealTrials<'a> {
     /// Removes the failing runs of all calls, except for the smallest, and repairs the link to the latest run.
     ///
     /// They stay until now, because the strategy may go back to any of them, also when a later call replays the journal.
-    pub(super) fn clean_up(&self, smallest: &Failing) -> Result<(), Failure> {
+    pub(super) fn clean_up(&self, smallest: &Failing) -> Result<(), Error> {
         // A failing run with ordinary processes is the evidence of the confirmation.
         for (_, outcome) in self.known.iter().filter(|((key, _), _)| !key.starts_with(ORDINARY)) {
             let Outcome::Failed(failing) = outcome else { continue };
@@ -133,7 +133,7 @@ impl<'a> RealTrials<'a> {
     }
 
     /// The plan of a test. Its schedule is written to a file, so that the command of each run repeats it.
-    fn plan(&self, (test, number): Trial<'_>) -> Result<TestPlan, Failure> {
+    fn plan(&self, (test, number): Trial<'_>) -> Result<TestPlan, Error> {
         let text = test.schedule(self.shrink.nodes).to_json();
         let schedules = ConfinedPath::new(&self.directory).join("schedules");
         let file = schedules.join(format!("{}.json", checksum(text.as_bytes())));
@@ -151,7 +151,7 @@ impl<'a> RealTrials<'a> {
         })
     }
 
-    fn run_new(&mut self, trials: &[Trial<'_>]) -> Result<(), Failure> {
+    fn run_new(&mut self, trials: &[Trial<'_>]) -> Result<(), Error> {
         let plans = trials.iter().map(|trial| self.plan(*trial)).collect::<Result<Vec<_>, _>>()?;
         let shrink = self.shrink;
         let directory = self.directory.clone();
@@ -167,8 +167,8 @@ impl<'a> RealTrials<'a> {
     fn record(
         &mut self,
         (test, number): Trial<'_>,
-        ran: Result<Option<(RunDirectory, TestVerdict)>, Failure>,
-    ) -> Result<(), Failure> {
+        ran: Result<Option<(RunDirectory, TestVerdict)>, Error>,
+    ) -> Result<(), Error> {
         let outcome = match ran {
             Ok(Some((run, verdict))) => self.outcome(test, run, &verdict)?,
             Ok(None) => return Ok(()),
@@ -196,12 +196,7 @@ impl<'a> RealTrials<'a> {
         Ok(())
     }
 
-    fn outcome(
-        &self,
-        test: &Candidate,
-        run: RunDirectory,
-        verdict: &TestVerdict,
-    ) -> Result<Outcome, Failure> {
+    fn outcome(&self, test: &Candidate, run: RunDirectory, verdict: &TestVerdict) -> Result<Outcome, Error> {
         let name = run.root().strip_prefix(&self.directory).unwrap_or(run.root()).display().to_string();
         let is_alike =
             |finding: &&Finding| finding.valid == Verdict::Invalid && is_of_kind(finding, &self.shrink.kind);
@@ -230,7 +225,7 @@ impl<'a> RealTrials<'a> {
         })
     }
 
-    fn remove(&self, name: &str, verdict: Verdict) -> Result<(), Failure> {
+    fn remove(&self, name: &str, verdict: Verdict) -> Result<(), Error> {
         crate::results::remove(&self.directory, name, Some(verdict), None, "it is not the smallest test")
             .map(drop)
     }
@@ -267,7 +262,7 @@ impl Trials for RealTrials<'_> {
         let known = |&(test, number): &Trial<'_>| match self.known.get(&(self.key(test), number)) {
             // With such a line, tests would not become smaller, and there would be no end.
             Some(Outcome::Failed(failing)) if failing.test.size() != test.size() => {
-                Err(Stop::Broken(Failure::usage(format!(
+                Err(Stop::Broken(Error::usage(format!(
                     "{}: expected the run of a test, found that of another; --fresh starts over",
                     self.directory.join(JOURNAL).display()
                 ))))
@@ -284,7 +279,7 @@ fn run_one(
     plan: &TestPlan,
     directory: &Path,
     interrupted: &watch::Receiver<bool>,
-) -> Result<Option<(RunDirectory, TestVerdict)>, Failure> {
+) -> Result<Option<(RunDirectory, TestVerdict)>, Error> {
     let mut test = RealTest::new(shrink.catalog, plan, Path::new(RESULTS))?.stored_in(directory);
     if shrink.first.settings().allows_hazards {
         test.allow_hazards();
@@ -303,7 +298,7 @@ fn run_one(
 
 /// The schedule of a run with the times at which its stages have opened, and without waits. So each fault can be removed alone, and
 /// its time can be compared with that of a finding.
-pub(super) fn as_it_happened(run: &RunDirectory, planned: &Schedule) -> Result<Schedule, Failure> {
+pub(super) fn as_it_happened(run: &RunDirectory, planned: &Schedule) -> Result<Schedule, Error> {
     let mut schedule = Schedule { tail_ms: None, ..planned.clone() };
     let records = read_fault_records(&run.faults())?;
     let mut shift_ms = 0_i64;
@@ -330,7 +325,7 @@ pub(super) fn failing(
     run: &RunDirectory,
     test: &Candidate,
     finding: Option<Interval>,
-) -> Result<Failing, Failure> {
+) -> Result<Failing, Error> {
     let schedule = as_it_happened(run, &read_json(&run.schedule(), "a schedule")?)?;
     let faults = test
         .faults

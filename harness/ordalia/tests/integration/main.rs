@@ -11,8 +11,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use ordalia::catalog::{MakeWorkload, WorkloadEntry};
 use ordalia::workloads::register;
+use ordalia::{Error, MakeWorkload, Verdict, WorkloadEntry};
 use ordalia_tiers::second_tier;
 use store::Store;
 
@@ -38,6 +38,41 @@ fn a_planted_bug_is_described() {
         assert!(message.contains(part), "{part}: {message}");
     }
     assert_has_report(&message);
+}
+
+#[test]
+fn run_returns_the_findings_of_the_stored_run() -> anyhow::Result<()> {
+    let results = tempfile::tempdir()?;
+    let test = ordalia::sim::<Store>().workload(register()).bug("forgets-writes").results(results.path());
+    let report = test.time_limit(Duration::from_secs(5)).run()?;
+    assert_eq!(report.verdict, Verdict::Invalid);
+    assert!(!report.findings()[0].facts.operations.is_empty(), "{report:?}");
+    assert!(report.failed_run.unwrap().directory.unwrap().join("history.jsonl").is_file());
+    Ok(())
+}
+
+#[test]
+fn an_invalid_setting_is_a_usage_error() {
+    let error = ordalia::sim::<Store>()
+        .workload(register())
+        .seeds(0..1)
+        .set("client-timeout", "soon")
+        .run()
+        .unwrap_err();
+    assert!(matches!(&error, Error::Usage(error) if error.setting == Some("client-timeout")), "{error}");
+}
+
+#[test]
+fn a_harness_error_keeps_its_source() {
+    let test = ordalia::sim::<Store>().workload(register()).faults("none").results("/dev/null/results");
+    let error = test.seeds(0..1).time_limit(Duration::from_millis(1)).run().unwrap_err();
+    assert!(anyhow::Chain::new(&error).any(|cause| cause.is::<std::io::Error>()), "{error:?}");
+}
+
+#[tokio::test]
+async fn a_real_test_inside_an_async_runtime_is_an_error() {
+    let error = ordalia::system("kv.toml").run().unwrap_err();
+    assert!(error.to_string().contains("async runtime"), "{error}");
 }
 
 #[test]
@@ -104,9 +139,7 @@ fn wrong_settings_do_not_pass() {
 fn a_target_that_was_not_built_names_its_feature() {
     let catalog = ordalia::Catalog::default().not_built("other", "others");
     for error in [catalog.find_target("other").unwrap_err(), catalog.startable("other").unwrap_err()] {
-        assert!(
-            matches!(error, ordalia::Failure::Usage(_)) && error.to_string().ends_with("--features others")
-        );
+        assert!(matches!(error, Error::Usage(_)) && error.to_string().ends_with("--features others"));
     }
 }
 

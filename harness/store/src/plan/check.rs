@@ -2,6 +2,7 @@
 
 use crate::plan::{Mode, PlanError, TestPlan};
 
+#[doc(hidden)]
 impl TestPlan {
     /// The largest number of nodes.
     pub const MAX_NODES: u16 = super::values::MAX_NODES;

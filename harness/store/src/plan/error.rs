@@ -4,6 +4,7 @@ use std::fmt;
 
 /// Why a plan is invalid.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct PlanError {
     /// The invalid setting, by its name in files. Absent if several settings contradict each other.
     pub setting: Option<&'static str>,
@@ -28,3 +29,5 @@ impl fmt::Display for PlanError {
         f.write_str(&self.why)
     }
 }
+
+impl std::error::Error for PlanError {}

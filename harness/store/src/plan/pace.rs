@@ -6,6 +6,7 @@ use ordalia_nemesis::Pace;
 
 use super::{Failover, TestPlan, span};
 
+#[doc(hidden)]
 impl TestPlan {
     /// The shortest election timeout of the system: the declared one, or else half of its failover time.
     pub fn election_timeout(&self, declared: Option<Duration>) -> Option<Duration> {

@@ -9,6 +9,7 @@ const BUG: &str = "bug";
 const EXECUTABLE: &str = "executable";
 const HOSTS: &str = "hosts";
 
+#[doc(hidden)]
 impl TestPlan {
     /// A copy of the plan for another target, given as text. This does not check whether the target and its options exist.
     ///

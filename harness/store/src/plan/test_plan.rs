@@ -7,6 +7,7 @@ use ordalia_history::verdict::Budget;
 
 use super::{Command, Concurrency, Mode, PlanError, Rate, SETTINGS, Setting, TestPlan};
 
+#[doc(hidden)]
 impl TestPlan {
     /// The shape of the load. A plan has no bursts.
     pub fn load_shape(&self) -> LoadShape {

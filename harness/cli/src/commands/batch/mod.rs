@@ -7,7 +7,7 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use ordalia::Failure;
+use ordalia::Error;
 use ordalia::shard::{Assignment, Published};
 use ordalia_campaign::junit::TestCase;
 use ordalia_checker::Verdict;
@@ -68,12 +68,12 @@ pub struct Size {
 
 impl Size {
     /// Checks that there are not more shards than parts.
-    fn check(self, shards: u32) -> Result<(), Failure> {
+    fn check(self, shards: u32) -> Result<(), Error> {
         if u64::from(shards) <= self.count {
             return Ok(());
         }
         let parts = many(self.count, self.unit);
-        Err(Failure::usage(format!(
+        Err(Error::usage(format!(
             "expected at most one shard for each {}, found {shards} for {parts}",
             self.unit
         )))
@@ -83,15 +83,15 @@ impl Size {
 /// The shard that this process is to run, if it has `--shard`.
 ///
 /// A worker of a scheduler has the whole command line of its submitter, and ignores the flags that only the submitter needs.
-pub fn assignment(batch: &BatchArgs, outputs: &Outputs, size: Size) -> Result<Option<Assignment>, Failure> {
+pub fn assignment(batch: &BatchArgs, outputs: &Outputs, size: Size) -> Result<Option<Assignment>, Error> {
     let Some(shard) = batch.shard else { return Ok(None) };
     let is_submitted = batch.submission.is_some();
     let has_summary = outputs.json || outputs.junit.is_some() || outputs.gate != GateOutputArgs::default();
     if !is_submitted && batch.on.is_some() {
-        return Err(Failure::usage("--shard cannot be used with --on, which starts all shards"));
+        return Err(Error::usage("--shard cannot be used with --on, which starts all shards"));
     }
     if !is_submitted && has_summary {
-        return Err(Failure::usage(
+        return Err(Error::usage(
             "--shard cannot be used with --json, --junit or the outputs of a gate; give them to `results merge`",
         ));
     }

@@ -7,7 +7,7 @@ use std::ops::ControlFlow;
 use std::time::{Duration, Instant};
 
 use ordalia::Catalog;
-use ordalia::Failure;
+use ordalia::Error;
 use ordalia::run::SimTests;
 use ordalia::sweep::processors;
 use ordalia_campaign::pool;
@@ -79,7 +79,7 @@ pub fn bench(catalog: &Catalog, args: &BenchSimArgs) -> Outcome {
 }
 
 /// Runs and checks all seeds once.
-fn measure(catalog: &Catalog, args: &BenchSimArgs, faults: bool, cores: usize) -> Result<Metrics, Failure> {
+fn measure(catalog: &Catalog, args: &BenchSimArgs, faults: bool, cores: usize) -> Result<Metrics, Error> {
     let plan = TestPlan {
         mode: Mode::Sim,
         nodes: Some(args.nodes),
@@ -90,7 +90,7 @@ fn measure(catalog: &Catalog, args: &BenchSimArgs, faults: bool, cores: usize) -
     };
     let tests = SimTests::new(catalog, &plan)?;
     let mut metrics = Metrics { faults, cores, ..Metrics::default() };
-    let run = |seed: &u64| -> Result<_, Failure> {
+    let run = |seed: &u64| -> Result<_, Error> {
         let before = processor_time();
         let judged = tests.test(*seed).check(&Budget::default())?;
         Ok((judged, processor_time().saturating_sub(before)))

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 pub use display::Display;
 use ordalia::campaign::{Campaign, read};
 use ordalia::shard::{Assignment, Worker};
-use ordalia::{Catalog, Failure};
+use ordalia::{Catalog, Error};
 use ordalia_campaign::shard::Shards;
 use ordalia_campaign::{CampaignDirectory, CampaignSettings, Division, Limits, Plan, Summary};
 
@@ -83,7 +83,7 @@ pub fn carried(file: &Path, plan: &Plan, text: &str) -> CarriedFile {
 }
 
 /// Runs a campaign in this process, and writes its JUnit report.
-pub fn run_here(campaign: &Campaign<'_>, outputs: &Outputs) -> Result<(CampaignDirectory, Summary), Failure> {
+pub fn run_here(campaign: &Campaign<'_>, outputs: &Outputs) -> Result<(CampaignDirectory, Summary), Error> {
     crate::storage::expect_directory(&outputs.results)?;
     let interrupted = interrupt::flag(INTERRUPTED)?;
     let (directory, summary) = campaign.run(&Display::new(outputs.plain), &interrupted)?;
@@ -92,12 +92,9 @@ pub fn run_here(campaign: &Campaign<'_>, outputs: &Outputs) -> Result<(CampaignD
 }
 
 /// Refuses a range of seeds without an end, for a use that needs to know all seeds in advance.
-fn expect_closed_ranges(plan: &Plan, purpose: &str) -> Result<(), Failure> {
+fn expect_closed_ranges(plan: &Plan, purpose: &str) -> Result<(), Error> {
     let Some(cell) = plan.open_cell() else { return Ok(()) };
-    Err(Failure::usage(format!(
-        "{}: expected seeds with an end for {purpose}, such as \"0..100\"",
-        cell.name
-    )))
+    Err(Error::usage(format!("{}: expected seeds with an end for {purpose}, such as \"0..100\"", cell.name)))
 }
 
 /// Runs one shard of a campaign, or submits all of them.

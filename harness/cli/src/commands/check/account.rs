@@ -35,7 +35,7 @@ struct Account<'a> {
 /// Prints the numbers of outcomes in one line. `checked` is the number of operations that the verdict mentions.
 pub fn print_outcomes(outcomes: Outcomes, checked: Option<u64>) -> anyhow::Result<()> {
     let mut out = stdout();
-    let Outcomes { ok, fail, info } = outcomes;
+    let Outcomes { ok, fail, info, .. } = outcomes;
     write!(
         out,
         "operations: {} ok, {} failed, {} with an unknown outcome",

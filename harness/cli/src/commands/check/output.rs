@@ -199,7 +199,7 @@ fn hints(judgement: &Judgement, check: &Check) -> Vec<String> {
 
             // Suggest the files that this model supports and that the user has not requested yet.
             let proofs = has_proofs(model.as_deref());
-            let is_built_in = check.model.as_deref().and_then(ordalia::programs::named).is_none();
+            let is_built_in = check.model.as_deref().and_then(ordalia_external::programs::named).is_none();
             let more = [
                 (check.html.is_none(), "--html FILE writes a page that shows it"),
                 (proofs && check.minimal.is_none(), "--minimal FILE writes a minimal failing history"),

@@ -4,6 +4,7 @@ use std::io::Write;
 use std::path::Path;
 
 use ordalia::Catalog;
+use ordalia::Error;
 use ordalia_checker::{Budget, View};
 use ordalia_generator::Workload;
 use ordalia_history::verdict::{TestVerdict, Verdict};
@@ -46,7 +47,7 @@ pub fn act(catalog: &Catalog, results: &Path, action: &Action) -> Outcome {
 /// Checks the history so far.
 fn check(catalog: &Catalog, run: &RunDirectory) -> Outcome {
     let events = read_history(&run.history())?.events;
-    let seen = View { events: &events, operations: pair(&events)?.into() };
+    let seen = View { events: &events, operations: pair(&events).map_err(Error::harness)?.into() };
     let judgements = Interactive
         .checkers()
         .into_iter()

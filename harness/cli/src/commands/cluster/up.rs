@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use ordalia::Catalog;
-use ordalia::Failure;
+use ordalia::Error;
 use ordalia::catalog::Startable;
 use ordalia::run::{RealTest, runtime};
 use ordalia_node::{Group, NodeId};
@@ -79,7 +79,7 @@ pub fn up(catalog: &Catalog, args: &UpArgs) -> Outcome {
 }
 
 /// Opens the HTTP endpoint of each node, and returns the instructions for the user.
-async fn open_endpoints(operator: &Arc<Operator>, first: u16, has_keys: bool) -> Result<String, Failure> {
+async fn open_endpoints(operator: &Arc<Operator>, first: u16, has_keys: bool) -> Result<String, Error> {
     let mut text = "\nOr with curl:\n".to_owned();
     for node in NodeId::all(operator.nodes) {
         let port = if first == 0 { 0 } else { first.saturating_add(node.number() - 1) };

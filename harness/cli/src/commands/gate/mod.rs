@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use machine::machine;
 use ordalia::Catalog;
-use ordalia::Failure;
+use ordalia::Error;
 use ordalia::campaign::{Campaign, read};
 use ordalia_campaign::gate::order::order;
 use ordalia_campaign::gate::{Baseline, BaselineError, CONFIRMATIONS, GateReport, compare};
@@ -80,15 +80,15 @@ fn outputs_of(args: &GateArgs) -> Outputs {
 }
 
 /// Checks that a campaign can be compared with a baseline.
-fn check_plan(plan: &Plan) -> Result<(), Failure> {
+fn check_plan(plan: &Plan) -> Result<(), Error> {
     if let Some(cell) = plan.cells.iter().find(|cell| cell.expected_violation().is_some()) {
-        return Err(Failure::usage(format!(
+        return Err(Error::usage(format!(
             "the cell {:?} expects a violation, but a gate expects what its baseline has; leave out `expect`, or use `campaign`",
             cell.name
         )));
     }
     if let Some(cell) = plan.open_cell() {
-        return Err(Failure::usage(format!(
+        return Err(Error::usage(format!(
             "the cell {:?} has seeds without an end, but a gate compares each seed with its baseline; use a range such as \"0..20\"",
             cell.name
         )));
@@ -97,8 +97,8 @@ fn check_plan(plan: &Plan) -> Result<(), Failure> {
 }
 
 /// The error for a campaign whose summary would not list the runs that the gate compares.
-fn too_large(jobs: u64) -> Failure {
-    Failure::usage(format!(
+fn too_large(jobs: u64) -> Error {
+    Error::usage(format!(
         "a gate compares each run: expected at most {} runs, found {jobs}",
         Plan::MAX_LISTED
     ))
@@ -111,8 +111,8 @@ fn rounds(
     baseline: &Baseline,
     jobs: Vec<Job>,
     args: &GateArgs,
-    mut run: impl FnMut(Vec<Job>, Option<Duration>) -> Result<Summary, Failure>,
-) -> Result<(GateReport, bool), Failure> {
+    mut run: impl FnMut(Vec<Job>, Option<Duration>) -> Result<Summary, Error>,
+) -> Result<(GateReport, bool), Error> {
     let begun = Instant::now();
     let summary = run(jobs, args.batch.limits.budget)?;
     let here = (!args.any_machine).then(machine);
@@ -152,7 +152,7 @@ fn relative_to(baseline: &Path, path: &str) -> PathBuf {
 }
 
 /// Runs one round in this process.
-fn run(round: &Campaign<'_>, args: &GateArgs) -> Result<Summary, Failure> {
+fn run(round: &Campaign<'_>, args: &GateArgs) -> Result<Summary, Error> {
     let interrupted = interrupt::flag(INTERRUPTED)?;
     let (_, summary) = round.run(&Display::new(args.plain), &interrupted)?;
     Ok(summary)
@@ -174,7 +174,7 @@ fn round<'a>(
 
 /// Plants bugs in all targets that have them. The cells keep their names, so they are compared with the same cells of
 /// the baseline.
-fn plant(catalog: &Catalog, plan: &mut Plan, bugs: &[String]) -> Result<(), Failure> {
+fn plant(catalog: &Catalog, plan: &mut Plan, bugs: &[String]) -> Result<(), Error> {
     for bug in bugs {
         let mut planted = false;
         for cell in &mut plan.cells {
@@ -191,16 +191,16 @@ fn plant(catalog: &Catalog, plan: &mut Plan, bugs: &[String]) -> Result<(), Fail
                 .filter(|info| targets.contains(&info.name.as_str()))
                 .flat_map(|info| info.bugs);
             let known = known.map(|bug| bug.name);
-            return Err(Failure::usage(unknown("bug of the campaign's targets", bug, known)));
+            return Err(Error::usage(unknown("bug of the campaign's targets", bug, known)));
         }
     }
     Ok(())
 }
 
 /// A baseline that does not fit the campaign is wrong usage; one that cannot be read is not.
-fn as_usage(error: BaselineError) -> Failure {
+fn as_usage(error: BaselineError) -> Error {
     match error {
-        BaselineError::Record(_) => Failure::from(error),
-        _ => Failure::usage(error.to_string()),
+        BaselineError::Record(_) => Error::harness(error),
+        _ => Error::usage(error.to_string()),
     }
 }

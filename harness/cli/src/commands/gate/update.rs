@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use ordalia::Catalog;
-use ordalia::Failure;
+use ordalia::Error;
 use ordalia::campaign::{Campaign, read};
 use ordalia_campaign::gate::{Baseline, CONFIRMATIONS, CellBaseline, CellRuns, VERSION};
 use ordalia_campaign::{Finding, JobId, Summary};
@@ -94,7 +94,7 @@ pub fn update(catalog: &Catalog, args: &GateArgs) -> Outcome {
         repetitions: usize::from(args.repetitions),
         cells,
     };
-    baseline.write(&args.baseline)?;
+    baseline.write(&args.baseline).map_err(Error::harness)?;
     note!("wrote {}: {}", args.baseline.display(), many(baseline.cells.len(), "cell"));
     Ok(Some(Verdict::Valid))
 }
@@ -132,7 +132,7 @@ fn describe_undecided(all: &CellRuns<'_>, repetitions: usize) -> Option<String> 
 }
 
 /// The old baseline, if there is one. A baseline of another version is ignored.
-fn former(args: &GateArgs) -> Result<Option<Baseline>, Failure> {
+fn former(args: &GateArgs) -> Result<Option<Baseline>, Error> {
     if !args.baseline.exists() {
         return Ok(None);
     }
@@ -143,7 +143,7 @@ fn former(args: &GateArgs) -> Result<Option<Baseline>, Failure> {
 }
 
 /// The file of the campaign: from `--campaign`, from the old baseline, or the TOML file with the name of the baseline.
-fn campaign_file(args: &GateArgs, former: Option<&Baseline>) -> Result<PathBuf, Failure> {
+fn campaign_file(args: &GateArgs, former: Option<&Baseline>) -> Result<PathBuf, Error> {
     if let Some(file) = &args.campaign {
         return Ok(file.clone());
     }
@@ -156,7 +156,7 @@ fn campaign_file(args: &GateArgs, former: Option<&Baseline>) -> Result<PathBuf, 
     }
     let baseline = args.baseline.display();
     let file = file.display();
-    Err(Failure::usage(format!("{baseline}: expected its campaign in {file}, or with --campaign")))
+    Err(Error::usage(format!("{baseline}: expected its campaign in {file}, or with --campaign")))
 }
 
 /// Why the old baseline accepts a finding.

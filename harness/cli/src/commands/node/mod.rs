@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::IsTerminal;
 
 use ordalia::Catalog;
-use ordalia::Failure;
+use ordalia::Error;
 use ordalia::catalog::check_bugs;
 use ordalia_host::HostSettings;
 use ordalia_node::{NodeConfig, NodeId};
@@ -27,11 +27,11 @@ pub fn node(catalog: &Catalog, mut args: NodeArgs) -> Outcome {
     let token = std::env::var(HostSettings::TOKEN).unwrap_or_default();
     let _port = args.stdio.then(|| over_stdio(&mut args, &token)).transpose()?;
     let (Some(id), Some(listen), Some(data)) = (args.id, args.listen, args.data) else {
-        return Err(Failure::usage("expected --id, --listen and --data, or --stdio"));
+        return Err(Error::usage("expected --id, --listen and --data, or --stdio"));
     };
     let peers: BTreeMap<NodeId, _> = args.peers.into_iter().collect();
     if peers.contains_key(&id) {
-        return Err(Failure::usage(format!("--peer: {} is this node itself", id)));
+        return Err(Error::usage(format!("--peer: {} is this node itself", id)));
     }
     log_to_stderr();
     let others = NodeId::all(args.cluster.unwrap_or_default());
@@ -55,7 +55,7 @@ pub fn node(catalog: &Catalog, mut args: NodeArgs) -> Outcome {
         reuse_port: true,
         exit_on_stdin_eof: args.until_eof,
     };
-    target.run_node()?(settings)?;
+    target.run_node()?(settings).map_err(Error::harness)?;
     Ok(None)
 }
 

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::io::Write;
 use std::path::Path;
 
-use ordalia::Failure;
+use ordalia::Error;
 use ordalia::results::{StoredRun, bytes_of, references, remove, repair_links, results_directory, runs};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::{bytes, many};
@@ -63,7 +63,7 @@ fn why(args: &GcArgs) -> String {
     format!("gc{}{}", age.unwrap_or_default(), keep.unwrap_or_default())
 }
 
-fn plan<'a>(results: &Path, stored_runs: &'a [StoredRun], args: &GcArgs) -> Result<GcPlan<'a>, Failure> {
+fn plan<'a>(results: &Path, stored_runs: &'a [StoredRun], args: &GcArgs) -> Result<GcPlan<'a>, Error> {
     let cutoff = args.older_than.map(ordalia_store::record::time_stamp_before);
     let fresh = ordalia_store::record::time_stamp_before(args.min_age);
     let removing = args.older_than.is_some() || args.keep.is_some();
@@ -111,7 +111,7 @@ fn bytes_plain(run: &StoredRun) -> u64 {
 }
 
 /// Compresses the runs, and returns the saved bytes.
-fn compress(plan: &GcPlan<'_>) -> Result<u64, Failure> {
+fn compress(plan: &GcPlan<'_>) -> Result<u64, Error> {
     let mut saved = 0;
     for run in &plan.compress {
         let done = RunDirectory::open(&run.root)?.compress()?;

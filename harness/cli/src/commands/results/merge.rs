@@ -4,7 +4,7 @@
 use std::path::Path;
 
 use ordalia::shard::{Tests, as_failure};
-use ordalia::{Catalog, Failure};
+use ordalia::{Catalog, Error};
 use ordalia_campaign::shard::{ShardSet, Shards};
 
 use crate::args::{GateOutputArgs, MergeArgs};
@@ -30,12 +30,10 @@ pub fn conclude(catalog: &Catalog, shards: &Shards, outputs: &Outputs) -> Outcom
     let tests = shards.settings::<Tests>().map_err(as_failure)?.tests;
     let is_gate = matches!(tests, Tests::Gate { .. });
     if is_gate && outputs.json {
-        return Err(Failure::usage(
-            "--json: these are the shards of a gate, which has --junit and --markdown",
-        ));
+        return Err(Error::usage("--json: these are the shards of a gate, which has --junit and --markdown"));
     }
     if !is_gate && outputs.gate != GateOutputArgs::default() {
-        return Err(Failure::usage("--markdown, --github and --results-url are for the shards of a gate"));
+        return Err(Error::usage("--markdown, --github and --results-url are for the shards of a gate"));
     }
     match &tests {
         Tests::Campaign(settings) => campaign::merge(catalog, shards, settings, outputs),
@@ -49,7 +47,7 @@ pub fn conclude(catalog: &Catalog, shards: &Shards, outputs: &Outputs) -> Outcom
 }
 
 /// A place without shards is no error, because its worker may have died before it wrote anything. Its shard is then missing.
-fn find(args: &MergeArgs) -> Result<Shards, Failure> {
+fn find(args: &MergeArgs) -> Result<Shards, Error> {
     let mut sets = Vec::new();
     for place in &args.places {
         let found = ShardSet::find(&crate::storage::open(place)?.storage)?;

@@ -3,7 +3,7 @@
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
-use ordalia::Failure;
+use ordalia::Error;
 use ordalia::results::{StoredRun, references, remove, repair_links, resolve, results_directory};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::bytes;
@@ -46,11 +46,11 @@ pub fn rm(results: &Path, args: &RmArgs) -> Outcome {
     Ok(None)
 }
 
-fn find(results: &Path, name: &Path) -> Result<Named, Failure> {
+fn find(results: &Path, name: &Path) -> Result<Named, Error> {
     let root = resolve(results, name)?;
     let refused = || {
         let expected = "expected the directory of a run, a campaign or a comparison";
-        Failure::usage(format!("{}: {expected} in {}", name.display(), results.display()))
+        Error::usage(format!("{}: {expected} in {}", name.display(), results.display()))
     };
     let inside: PathBuf = root.strip_prefix(results).map_err(|_| refused())?.to_owned();
     let parts: Vec<&str> = inside.iter().filter_map(|part| part.to_str()).collect();

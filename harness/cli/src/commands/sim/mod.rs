@@ -10,7 +10,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use ordalia::Catalog;
-use ordalia::Failure;
+use ordalia::Error;
 use ordalia::run::{
     Kept, RealTest, SimTest, SimTests, command_for_file, info_of, keep, repeat_command, repeated,
 };
@@ -51,7 +51,7 @@ impl<'a> Storing<'a> {
 /// range of seeds. The verdict that it returns, if any, determines the exit status.
 pub fn sim(catalog: &Catalog, args: &SimArgs) -> Outcome {
     if args.real > 0 && catalog.find_target(&args.plan().target).is_ok_and(|target| !target.has_real_nodes) {
-        return Err(Failure::usage(
+        return Err(Error::usage(
             "--real: this program has only the simulated build; a finding prints the command for the real one",
         ));
     }
@@ -70,7 +70,7 @@ pub fn sim(catalog: &Catalog, args: &SimArgs) -> Outcome {
     let tests = SimTests::with_all_workloads(catalog, &args.plan())?;
     if let Some(seed) = args.seed {
         let test = tests.test(seed);
-        test.settings.check().map_err(Failure::Usage)?;
+        test.settings.check().map_err(Error::Usage)?;
         return if args.check_determinism {
             check_determinism(&test)
         } else {
@@ -81,7 +81,7 @@ pub fn sim(catalog: &Catalog, args: &SimArgs) -> Outcome {
     let default = if args.batch.limits.budget.is_some() { 0..u64::MAX } else { DEFAULT_SEEDS };
     let seeds = args.seeds.clone().unwrap_or(default);
     if seeds.end == u64::MAX && args.batch.limits.budget.is_none() {
-        return Err(Failure::usage(format!("--seeds {}.. has no end, so it needs a --budget", seeds.start)));
+        return Err(Error::usage(format!("--seeds {}.. has no end, so it needs a --budget", seeds.start)));
     }
     if args.batch.is_local() {
         sweeping::sweep(catalog, &tests, seeds, args)
@@ -99,7 +99,7 @@ pub fn shrink_stored(catalog: &Catalog, run: &RunDirectory, time: Duration) -> O
     let worst = not_valid(&verdict).into_iter().find(|worst| worst.verdict == Verdict::Invalid);
     let not_invalid =
         || format!("{}: expected an invalid run, but this one is {}", run.root().display(), verdict.valid);
-    let worst = worst.ok_or_else(|| Failure::usage(not_invalid()))?;
+    let worst = worst.ok_or_else(|| Error::usage(not_invalid()))?;
     let results = run.root().ancestors().nth(2).filter(|results| results.join("latest").is_symlink());
     let storing =
         Storing { results: results.unwrap_or(Path::new("results")), budget, shrink_time: time, real: 0 };
@@ -143,7 +143,7 @@ fn single_seed(catalog: &Catalog, mut test: SimTest, args: &SimArgs) -> Outcome 
     conclude_single(catalog, &test, &kept, args)
 }
 
-fn record_single(catalog: &Catalog, test: &SimTest, args: &SimArgs) -> Result<Kept, Failure> {
+fn record_single(catalog: &Catalog, test: &SimTest, args: &SimArgs) -> Result<Kept, Error> {
     note!("seed {} with {}", test.settings.seed, test.described());
     record(catalog, test, &Storing::new(args))
 }
@@ -162,7 +162,7 @@ fn conclude_single(catalog: &Catalog, test: &SimTest, kept: &Kept, args: &SimArg
 }
 
 /// Runs, stores and checks a test.
-fn record(catalog: &Catalog, test: &SimTest, storing: &Storing<'_>) -> Result<Kept, Failure> {
+fn record(catalog: &Catalog, test: &SimTest, storing: &Storing<'_>) -> Result<Kept, Error> {
     let recording = |root: &Path| note!("recording to {}", root.display());
     crate::view::waiting("simulating", || keep(catalog, test, storing.results, &storing.budget, &recording))
 }
@@ -175,7 +175,7 @@ fn repeat(
     directory: &RunDirectory,
     checker: &str,
     storing: &Storing<'_>,
-) -> Result<(), Failure> {
+) -> Result<(), Error> {
     note!("to repeat it exactly: {}", repeat_command(catalog, directory.root()));
     let plan = repeated(directory.root())?;
     let target = catalog.find_target(&plan.target)?;

@@ -5,7 +5,7 @@ use std::io::Write;
 use std::ops::Range;
 
 use ordalia::Catalog;
-use ordalia::Failure;
+use ordalia::Error;
 use ordalia::resume::Resume;
 use ordalia::run::{SimTest, SimTests, fault_lines, shrink};
 use ordalia::shard::{SweepSettings, merge_sweep, sweep_shard};
@@ -53,7 +53,7 @@ pub fn sweep(catalog: &Catalog, tests: &SimTests, seeds: Range<u64>, args: &SimA
 /// Runs the seeds of one shard, or submits all shards.
 pub fn distribute(catalog: &Catalog, tests: &SimTests, seeds: Range<u64>, args: &SimArgs) -> Outcome {
     if args.batch.limits.budget.is_some() {
-        return Err(Failure::usage(
+        return Err(Error::usage(
             "--budget cannot be used with --shard or --on, which divide a range of --seeds",
         ));
     }
@@ -93,8 +93,8 @@ pub fn merge(catalog: &Catalog, shards: &Shards, settings: &SweepSettings, outpu
 fn with_progress<T>(
     seeds: &Range<u64>,
     args: &SimArgs,
-    run: impl FnOnce(SweepWatcher<'_>) -> Result<T, Failure>,
-) -> Result<T, Failure> {
+    run: impl FnOnce(SweepWatcher<'_>) -> Result<T, Error>,
+) -> Result<T, Error> {
     let interrupted = interrupt::flag("printing the results so far; run the same command to resume")?;
     let view = View::new(&format!("sim {}", args.plan().target_words()), args.output.display.plain);
     let show = |so_far: &Swept| {
@@ -131,7 +131,7 @@ pub(super) fn shrink_and_store(
     test: &SimTest,
     checker: &str,
     storing: &Storing<'_>,
-) -> Result<(), Failure> {
+) -> Result<(), Error> {
     let shrunk = waiting("shrinking", || shrink(test, &[checker], &storing.budget, storing.shrink_time))?;
     let kept = record(catalog, &test.with(&shrunk.settings), storing)?;
     catalog.render(&kept.directory)?;

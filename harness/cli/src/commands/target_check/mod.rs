@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use diagnosis::{Problem, describe, fits, is_definite_failure};
 use operations::{Attempt, Kind, Operations, Tried};
 use ordalia::Catalog;
-use ordalia::Failure;
+use ordalia::Error;
 use ordalia::catalog::Startable;
 use ordalia::run::{RealTest, as_usage, block_on};
 use ordalia_generator::Reply;
@@ -44,10 +44,7 @@ const SHOWN: usize = 160;
 /// Checks a target. A problem of its description is wrong usage, and one of the system itself has a verdict.
 pub fn check(catalog: &Catalog, args: &TargetArgs, load: &LoadArgs, hosts: &HostArgs, yes: bool) -> Outcome {
     let Startable::System(system) = catalog.startable(&args.target)? else {
-        return Err(Failure::usage(format!(
-            "{} is built in; expected a file such as my-kv.toml",
-            args.target
-        )));
+        return Err(Error::usage(format!("{} is built in; expected a file such as my-kv.toml", args.target)));
     };
     let plan =
         TestPlan { hosts: hosts.all(), faults: Some("none".to_owned()), ..args.plan(&load.0, Mode::Real) };
@@ -91,7 +88,7 @@ pub fn check(catalog: &Catalog, args: &TargetArgs, load: &LoadArgs, hosts: &Host
     if !problems.is_empty() {
         let summary = format!("{}; the logs are in {}", many(problems.len(), "problem"), logs.display());
         let Some(verdicts) = problems.into_iter().collect::<Option<Vec<Verdict>>>() else {
-            return Err(Failure::usage(summary));
+            return Err(Error::usage(summary));
         };
         line("", summary);
         return Ok(verdicts.into_iter().max());

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use ordalia::run::RealTest;
-use ordalia::{Catalog, Failure};
+use ordalia::{Catalog, Error};
 use ordalia_generator::{
     Generator, Interpreter, Invocation, Op, Poll, Reply, Routing, Thread, Workload, WorkloadSettings,
     generators,
@@ -80,12 +80,12 @@ impl Operations {
     ///
     /// # Errors
     /// Fails as wrong usage if the workload, the model or a checker is a program that does not start.
-    pub fn prepare(catalog: &Catalog, test: &RealTest) -> Result<Self, Failure> {
+    pub fn prepare(catalog: &Catalog, test: &RealTest) -> Result<Self, Error> {
         let name = test.settings().plan.workload.clone().unwrap_or_default();
         let settings = WorkloadSettings { rate: Some(RATE), ..test.settings().workload() };
         let programs = test.target().info().programs;
         let workload = catalog.find_workload(&name)?.with_programs(&programs, &settings);
-        workload.prepare().map_err(Failure::usage)?;
+        workload.prepare().map_err(Error::usage)?;
         let rare = if name == Programs::WORKLOAD { programs.rare } else { BTreeSet::new() };
         Ok(Self { name, workload, threads: settings.threads, rare })
     }

@@ -2,7 +2,7 @@
 
 use ordalia::calibration::{is_turned_off, lines};
 use ordalia::run::RealTest;
-use ordalia::{Catalog, Failure};
+use ordalia::{Catalog, Error};
 use ordalia_history::verdict::Verdict;
 use ordalia_runner::Observer;
 use ordalia_runner::placement::Site;
@@ -35,7 +35,7 @@ pub(super) enum Checked {
 }
 
 /// Calibrates the system with its default faults, and prints the timing or the problem.
-pub(super) fn print(catalog: &Catalog, test: &RealTest) -> Result<Checked, Failure> {
+pub(super) fn print(catalog: &Catalog, test: &RealTest) -> Result<Checked, Error> {
     // A check injects no faults into a system that was already running.
     let info = test.target().info();
     if is_turned_off() || info.skips_calibration || matches!(info.site, Site::Running(_)) {

@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::{Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 
-use crate::Failure;
+use crate::Error;
 use crate::check::Check;
 
 /// The files with the operations of a test, the most complete one first. The log is the only one if the test has crashed.
@@ -34,7 +34,7 @@ pub(super) fn find(directory: &Path, name: &str) -> Option<PathBuf> {
 ///
 /// # Errors
 /// Fails if the path is a link to a test that is missing, or if a test has no history that can be read.
-pub fn history_file(check: &Check) -> Result<PathBuf, Failure> {
+pub fn history_file(check: &Check) -> Result<PathBuf, Error> {
     let path = check.file.as_path();
     let latest = path.join("latest");
     let is_store = latest.is_symlink() && !HISTORIES.iter().any(|name| find(path, name).is_some());
@@ -44,7 +44,7 @@ pub fn history_file(check: &Check) -> Result<PathBuf, Failure> {
     {
         let link = directory.display();
         let target = target.display();
-        return Err(Failure::usage(format!("{link} is a link to {target}, which does not exist")));
+        return Err(Error::usage(format!("{link} is a link to {target}, which does not exist")));
     }
     if ["history.jsonl", "run.json"].iter().any(|ours| directory.join(ours).exists()) {
         return Ok(path.to_owned());
@@ -78,11 +78,11 @@ fn lacks_final_polls(file: &Path) -> bool {
     String::from_utf8_lossy(&read_end().unwrap_or_default()).lines().any(is_bare)
 }
 
-fn refuse_binary(path: &Path) -> Result<(), Failure> {
+fn refuse_binary(path: &Path) -> Result<(), Error> {
     let Some(name) = BINARY.iter().find(|name| path.ends_with(name) || path.join(name).is_file()) else {
         return Ok(());
     };
-    Err(Failure::usage(format!(
+    Err(Error::usage(format!(
         "{}: expected history.edn, history.txt or jepsen.log, found only {name}, which only Jepsen can read; \
          in `lein repl` of the test, load it with jepsen.store/test, and pass it to jepsen.store/write-history!",
         path.display()

@@ -10,7 +10,7 @@ mod settings;
 use crate::check::Source;
 use std::path::Path;
 
-use crate::Failure;
+use crate::Error;
 pub use directory::history_file;
 use ordalia_checker::transactions::Level;
 use ordalia_checker::{Judgement, TestVerdict, Verdict};
@@ -90,7 +90,7 @@ impl Test {
     ///
     /// # Errors
     /// Fails if that level is not supported.
-    pub fn level(&self, source: &mut Source) -> Result<Option<Level>, Failure> {
+    pub fn level(&self, source: &mut Source) -> Result<Option<Level>, Error> {
         let Some((names, origin)) = &self.settings.levels else {
             source.notice("the directory names no isolation level, so the strongest is checked, as Elle does; --level selects another",
             );

@@ -1,7 +1,7 @@
 //! Kubernetes: an Indexed Job with one pod for each shard. The manifest carries the campaign's file and the baseline, and the pods get the
 //! credentials of the bucket from a Secret.
 
-use ordalia::Failure;
+use ordalia::Error;
 use ordalia_campaign::KubernetesSettings;
 use serde_json::{Value, json};
 
@@ -43,7 +43,7 @@ impl<'a> Kubernetes<'a> {
         settings: &'a KubernetesSettings,
         program: &'a str,
         files: &'a [CarriedFile],
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, Error> {
         for file in files {
             if file.text.len() > MAX_TEXT_BYTES {
                 let found = file.text.len();
@@ -51,7 +51,7 @@ impl<'a> Kubernetes<'a> {
                     "--on kubernetes: expected at most {MAX_TEXT_BYTES} bytes in {}, found {found}",
                     file.path
                 );
-                return Err(Failure::usage(why));
+                return Err(Error::usage(why));
             }
             // The workers read their own copy. Its path is a word, or the value in `--flag=PATH`.
             for word in &mut job.words {

@@ -20,7 +20,7 @@ pub use carried_file::CarriedFile;
 use follow::Follower;
 use kubernetes::Kubernetes;
 use ordalia::shard::{Definition, Destination, Submission, as_failure};
-use ordalia::{Catalog, Failure};
+use ordalia::{Catalog, Error};
 use ordalia_campaign::shard::{SHARDS, ShardSet, Shards, checksum};
 use ordalia_campaign::{Schedulers, Workers};
 use scheduler::{Job, Scheduler, text_of};
@@ -45,7 +45,7 @@ pub struct Submitter<'a> {
     pub outputs: &'a Outputs,
     pub size: Size,
     /// Defines this number of shards.
-    pub define: &'a dyn Fn(u32) -> Result<Definition, Failure>,
+    pub define: &'a dyn Fn(u32) -> Result<Definition, Error>,
     /// The tables of the campaign's file, if the batch has one.
     pub schedulers: Schedulers,
     pub files: Vec<CarriedFile>,
@@ -62,7 +62,7 @@ impl<'a> Submitter<'a> {
         batch: &'a BatchArgs,
         outputs: &'a Outputs,
         size: Size,
-        define: &'a dyn Fn(u32) -> Result<Definition, Failure>,
+        define: &'a dyn Fn(u32) -> Result<Definition, Error>,
     ) -> Self {
         Self {
             catalog,
@@ -93,7 +93,7 @@ impl<'a> Submitter<'a> {
                     .kubernetes
                     .ok_or_else(|| no_table("kubernetes", "shards, image and secret"))?;
                 if !storage::is_url(&self.outputs.results) {
-                    return Err(Failure::usage(
+                    return Err(Error::usage(
                         "--on kubernetes needs --results s3://BUCKET/PREFIX, because pods share no directory",
                     ));
                 }
@@ -107,7 +107,7 @@ impl<'a> Submitter<'a> {
     fn run<S: Scheduler>(
         &self,
         workers: &Workers,
-        new_scheduler: impl Fn(Job) -> Result<S, Failure>,
+        new_scheduler: impl Fn(Job) -> Result<S, Error>,
     ) -> Outcome {
         self.size.check(workers.shards)?;
         let definition = (self.define)(workers.shards)?;
@@ -143,12 +143,7 @@ impl<'a> Submitter<'a> {
     }
 
     /// The job of a submission.
-    fn job(
-        &self,
-        definition: &Definition,
-        workers: &Workers,
-        submission: &Submission,
-    ) -> Result<Job, Failure> {
+    fn job(&self, definition: &Definition, workers: &Workers, submission: &Submission) -> Result<Job, Error> {
         let results = &self.outputs.results;
         let place = if storage::is_url(results) { results.clone() } else { std::path::absolute(results)? };
         let id = checksum(format!("{}/{submission}", place.display()).as_bytes());
@@ -173,8 +168,8 @@ impl<'a> Submitter<'a> {
     }
 }
 
-fn no_table(name: &str, keys: &str) -> Failure {
-    Failure::usage(format!(
+fn no_table(name: &str, keys: &str) -> Error {
+    Error::usage(format!(
         "--on {name}: expected a table [{name}] with {keys}, in the campaign's file or in --scheduler-file"
     ))
 }

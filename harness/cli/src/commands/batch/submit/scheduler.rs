@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process;
 
 use anyhow::{Context, bail};
-use ordalia::Failure;
+use ordalia::Error;
 use ordalia_store::plan::Command;
 
 /// How many lines of a worker's output are shown if its shard does not finish.
@@ -86,9 +86,9 @@ pub fn call(program: &str, arguments: &[&str], input: &str) -> anyhow::Result<St
 }
 
 /// A path as text, for a script.
-pub fn text_of(path: &Path) -> Result<&str, Failure> {
+pub fn text_of(path: &Path) -> Result<&str, Error> {
     path.to_str()
-        .ok_or_else(|| Failure::usage(format!("{}: expected a path in UTF-8, for a script", path.display())))
+        .ok_or_else(|| Error::usage(format!("{}: expected a path in UTF-8, for a script", path.display())))
 }
 
 /// Counts equal states.

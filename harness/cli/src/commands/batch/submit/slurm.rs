@@ -2,7 +2,7 @@
 //! of the command line at the same paths as the submitter.
 
 use anyhow::Context;
-use ordalia::Failure;
+use ordalia::Error;
 use ordalia_campaign::shard::ranges;
 use ordalia_campaign::{SlurmSettings, Workers};
 use ordalia_store::plan::Command;
@@ -18,7 +18,7 @@ pub struct Slurm<'a> {
 }
 
 impl<'a> Slurm<'a> {
-    pub fn new(job: Job, settings: &'a SlurmSettings) -> Result<Self, Failure> {
+    pub fn new(job: Job, settings: &'a SlurmSettings) -> Result<Self, Error> {
         let program = std::env::current_exe()?;
         let directory = std::env::current_dir()?;
         let worker = job.worker(text_of(&program)?, "SLURM_ARRAY_TASK_ID");

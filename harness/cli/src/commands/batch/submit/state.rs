@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use ordalia::Failure;
+use ordalia::Error;
 use ordalia::shard::{Definition, Submission};
 use ordalia_campaign::shard::SHARDS;
 use ordalia_store::record::{
@@ -45,7 +45,7 @@ impl State {
         definition: &Definition,
         (scheduler, results): (&str, &str),
         fresh: bool,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, Error> {
         let shards_directory = ConfinedPath::new(local).join(SHARDS);
         // The same directory of results has many paths, but its state is found only in it.
         let results = if crate::storage::is_url(Path::new(results)) { results } else { "" };

@@ -1,0 +1,86 @@
+//! The result of a test that was run through the builder.
+
+use std::fmt;
+use std::path::PathBuf;
+
+use ordalia_history::verdict::text::printable;
+use ordalia_history::verdict::{Finding, TestVerdict, Verdict};
+
+/// The result of a [`Test`](super::Test) across all of its seeds.
+///
+/// Its `Display` output describes the finding and how to reproduce it.
+#[derive(Clone, Debug)]
+#[must_use = "the test may have found a violation; check `verdict` or call `assert_valid`"]
+#[non_exhaustive]
+pub struct TestReport {
+    /// The overall verdict. Only [`Verdict::Valid`] is a pass.
+    pub verdict: Verdict,
+    /// The run that made the verdict invalid or unknown. `None` if the test passed, or only lacks coverage.
+    pub failed_run: Option<FailedRun>,
+    /// What the runs, taken together, did not exercise, such as a requested fault that never took effect. Only filled in if no
+    /// single run failed.
+    pub missing_coverage: Vec<String>,
+    description: String,
+}
+
+/// A run whose verdict is invalid or unknown.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct FailedRun {
+    /// The seed that generated the run.
+    pub seed: u64,
+    /// The findings of all checkers, violations first. A simulated violation is shrunk before they are collected.
+    pub findings: Vec<Finding>,
+    /// The run directory, with the history and `report/index.html`. `None` if the determinism check failed, which stores nothing.
+    pub directory: Option<PathBuf>,
+    /// The shell command that runs the test again with only this seed.
+    pub command: String,
+}
+
+impl TestReport {
+    /// Creates the report of a test in which no single run failed.
+    pub(super) fn pooled(verdict: Verdict, missing_coverage: Vec<String>) -> Self {
+        let mut description = format!("the test is {verdict}");
+        if !missing_coverage.is_empty() {
+            description += &format!(": {}", missing_coverage.join("\n"));
+        }
+        Self { verdict, failed_run: None, missing_coverage, description }
+    }
+
+    /// Creates the report of a test that `run` decided. `summary` ends with a newline.
+    pub(super) fn failed(verdict: Verdict, run: FailedRun, summary: &str) -> Self {
+        let description = format!("{summary}reproduce   {}", run.command);
+        Self { verdict, failed_run: Some(run), missing_coverage: Vec::new(), description }
+    }
+
+    /// Returns the findings of the failed run, violations first. The slice is empty if no run failed.
+    pub fn findings(&self) -> &[Finding] {
+        self.failed_run.as_ref().map_or(&[], |run| &run.findings)
+    }
+
+    /// Asserts that the verdict is valid.
+    ///
+    /// # Panics
+    /// Panics with this report as the message if the verdict is invalid or unknown.
+    #[track_caller]
+    pub fn assert_valid(&self) {
+        assert!(self.verdict == Verdict::Valid, "{self}");
+    }
+}
+
+impl fmt::Display for TestReport {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        // Much of the text comes from the nodes, which must not control the terminal.
+        f.write_str(&printable(&self.description))
+    }
+}
+
+/// Collects the findings of all checkers, violations first.
+pub(super) fn findings(verdict: &TestVerdict) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for judgement in verdict.checkers.values() {
+        findings.extend_from_slice(&judgement.findings);
+    }
+    findings.sort_by_key(|finding| finding.valid != Verdict::Invalid);
+    findings
+}
