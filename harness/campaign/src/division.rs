@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::shard::Shard;
 use crate::{Cell, Job, Plan};
-use ordalia_store::plan::{Mode, Seeds, TestPlan};
+use ordalia_store::plan::{Mode, Seeds, TestPlan, ValueError};
 
 /// Says to which shard each job of a plan belongs.
 #[derive(Clone, Debug)]
@@ -91,12 +91,15 @@ impl CampaignSettings {
     ///
     /// # Errors
     /// Fails if no campaign's file could have given these settings. The error says why.
-    pub fn plan(&self) -> Result<Plan, String> {
+    pub fn plan(&self) -> Result<Plan, ValueError> {
         Plan::check_name(&self.name)?;
         let ranges = self.cells.iter().flat_map(|(_, ranges)| ranges);
         let jobs = ranges.map(|range| range.end.saturating_sub(range.start)).fold(0, u64::saturating_add);
         if !(1..=Plan::MAX_JOBS).contains(&jobs) {
-            return Err(format!("expected 1 to {} jobs, found {jobs}", Plan::MAX_JOBS));
+            return Err(ValueError::OutOfRange(format!(
+                "expected 1 to {} jobs, found {jobs}",
+                Plan::MAX_JOBS
+            )));
         }
         let cells = self.cells.iter();
         let cells = cells.map(|(cell, ranges)| with_seeds(cell, ranges.iter().cloned().flatten().collect()));
@@ -145,8 +148,8 @@ mod tests {
         let mut settings = CampaignSettings::new(&plan(), None, None);
         assert_eq!(settings.plan(), Ok(plan()));
         settings.cells[0].1.push(0..u64::MAX);
-        assert!(settings.plan().unwrap_err().contains("expected 1 to 2000000 jobs"));
+        assert!(settings.plan().unwrap_err().to_string().contains("expected 1 to 2000000 jobs"));
         settings.name = "../elsewhere".to_owned();
-        assert!(settings.plan().unwrap_err().contains("expected letters"));
+        assert!(settings.plan().unwrap_err().to_string().contains("expected letters"));
     }
 }

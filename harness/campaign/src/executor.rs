@@ -1,5 +1,7 @@
 //! The interface to run a job. The crate with the targets and workloads implements it.
 
+use ordalia_node::BoxError;
+
 use crate::{Cell, Job, JobResult};
 
 /// The outcome of a job.
@@ -24,5 +26,5 @@ pub trait JobExecutor: Sync {
     ///
     /// # Errors
     /// Fails if the directory is outside of the results, or cannot be written.
-    fn abandon(&self, directory: &str) -> Result<(), String>;
+    fn abandon(&self, directory: &str) -> Result<(), BoxError>;
 }

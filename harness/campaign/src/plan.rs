@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::cell::as_written;
 use crate::{Cell, Job, Schedulers, Worked};
-use ordalia_store::plan::Mode;
+use ordalia_store::plan::{Mode, ValueError};
 use ordalia_store::record::Fingerprint;
 
 /// The estimated time of a real test beyond its load: start, heal, final phase.
@@ -73,12 +73,14 @@ impl Plan {
     }
 
     /// Checks the name of a campaign, which becomes a part of paths.
-    pub(super) fn check_name(name: &str) -> Result<(), String> {
+    pub(super) fn check_name(name: &str) -> Result<(), ValueError> {
         let fits = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
         if (1..=64).contains(&name.len()) && name.chars().all(fits) && !name.starts_with('-') {
             return Ok(());
         }
-        Err(format!("name: expected letters a to z, digits and hyphens, such as \"nightly\", found {name:?}"))
+        Err(ValueError::Invalid(format!(
+            "name: expected letters a to z, digits and hyphens, such as \"nightly\", found {name:?}"
+        )))
     }
 
     /// The number of jobs of all cells. A range without an end counts as one.

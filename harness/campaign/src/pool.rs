@@ -179,13 +179,21 @@ impl<J: Send, T: Send, E: Send + From<PoolError>> JobSource for IteratorSource<'
 ///
 /// # Errors
 /// Fails if the job panics.
-pub fn catch_panic<T>(job: impl FnOnce() -> T) -> Result<T, String> {
+pub fn catch_panic<T>(job: impl FnOnce() -> T) -> Result<T, Panicked> {
     let message = |panic: Box<dyn Any + Send>| {
         let formatted = panic.downcast_ref::<String>().map(String::as_str);
         let literal = panic.downcast_ref::<&str>().copied();
-        format!("the harness panicked: {}", formatted.or(literal).unwrap_or("no message"))
+        Panicked { message: formatted.or(literal).unwrap_or("no message").to_owned() }
     };
     catch_unwind(AssertUnwindSafe(job)).map_err(message)
+}
+
+/// A panic caught by [`catch_panic`].
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("the harness panicked: {message}")]
+pub struct Panicked {
+    /// The panic's payload, or a placeholder if the payload is not a string.
+    pub message: String,
 }
 
 #[cfg(test)]
@@ -243,6 +251,6 @@ mod tests {
     #[test]
     fn a_panic_reaches_the_caller() {
         let caught = catch_panic(|| run_until(9, 2, |_| panic!("planted")));
-        assert_eq!(caught.unwrap_err(), "the harness panicked: planted");
+        assert_eq!(caught.unwrap_err().to_string(), "the harness panicked: planted");
     }
 }

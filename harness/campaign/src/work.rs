@@ -185,7 +185,7 @@ impl Work<'_> {
         };
         pool::catch_panic(|| self.executor.execute(cell, job, &recording)).unwrap_or_else(|why| {
             let repeat = self.executor.repeat(cell, job);
-            JobOutcome::Done(Box::new(JobResult::failed(why, None, repeat, 0)))
+            JobOutcome::Done(Box::new(JobResult::failed(why.to_string(), None, repeat, 0)))
         })
     }
 
@@ -194,7 +194,10 @@ impl Work<'_> {
         for ((cell, seed), directory) in &past.begun {
             if let Some(directory) = directory {
                 let marked = self.executor.abandon(directory);
-                marked.map_err(|why| CampaignError::Mark { directory: directory.clone(), why })?;
+                marked.map_err(|why| CampaignError::Mark {
+                    directory: directory.clone(),
+                    why: why.to_string(),
+                })?;
             }
             let line = Line::Abandoned { cell: cell.clone(), seed: *seed, directory: directory.clone() };
             journal.add(&line)?;

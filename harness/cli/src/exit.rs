@@ -9,6 +9,7 @@ use ordalia::Failure;
 use ordalia_checker::Verdict;
 use ordalia_host::HostError;
 use ordalia_runner::PANICKED;
+use ordalia_runner::target::TargetError;
 use ordalia_store::record::RecordError;
 
 use crate::streams::{is_cut_off, note};
@@ -52,9 +53,11 @@ fn is_under_way(error: &anyhow::Error) -> bool {
 }
 
 /// Whether a file or a directory does not exist.
+///
+/// A missing file that causes a [`TargetError`] does not count: the user did not name it on the command line.
 fn is_missing_file(error: &anyhow::Error) -> bool {
     matches!(error.downcast_ref(), Some(RecordError::NoRun { .. }))
-        || error.chain().any(|cause| {
+        || error.chain().take_while(|cause| !cause.is::<TargetError>()).any(|cause| {
             cause.downcast_ref::<std::io::Error>().is_some_and(|cause| cause.kind() == ErrorKind::NotFound)
         })
 }
@@ -68,4 +71,20 @@ pub fn usage_or_help(error: &clap::Error) -> ExitCode {
         false if is_lost => FAILED,
         false => 0,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use ordalia_runner::RunError;
+
+    use super::*;
+
+    #[test]
+    fn the_source_of_a_target_error_changes_neither_the_status_nor_the_message() {
+        let missing = || std::io::Error::new(ErrorKind::NotFound, "missing");
+        let error = || RunError::Target(TargetError::caused("build: missing".to_owned(), missing()));
+        assert!(is_missing_file(&missing().into()));
+        assert!(!is_missing_file(&error().into()));
+        assert_eq!(Failure::from(error()).to_string(), "build: missing");
+    }
 }

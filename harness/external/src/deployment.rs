@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use ordalia_node::NodeId;
 use ordalia_runner::placement::{LaunchSpec, Placement, Site, copy_log};
-use ordalia_runner::target::NodePlace;
+use ordalia_runner::target::{NodePlace, TargetError};
 
 use crate::access::Access;
 use crate::clients::Prober;
@@ -144,8 +144,8 @@ impl Deployment {
     }
 
     /// Fails if the run cannot go on, because the programs or the credentials do not fit the description.
-    pub fn check(&self) -> Result<(), String> {
-        self.protocol_error.get().cloned().map_or(Ok(()), Err)
+    pub fn check(&self) -> Result<(), TargetError> {
+        self.protocol_error.get().cloned().map(TargetError::Protocol).map_or(Ok(()), Err)
     }
 
     /// Ends the run if the error of a request or a probe shows that no later one can succeed either.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ordalia_runner::placement::{RESTART_MARK, copy_log};
+use ordalia_runner::target::TargetError;
 use thiserror::Error;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -41,12 +42,15 @@ pub(crate) enum ProbeError {
     #[error("the client program did not respond within {0:?}; its errors are in the node's clients.log")]
     ClientTimeout(Duration),
     #[error("{0}: {1}")]
-    Io(SocketAddr, io::Error),
+    Io(SocketAddr, #[source] io::Error),
 }
 
-impl From<ProbeError> for String {
+impl From<ProbeError> for TargetError {
     fn from(error: ProbeError) -> Self {
-        error.to_string()
+        match error {
+            ProbeError::Timeout(within) => Self::Timeout(within),
+            error => Self::other(error),
+        }
     }
 }
 
@@ -133,11 +137,15 @@ impl Deployment {
         member: &Member,
         (name, probe): (&str, &Probe),
         within: Duration,
-    ) -> Result<(), String> {
+    ) -> Result<(), TargetError> {
         let Probed { passes, text, .. } = self.probe(member, probe, within).await?;
         let wanted =
             probe.contains.as_ref().map_or(String::new(), |wanted| format!("expected {wanted:?}, found "));
-        if passes { Ok(()) } else { Err(format!("the probe `{name}` fails: {wanted}{}", excerpt(&text))) }
+        if passes {
+            Ok(())
+        } else {
+            Err(TargetError::Unavailable(format!("the probe `{name}` fails: {wanted}{}", excerpt(&text))))
+        }
     }
 
     async fn ask(

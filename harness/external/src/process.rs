@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use ordalia_node::NodeId;
 use ordalia_runner::placement::{LaunchSpec, Local, Placement, PlacementError};
+use ordalia_runner::target::TargetError;
 use tokio::net::unix::pipe::{Receiver, Sender};
 use tokio::time::timeout;
 
@@ -66,9 +67,10 @@ async fn last_words(placement: &(dyn Placement + 'static), node: NodeId, log: &P
 
 fn not_started(error: PlacementError) -> io::Error {
     match error {
-        PlacementError::Spawn { program, source, .. } => {
-            io::Error::other(format!("cannot start {}: {source}", program.display()))
-        }
+        PlacementError::Spawn { program, source, .. } => io::Error::other(TargetError::caused(
+            format!("cannot start {}: {source}", program.display()),
+            source,
+        )),
         other => io::Error::other(other),
     }
 }

@@ -3,9 +3,9 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use ordalia_node::{Declaration, DeclaredOption, OptionInfo};
+use ordalia_node::{Declaration, DeclaredOption, OptionInfo, SizeError};
 use ordalia_runner::placement::installed_program;
-use ordalia_runner::target::{Samples, System, Target};
+use ordalia_runner::target::{Samples, System, Target, TargetError};
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{Fingerprint, Programs};
 
@@ -62,7 +62,7 @@ pub(crate) struct Described {
 ///
 /// # Errors
 /// Fails if the text has a mistake. The error names the line.
-pub fn from_built_in(file: &BuiltInFile) -> Result<Arc<dyn System>, String> {
+pub fn from_built_in(file: &BuiltInFile) -> Result<Arc<dyn System>, TargetError> {
     let source = Source::new(format!("{}.toml", file.name), file.text.to_owned());
     let system = Described::new(source, file.name, std::env::current_dir().unwrap_or_default())?;
     Ok(Arc::new(Described { beside: file.beside, ..system }))
@@ -72,12 +72,12 @@ pub fn from_built_in(file: &BuiltInFile) -> Result<Arc<dyn System>, String> {
 ///
 /// # Errors
 /// Fails if the file cannot be read, or has a mistake. The error names the file and the line.
-pub fn load(path: &Path) -> Result<Arc<dyn System>, String> {
+pub fn load(path: &Path) -> Result<Arc<dyn System>, TargetError> {
     let source = match path.display().to_string() {
         name if TestPlan::is_compose_file(&name) => crate::compose::source(path)?,
-        name => Source::new(name, ordalia_store::record::read_text(path).map_err(|error| error.to_string())?),
+        name => Source::new(name, ordalia_store::record::read_text(path).map_err(TargetError::other)?),
     };
-    let mut directory = std::path::absolute(path).map_err(|error| error.to_string())?;
+    let mut directory = std::path::absolute(path).map_err(TargetError::other)?;
     directory.pop();
     // As in Compose, a file with the usual name is known by its directory.
     let name = path
@@ -95,7 +95,7 @@ pub fn load(path: &Path) -> Result<Arc<dyn System>, String> {
 }
 
 impl Described {
-    fn new(source: Source, name: &str, directory: PathBuf) -> Result<Self, String> {
+    fn new(source: Source, name: &str, directory: PathBuf) -> Result<Self, TargetError> {
         let default_description = source.read(&Values::new())?;
         let directory = default_description.directory.iter().fold(directory, |own, other| own.join(other));
         let option = |(name, option): (&String, &OptionSpec)| DeclaredOption {
@@ -175,25 +175,27 @@ impl System for Described {
         Some(format!("{} is not installed, there is no {absent}{remedy}", self.info.name))
     }
 
-    fn check_size(&self, nodes: u16) -> Result<(), String> {
+    fn check_size(&self, nodes: u16) -> Result<(), SizeError> {
         if let Some(listed) =
             self.default_description.listed_nodes().filter(|listed| *listed != usize::from(nodes))
         {
-            return Err(format!("its number of nodes is {listed}, found {nodes}"));
+            return Err(SizeError::Unsupported(format!("its number of nodes is {listed}, found {nodes}")));
         }
         match self.default_description.counted() {
-            _ if nodes > 99 => Err(format!("expected at most 99 nodes, found {nodes}")),
-            (counted, true) if nodes <= counted => {
-                Err(format!("its roles need more than {counted} nodes, found {nodes}"))
+            _ if nodes > 99 => {
+                Err(SizeError::Unsupported(format!("expected at most 99 nodes, found {nodes}")))
             }
-            (counted, false) if nodes != counted => {
-                Err(format!("its number of nodes is {counted}, found {nodes}; `count` in its file sets that"))
-            }
+            (counted, true) if nodes <= counted => Err(SizeError::Unsupported(format!(
+                "its roles need more than {counted} nodes, found {nodes}"
+            ))),
+            (counted, false) if nodes != counted => Err(SizeError::Unsupported(format!(
+                "its number of nodes is {counted}, found {nodes}; `count` in its file sets that"
+            ))),
             _ => Ok(()),
         }
     }
 
-    fn target(&self, plan: &TestPlan) -> Result<Box<dyn Target>, String> {
+    fn target(&self, plan: &TestPlan) -> Result<Box<dyn Target>, TargetError> {
         Ok(Box::new(External::new(self, plan)?))
     }
 

@@ -25,6 +25,6 @@ pub use generator::{Context, Generator, Next, Op, Thread};
 pub use interpreter::{Interpreter, Invocation, Poll, SuspendedLoad};
 pub use probe::Probe;
 pub use routing::Routing;
-pub use shape::{Bursts, LoadShape, MAX_KEYS, MAX_TXN_LENGTH, MAX_WRITES_PER_KEY};
+pub use shape::{Bursts, LoadShape, MAX_KEYS, MAX_TXN_LENGTH, MAX_WRITES_PER_KEY, ShapeError};
 pub use targeted_reads::TargetedReads;
 pub use workload::{Completion, DEFAULT_CLAIM, Reply, Workload, WorkloadInfo, WorkloadSettings, unsupported};

@@ -61,11 +61,9 @@ impl LoadShape {
     ///
     /// # Errors
     /// Fails at the first value that is not possible. The error says what was expected.
-    pub fn check(&self) -> Result<(), String> {
-        let within = |name: &str, value: Option<u64>, max: u64| match value {
-            Some(found) if !(1..=max).contains(&found) => {
-                Err(format!("{name}: expected 1 to {max}, found {found}"))
-            }
+    pub fn check(&self) -> Result<(), ShapeError> {
+        let within = |name: &'static str, value: Option<u64>, max: u64| match value {
+            Some(found) if !(1..=max).contains(&found) => Err(ShapeError { name, max, found }),
             _ => Ok(()),
         };
         within("keys", self.keys, MAX_KEYS)?;
@@ -143,6 +141,18 @@ impl Noise {
             }
         }
     }
+}
+
+/// A parameter of a [`LoadShape`] is out of range.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{name}: expected 1 to {max}, found {found}")]
+pub struct ShapeError {
+    /// The parameter's name.
+    pub name: &'static str,
+    /// The largest valid value.
+    pub max: u64,
+    /// The rejected value.
+    pub found: u64,
 }
 
 #[cfg(test)]

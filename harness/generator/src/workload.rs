@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use ordalia_history::verdict::{Checker, CheckerInfo, ClaimInfo, Criteria};
 use ordalia_history::{EventType, OpError, Value};
-use ordalia_node::{Body, ErrorCode, NodeInfo, Refusal, Status};
+use ordalia_node::{Body, BoxError, ErrorCode, NodeInfo, Refusal, Status};
 use serde::de::DeserializeOwned;
 
 use crate::{Agreement, Backlog, Generator, LoadShape, Op, generators};
@@ -198,7 +198,7 @@ pub trait Workload: Send + Sync {
     ///
     /// # Errors
     /// Fails if one of the programs does. The text is for the user.
-    fn prepare(&self) -> Result<(), String> {
+    fn prepare(&self) -> Result<(), BoxError> {
         Ok(())
     }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use ordalia_node::NodeId;
 use thiserror::Error;
 
+use crate::definition::ParameterError;
 use crate::{Fault, Link, Role, Schedule, Targets, TimedFault};
 
 /// Why a schedule is invalid.
@@ -273,7 +274,7 @@ impl Fault {
 
     /// Validates the fault without its time.
     fn check(&self, id: u64) -> Result<(), ValidationError> {
-        self.definition().check().map_err(|why| ValidationError::Settings { id, why })?;
+        self.definition().check().map_err(|why| ValidationError::Settings { id, why: why.to_string() })?;
         match self.targets() {
             Some(Targets::Nodes(nodes)) => return check_list(id, nodes, "node"),
             // The role is resolved when the fault begins.
@@ -308,10 +309,10 @@ fn check_list<T: Copy + Ord + ToString>(
 pub(crate) const MAX_DELAY_MS: u64 = 3_600_000;
 
 /// Checks a probability.
-pub(crate) fn probability(found: f64) -> Result<(), String> {
+pub(crate) fn probability(found: f64) -> Result<(), ParameterError> {
     match (0.0..=1.0).contains(&found) {
         true => Ok(()),
-        false => Err(format!("expected a probability from 0 to 1, found {found}")),
+        false => Err(ParameterError::Probability { found }),
     }
 }
 

@@ -120,7 +120,7 @@ pub(crate) trait Definition {
     ///
     /// # Errors
     /// Fails if a setting is out of range. The text says what was expected.
-    fn check(&self) -> Result<(), String> {
+    fn check(&self) -> Result<(), ParameterError> {
         Ok(())
     }
 
@@ -149,4 +149,14 @@ pub(crate) trait Definition {
         let _ = other;
         None
     }
+}
+
+/// Why a fault's parameters are invalid.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ParameterError {
+    #[error("expected a probability from 0 to 1, found {found}")]
+    Probability { found: f64 },
+    /// A parameter is outside the range that the message states.
+    #[error("{0}")]
+    OutOfRange(String),
 }

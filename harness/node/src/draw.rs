@@ -23,9 +23,9 @@ impl OptionInfo {
     ///
     /// # Errors
     /// Fails if the option refuses one of the values, or if there are none. The message says what was expected.
-    pub fn check_draw(&self) -> Result<(), String> {
+    pub fn check_draw(&self) -> Result<(), DrawError> {
         match self.draw.and_then(|draw| self.why_not(draw)) {
-            Some(why) => Err(format!("option {}: {why}", self.name)),
+            Some(why) => Err(DrawError { option: self.name, why }),
             None => Ok(()),
         }
     }
@@ -63,6 +63,16 @@ impl OptionInfo {
     }
 }
 
+/// An option's [`Draw`] is inconsistent with the option's declaration.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("option {option}: {why}")]
+pub struct DrawError {
+    /// The option's name.
+    pub option: &'static str,
+    /// A description of the inconsistency.
+    pub why: String,
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -71,7 +81,7 @@ mod tests {
 
     fn refused(values: &'static [&'static str], draw: Draw) -> String {
         let option = OptionInfo { values, draw: Some(draw), ..OptionInfo::new("pace", "7", "how fast") };
-        option.check_draw().err().unwrap_or_default()
+        option.check_draw().err().map(|error| error.to_string()).unwrap_or_default()
     }
 
     #[test]

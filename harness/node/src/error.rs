@@ -109,6 +109,11 @@ impl fmt::Display for Refusal {
 
 impl std::error::Error for Refusal {}
 
+/// An error of any type, returned by callbacks and trait methods whose failures the harness only reports.
+///
+/// The harness prints only the error's own message, so the message should include its cause.
+pub type BoxError = Box<dyn std::error::Error + Send + Sync>;
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -146,12 +146,12 @@ pub struct Invariant<N: ?Sized> {
 impl<N> Invariant<N> {
     /// Creates an invariant that is checked after every step. `check` gets the node that changed, and should look only at
     /// what can have changed. Its error is a sentence with the two facts that contradict each other.
-    pub fn new(
+    pub fn new<E: fmt::Display>(
         info: InvariantInfo,
-        mut check: impl FnMut(&dyn Cluster<N>, NodeId) -> Result<(), String> + 'static,
+        mut check: impl FnMut(&dyn Cluster<N>, NodeId) -> Result<(), E> + 'static,
     ) -> Self {
         Self::together(&[info], move |cluster: &dyn Cluster<N>, changed: NodeId| {
-            check(cluster, changed).or_else(|facts| info.violated(facts))
+            check(cluster, changed).or_else(|facts| info.violated(facts.to_string()))
         })
     }
 
@@ -165,11 +165,12 @@ impl<N> Invariant<N> {
 
     /// A state that the cluster must reach once all faults are healed. After the final phase the check is repeated until
     /// it passes, or until the time limit for liveness is over. It sees nodes during their writes too.
-    pub fn eventually(
+    pub fn eventually<E: fmt::Display>(
         info: InvariantInfo,
-        mut check: impl FnMut(&dyn Cluster<N>) -> Result<(), String> + 'static,
+        mut check: impl FnMut(&dyn Cluster<N>) -> Result<(), E> + 'static,
     ) -> Self {
-        let check = move |cluster: &dyn Cluster<N>| check(cluster).or_else(|facts| info.violated(facts));
+        let check =
+            move |cluster: &dyn Cluster<N>| check(cluster).or_else(|facts| info.violated(facts.to_string()));
         Self { infos: vec![info], check: Check::Eventually(Box::new(check)) }
     }
 

@@ -144,7 +144,7 @@ pub trait Node: Sized + Debug + 'static {
     ///
     /// # Errors
     /// Fails if it is not possible. The message is shown to the user, and should say what is expected.
-    fn check_size(nodes: u16, options: &BTreeMap<String, String>) -> Result<(), String> {
+    fn check_size(nodes: u16, options: &BTreeMap<String, String>) -> Result<(), SizeError> {
         let _ = (nodes, options);
         Ok(())
     }
@@ -178,12 +178,8 @@ pub trait Node: Sized + Debug + 'static {
 ///
 /// # Errors
 /// Fails if `nodes` is less than `min_nodes`. The message ends with the reason `why`.
-pub fn at_least(min_nodes: u16, nodes: u16, why: &str) -> Result<(), String> {
-    if nodes < min_nodes {
-        Err(format!("expected at least {min_nodes} nodes, found {nodes}: {why}"))
-    } else {
-        Ok(())
-    }
+pub fn at_least(min_nodes: u16, nodes: u16, why: &str) -> Result<(), SizeError> {
+    if nodes < min_nodes { Err(SizeError::TooFew { min_nodes, nodes, why: why.to_owned() }) } else { Ok(()) }
 }
 
 /// An input of a node.
@@ -271,4 +267,35 @@ pub enum StartError {
     /// The configuration is invalid.
     #[error("{0}")]
     Config(String),
+}
+
+/// Why a cluster cannot have the requested number of nodes.
+#[derive(Debug, Error)]
+#[non_exhaustive]
+pub enum SizeError {
+    /// The cluster is below the minimum size. See [`at_least`].
+    #[error("expected at least {min_nodes} nodes, found {nodes}: {why}")]
+    TooFew {
+        /// The minimum number of nodes.
+        min_nodes: u16,
+        /// The requested number of nodes.
+        nodes: u16,
+        /// The reason for the minimum.
+        why: String,
+    },
+    /// The size violates another constraint, which the message states.
+    #[error("{0}")]
+    Unsupported(String),
+    /// An option that determines the valid sizes is invalid.
+    #[error("{0}")]
+    Options(#[from] StartError),
+}
+
+impl From<SizeError> for StartError {
+    fn from(error: SizeError) -> Self {
+        match error {
+            SizeError::Options(error) => error,
+            error => Self::Config(error.to_string()),
+        }
+    }
 }

@@ -2,14 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::{ExternalService, FaultModel, Group, InvariantInfo, Node, NodeConfig, NodeId, Theory};
+use crate::{ExternalService, FaultModel, Group, InvariantInfo, Node, NodeConfig, NodeId, SizeError, Theory};
 
 /// A function that makes the external service of a cluster from options, bugs and a seed.
 pub type MakeExternalService =
     fn(&BTreeMap<String, String>, &BTreeSet<String>, u64) -> Option<Box<dyn ExternalService>>;
 
 /// A function that checks whether a number of nodes is valid with these options.
-pub type CheckSize = fn(u16, &BTreeMap<String, String>) -> Result<(), String>;
+pub type CheckSize = fn(u16, &BTreeMap<String, String>) -> Result<(), SizeError>;
 
 /// The functions of [`Node`] that describe a whole cluster, for code that does not know the type of the node.
 #[derive(Clone, Copy, Debug)]

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use ordalia_checker::CheckerInfo;
 use ordalia_checker::properties::PROPERTIES;
 use ordalia_generator::unsupported;
-use ordalia_node::{Claim, Declaration, Node, NodeInfo, Topology};
+use ordalia_node::{Claim, Declaration, Node, NodeInfo, StartError, Topology};
 use ordalia_report::Section;
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{Programs, TargetSettings};
@@ -74,7 +74,7 @@ pub struct TargetEntry {
     /// Whether this program can also run the nodes as real processes.
     pub has_real_nodes: bool,
     /// Checks that the nodes of a cluster of this size accept their options.
-    pub check_options: fn(TargetSettings, u16) -> Result<(), String>,
+    pub check_options: fn(TargetSettings, u16) -> Result<(), StartError>,
     /// The names of the workloads that test the target. The first one is the default.
     pub workloads: &'static [&'static str],
     /// Bugs that only certain workloads find, with these workloads.

@@ -10,6 +10,7 @@ use thiserror::Error;
 
 use crate::network::proxy::ProxyError;
 use crate::placement::{Exit, PlacementError};
+use crate::target::TargetError;
 
 /// Why a test could not be completed. Everything that was recorded before is kept.
 #[derive(Debug, Error)]
@@ -63,7 +64,7 @@ pub enum RunError {
 
     /// The programs of the target do not fit their description or their protocol.
     #[error("{0}")]
-    Target(String),
+    Target(#[source] TargetError),
     /// The settings are invalid.
     #[error("{0}")]
     Settings(String),

@@ -170,7 +170,7 @@ impl SimSettings {
     pub fn check(&self) -> Result<(), PlanError> {
         self.plan().check()?;
         self.environment.check()?;
-        self.shape.check().map_err(|why| PlanError::new("shape", why))?;
+        self.shape.check().map_err(|why| PlanError::new("shape", why.to_string()))?;
         let schedule = |why: String| PlanError::new("schedule", why);
         self.schedule.check().map_err(|error| schedule(error.to_string()))?;
         self.schedule.check_fits(self.nodes).map_err(|error| schedule(error.to_string()))

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_node::{Group, NodeConfig, NodeId, StartError};
+use ordalia_node::{Group, NodeConfig, NodeId, SizeError, StartError};
 
 use crate::options;
 
@@ -47,13 +47,13 @@ pub fn groups(
 ///
 /// # Errors
 /// Fails if all nodes are members of the ensemble. The message names the expected number of nodes.
-pub fn check_others(nodes: u16, options: &BTreeMap<String, String>, other: &str) -> Result<(), String> {
+pub fn check_others(nodes: u16, options: &BTreeMap<String, String>, other: &str) -> Result<(), SizeError> {
     let ensemble = options::ensemble(options).unwrap_or(3);
     if u64::from(nodes) > ensemble {
         return Ok(());
     }
     let min_nodes = ensemble.saturating_add(1);
-    Err(format!(
+    Err(SizeError::Unsupported(format!(
         "expected at least {min_nodes} nodes, {ensemble} for the ensemble and one {other}; found {nodes}"
-    ))
+    )))
 }

@@ -14,7 +14,7 @@ use std::time::Duration;
 use ordalia_algorithms::state_machine::{AGREEMENT, Clients, Command, Machine, REQUESTS, agreement};
 use ordalia_node::{
     Claim, Effects, Env, FaultModel, Input, Invariant, Node, NodeConfig, NodeId, NodeInfo, OptionInfo,
-    Recovered, StartError, Status, Theory,
+    Recovered, SizeError, StartError, Status, Theory,
 };
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 use serde::de::DeserializeOwned;
@@ -161,7 +161,7 @@ impl<L: Library> Node for Embedded<L> {
         Status { term: Some(term), leader, ..Status::new(role) }.with("applied_index", self.machine.applied)
     }
 
-    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), String> {
+    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), SizeError> {
         ordalia_node::at_least(2, nodes, "there is nothing to replicate")
     }
 

@@ -6,7 +6,7 @@ use std::convert::identity;
 use ordalia_coordination::{Answer, Ensemble, Message, Request, embed, ensemble};
 use ordalia_node::{
     Claim, Effects, Env, ErrorCode, ExternalService, FaultModel, Group, Input, Invariant, Node, NodeConfig,
-    NodeId, NodeInfo, Recovered, Refusal, StartError, Status,
+    NodeId, NodeInfo, Recovered, Refusal, SizeError, StartError, Status,
 };
 
 use crate::options;
@@ -170,7 +170,7 @@ impl Node for SensorBarrier {
         Some(Box::new(Sink::new(options::API.text(options))))
     }
 
-    fn check_size(nodes: u16, options: &BTreeMap<String, String>) -> Result<(), String> {
+    fn check_size(nodes: u16, options: &BTreeMap<String, String>) -> Result<(), SizeError> {
         embed::check_others(nodes, options, "sensor")
     }
 

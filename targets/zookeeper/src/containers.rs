@@ -4,6 +4,7 @@ use std::net::{SocketAddr, SocketAddrV4};
 use std::path::Path;
 
 use ordalia_runner::placement::{NodeService, Project, Site};
+use ordalia_runner::target::TargetError;
 use ordalia_store::plan::TestPlan;
 
 use crate::WithZookeeper;
@@ -20,8 +21,8 @@ pub(crate) struct Containers {
 
 impl Containers {
     /// The servers are the nodes of the file's own description. The error says what the file lacks.
-    pub(crate) fn new(file: &Path, has_sink: bool) -> Result<Self, String> {
-        let wrong = |expected: &str| format!("{}: expected {expected}", file.display());
+    pub(crate) fn new(file: &Path, has_sink: bool) -> Result<Self, TargetError> {
+        let wrong = |expected: &str| TargetError::Config(format!("{}: expected {expected}", file.display()));
         let Site::Containers(mut project) =
             ordalia_external::load(file)?.target(&TestPlan::default())?.info().site
         else {

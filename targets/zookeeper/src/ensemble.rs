@@ -12,7 +12,7 @@ use ordalia_nemesis::FaultKind;
 use ordalia_node::{ExternalService, Group, NodeId};
 use ordalia_runner::placement::{LaunchSpec, Placement, Site};
 use ordalia_runner::target::{
-    Async, Client, Companion, Layout, NodePlace, NodeReport, Setup, Target, TargetInfo,
+    Async, Client, Companion, Layout, NodePlace, NodeReport, Setup, Target, TargetError, TargetInfo,
 };
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::TargetSettings;
@@ -44,7 +44,7 @@ impl WithZookeeper {
     ///
     /// # Errors
     /// Fails if ZooKeeper is not installed. The error says what is missing.
-    pub fn installed(own: Box<dyn Target>, settings: TargetSettings) -> Result<Self, String> {
+    pub fn installed(own: Box<dyn Target>, settings: TargetSettings) -> Result<Self, TargetError> {
         let file = settings.options.get("ensemble").filter(|ensemble| TestPlan::is_compose_file(ensemble));
         let has_sink = settings.options.get("sink").is_some_and(|sink| sink == "redis");
         let containers = file.map(|file| Containers::new(Path::new(file), has_sink)).transpose()?;
@@ -145,7 +145,7 @@ impl Target for WithZookeeper {
         self.servers.server(place, &servers)
     }
 
-    fn status(&self, address: SocketAddr, timeout: Duration) -> Async<'_, Result<NodeReport, String>> {
+    fn status(&self, address: SocketAddr, timeout: Duration) -> Async<'_, Result<NodeReport, TargetError>> {
         let endpoints = self.endpoints.lock().unwrap_or_else(PoisonError::into_inner);
         match endpoints.get(&address) {
             Some(server) => self.servers.status(*server, timeout),

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use ordalia_node::{NodeId, Status};
 use ordalia_runner::placement::{LaunchSpec, Listeners, installed_program, own_address};
-use ordalia_runner::target::{Async, NodePlace, NodeReport};
+use ordalia_runner::target::{Async, NodePlace, NodeReport, TargetError};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -35,11 +35,16 @@ impl Zookeeper {
     ///
     /// # Errors
     /// Fails if ZooKeeper is not installed. The error says what is missing.
-    pub fn installed() -> Result<Self, String> {
-        let java = installed_program("java")
-            .ok_or("ZooKeeper needs java, which is not installed (Debian: default-jre-headless)")?;
+    pub fn installed() -> Result<Self, TargetError> {
+        let java = installed_program("java").ok_or_else(|| {
+            TargetError::NotInstalled(
+                "ZooKeeper needs java, which is not installed (Debian: default-jre-headless)".to_owned(),
+            )
+        })?;
         if !Path::new(ARCHIVE).is_file() {
-            return Err(format!("ZooKeeper is not installed: there is no {ARCHIVE} (Debian: zookeeper)"));
+            return Err(TargetError::NotInstalled(format!(
+                "ZooKeeper is not installed: there is no {ARCHIVE} (Debian: zookeeper)"
+            )));
         }
         Ok(Self { java, listeners: Listeners::default() })
     }
@@ -80,10 +85,10 @@ impl Zookeeper {
         &self,
         server: SocketAddrV4,
         within: Duration,
-    ) -> Async<'_, Result<NodeReport, String>> {
+    ) -> Async<'_, Result<NodeReport, TargetError>> {
         Box::pin(async move {
             let report = timeout(within, report(server)).await;
-            let status = report.map_err(|_| format!("no answer within {within:?}"))??;
+            let status = report.map_err(|_| TargetError::Timeout(within))??;
             Ok(NodeReport { pid: self.listeners.process(server), fsyncs: None, status })
         })
     }
@@ -121,9 +126,10 @@ impl Zookeeper {
 }
 
 /// The status of a server. The error is for people.
-pub(crate) async fn report(server: SocketAddrV4) -> Result<Status, String> {
-    let text = four_letters(server, "srvr").await.map_err(|error| error.to_string())?;
-    read_status(&text).ok_or_else(|| format!("it does not serve requests: {:?}", text.trim()))
+pub(crate) async fn report(server: SocketAddrV4) -> Result<Status, TargetError> {
+    let text = four_letters(server, "srvr").await.map_err(TargetError::other)?;
+    read_status(&text)
+        .ok_or_else(|| TargetError::Unavailable(format!("it does not serve requests: {:?}", text.trim())))
 }
 
 /// Sends a four-letter command to a server (ZooKeeper Administrator's Guide, "The Four Letter Words").

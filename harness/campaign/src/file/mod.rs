@@ -24,7 +24,7 @@ use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use crate::{Cell, FailFast, Plan, PlanCatalog, Schedulers};
-use ordalia_store::plan::{PlanError, span, unknown};
+use ordalia_store::plan::{PlanError, ValueError, span, unknown};
 use ordalia_store::record::read_text;
 
 /// The keys of the whole file.
@@ -193,7 +193,7 @@ impl<'i> File<'_, 'i> {
                 (1, stem.map(|stem| stem.to_string_lossy().into_owned()).unwrap_or_default())
             }
         };
-        Plan::check_name(&name).map(|()| name).map_err(|why| self.reader.source.wrong(line, why))
+        Plan::check_name(&name).map(|()| name).map_err(|why| self.reader.source.wrong(line, why.to_string()))
     }
 
     fn parallel(&self, key: &str) -> Result<Option<usize>, FileError> {
@@ -207,7 +207,7 @@ impl<'i> File<'_, 'i> {
     fn budget(&self) -> Result<Option<Duration>, FileError> {
         let Some(value) = self.table.get("budget") else { return Ok(None) };
         let text = self.reader.text(value, "budget", "a duration such as \"5m\"")?;
-        let wrong = |why: String| self.reader.source.wrong(self.reader.line(value), format!("budget: {why}"));
+        let wrong = |why| self.reader.source.wrong(self.reader.line(value), format!("budget: {why}"));
         span::parse(&text).map(Some).map_err(wrong)
     }
 
@@ -218,7 +218,8 @@ impl<'i> File<'_, 'i> {
         }
         let expected = "true, \"never\", \"cell\", \"unknown\" or \"invalid\"";
         let text = self.reader.text(value, "fail-fast", expected)?;
-        text.parse().map_err(|why: String| self.reader.source.wrong(self.reader.line(value), why))
+        text.parse()
+            .map_err(|why: ValueError| self.reader.source.wrong(self.reader.line(value), why.to_string()))
     }
 
     fn cells(&self) -> Result<Vec<ParsedCell>, FileError> {
@@ -297,9 +298,11 @@ impl<'i> File<'_, 'i> {
 
 /// The format of files and of the command line.
 impl std::str::FromStr for FailFast {
-    type Err = String;
+    type Err = ValueError;
 
-    fn from_str(text: &str) -> Result<Self, String> {
-        Self::named(text).ok_or_else(|| unknown("value of fail-fast", text, Self::ALL.map(Self::name)))
+    fn from_str(text: &str) -> Result<Self, ValueError> {
+        Self::named(text).ok_or_else(|| {
+            ValueError::Unknown(unknown("value of fail-fast", text, Self::ALL.map(Self::name)))
+        })
     }
 }

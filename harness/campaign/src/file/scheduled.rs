@@ -6,7 +6,7 @@ use super::setting::{Reader, integer};
 use super::{FileError, MAX_PARALLEL_JOBS, Value};
 use crate::shard::Shard;
 use crate::{KubernetesSettings, SlurmSettings, Workers};
-use ordalia_store::plan::{bytes, span, unknown};
+use ordalia_store::plan::{ValueError, bytes, span, unknown};
 
 /// The keys of both tables.
 pub(super) const WORKER_KEYS: [&str; 5] = ["shards", "parallel", "cpus", "memory", "time"];
@@ -33,7 +33,7 @@ pub(super) fn kubernetes(reader: &Reader<'_>, value: &Value<'_>) -> Result<Kuber
     let name = |key| {
         table.parsed(key, |text| {
             match text.is_empty() || text.starts_with('-') || text.contains(char::is_whitespace) {
-                true => Err(format!("expected a name without spaces, found {text:?}")),
+                true => Err(ValueError::Invalid(format!("expected a name without spaces, found {text:?}"))),
                 false => Ok(text.to_owned()),
             }
         })
@@ -99,7 +99,7 @@ impl<'a, 'i> Table<'a, 'i> {
     fn parsed<T>(
         &self,
         key: &str,
-        parse: impl Fn(&str) -> Result<T, String>,
+        parse: impl Fn(&str) -> Result<T, ValueError>,
     ) -> Result<Option<T>, FileError> {
         let Some(value) = self.entries.get(key) else { return Ok(None) };
         let wrong = |why| self.reader.source.wrong(self.reader.line(value), format!("{key}: {why}"));

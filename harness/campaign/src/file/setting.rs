@@ -166,8 +166,9 @@ impl Reader<'_> {
     /// A plan with only this target.
     fn target(&self, value: &Value<'_>) -> Result<TestPlan, FileError> {
         let text = self.text(value, "target", "a target such as \"NAME --option VALUE\"")?;
-        let mut plan =
-            TestPlan::default().with_target(&text).map_err(|why| self.source.wrong(self.line(value), why))?;
+        let mut plan = TestPlan::default()
+            .with_target(&text)
+            .map_err(|why| self.source.wrong(self.line(value), why.to_string()))?;
         if TestPlan::is_file(&plan.target) {
             plan.target = self.beside_file(Path::new(&plan.target)).display().to_string();
         }
@@ -180,7 +181,7 @@ impl Reader<'_> {
         let text = scalar(value)
             .ok_or_else(|| self.unexpected(value, key.name(), "a text, a number, true or false"))?;
         let mut plan = TestPlan::default();
-        SETTINGS[position].set(&mut plan, &text).map_err(|why| self.because(value, key, &why))?;
+        SETTINGS[position].set(&mut plan, &text).map_err(|why| self.because(value, key, &why.to_string()))?;
         if let Some(schedule) = &mut plan.schedule {
             *schedule = self.beside_file(schedule);
             let content =
@@ -237,7 +238,8 @@ impl Reader<'_> {
         if let Some(text) = value.get_ref().as_str()
             && text.trim_end().ends_with("..")
         {
-            let range = Seeds::parse_open_range(text).map_err(|why| self.because(value, Key::Seeds, &why))?;
+            let range = Seeds::parse_open_range(text)
+                .map_err(|why| self.because(value, Key::Seeds, &why.to_string()))?;
             return Ok(range.into());
         }
         let seeds = match value.get_ref() {
@@ -262,7 +264,8 @@ impl Reader<'_> {
     /// Reads a range of seeds, or one seed.
     fn some_seeds(&self, value: &Value<'_>) -> Result<BTreeSet<u64>, FileError> {
         if let Some(text) = value.get_ref().as_str() {
-            let range = Seeds::parse_range(text).map_err(|why| self.because(value, Key::Seeds, &why))?;
+            let range =
+                Seeds::parse_range(text).map_err(|why| self.because(value, Key::Seeds, &why.to_string()))?;
             return match range.end - range.start {
                 0..=MAX_SEEDS => Ok(range.collect()),
                 more => Err(self.too_many(value, more)),

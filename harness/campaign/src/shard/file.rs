@@ -87,7 +87,7 @@ pub(super) fn encode(
 pub(super) struct Intact<'a>(&'a [u8]);
 
 impl<'a> Intact<'a> {
-    pub fn check(content: &'a [u8]) -> Result<Self, String> {
+    pub(crate) fn check(content: &'a [u8]) -> Result<Self, String> {
         let last = content.trim_ascii_end().iter().rposition(|byte| *byte == b'\n').map_or(0, |at| at + 1);
         let (lines, trailer) = content.split_at(last);
         match (serde_json::from_slice::<Trailer>(trailer), checksum(lines)) {
@@ -99,12 +99,12 @@ impl<'a> Intact<'a> {
         }
     }
 
-    pub fn header<X: DeserializeOwned>(&self) -> Result<Header<X>, String> {
+    pub(crate) fn header<X: DeserializeOwned>(&self) -> Result<Header<X>, String> {
         let header = Header::deserialize(&mut serde_json::Deserializer::from_slice(self.0));
         header.map_err(|error| format!("expected the header of a shard: {error}"))
     }
 
-    pub fn tests<T: DeserializeOwned>(&self) -> Result<Vec<T>, String> {
+    pub(crate) fn tests<T: DeserializeOwned>(&self) -> Result<Vec<T>, String> {
         let start = self.0.iter().position(|byte| *byte == b'\n').unwrap_or(self.0.len());
         // With the first newline, the parser counts the lines of the file.
         let tests = serde_json::Deserializer::from_slice(&self.0[start..]).into_iter();

@@ -4,6 +4,7 @@ use std::fmt;
 use std::ops::Range;
 use std::str::FromStr;
 
+use ordalia_store::plan::ValueError;
 use serde::{Deserialize, Serialize};
 
 /// One of several shards. Its text is `2/8` for the second of eight.
@@ -56,16 +57,16 @@ impl Shard {
 }
 
 impl FromStr for Shard {
-    type Err = String;
+    type Err = ValueError;
 
-    fn from_str(text: &str) -> Result<Self, String> {
+    fn from_str(text: &str) -> Result<Self, ValueError> {
         let numbers = text.split_once('/').and_then(|(i, n)| Some((i.parse().ok()?, n.parse().ok()?)));
         match numbers {
             Some((number @ 1.., count @ ..=Self::MAX)) if number <= count => Ok(Self { number, count }),
-            _ => Err(format!(
+            _ => Err(ValueError::Invalid(format!(
                 "expected I/N, such as 1/8, with I from 1 to N and N at most {}, found {text:?}",
                 Self::MAX
-            )),
+            ))),
         }
     }
 }
@@ -77,9 +78,9 @@ impl fmt::Display for Shard {
 }
 
 impl TryFrom<String> for Shard {
-    type Error = String;
+    type Error = ValueError;
 
-    fn try_from(text: String) -> Result<Self, String> {
+    fn try_from(text: String) -> Result<Self, ValueError> {
         text.parse()
     }
 }
@@ -109,7 +110,7 @@ mod tests {
     fn shards_are_counted_from_one() {
         assert_eq!("2/8".parse::<Shard>().map(Shard::file_name), Ok("2-of-8".to_owned()));
         for wrong in ["0/8", "9/8", "0/0", "1/10001", "1", "1/", "-1/2", "a/b", "1/2/3"] {
-            assert!(wrong.parse::<Shard>().unwrap_err().contains("I from 1 to N"), "{wrong}");
+            assert!(wrong.parse::<Shard>().unwrap_err().to_string().contains("I from 1 to N"), "{wrong}");
         }
         assert_eq!(ranges(&[1, 2, 3, 7, 9, 10]), "1-3,7,9-10");
     }

@@ -14,6 +14,7 @@ use ordalia_campaign::{
 };
 use ordalia_history::verdict::Verdict;
 use ordalia_judge::{Coverage, Entry, Need, Requirement};
+use ordalia_node::BoxError;
 use ordalia_store::plan::{Mode, TestPlan};
 use ordalia_store::record::{ConfinedPath, Fingerprint, Stale};
 
@@ -81,7 +82,7 @@ impl JobExecutor for Fake {
         format!("again {} {}", cell.name, job.seed)
     }
 
-    fn abandon(&self, directory: &str) -> Result<(), String> {
+    fn abandon(&self, directory: &str) -> Result<(), BoxError> {
         self.abandoned.lock().unwrap().push(directory.to_owned());
         Ok(())
     }

@@ -91,7 +91,7 @@ impl Cases {
     }
 
     /// Decides the level. With `is_side`, nobody has asked for it, and the search gives up early.
-    pub fn decide(mut self, budget: &Budget, is_side: bool) -> Result<Answer, &'static str> {
+    pub(crate) fn decide(mut self, budget: &Budget, is_side: bool) -> Result<Answer, &'static str> {
         let mut allowance =
             Allowance { budget: *budget, begun: Instant::now(), work: is_side.then_some(SIDE_WORK) };
         Ok(match self.solve(0, &mut allowance)? {
@@ -114,7 +114,7 @@ impl Cases {
     }
 
     /// Checks that a refutation covers all versions of the reads that it splits, and that each of its claims holds.
-    pub fn verify(&mut self, nodes: &[Node]) -> Result<(), String> {
+    pub(crate) fn verify(&mut self, nodes: &[Node]) -> Result<(), String> {
         // For each split, the versions that are still to be refuted after the current one.
         let mut splits: Vec<(Read, std::vec::IntoIter<Id>)> = Vec::new();
         let mut nodes = nodes.iter();

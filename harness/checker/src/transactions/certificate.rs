@@ -209,7 +209,9 @@ impl Analysis<'_> {
     pub(crate) fn verify_violation(&self, claim: &Claim) -> Result<(), String> {
         match claim {
             Claim::Cycle(proof) => self.verify_proof(proof),
-            Claim::Anomaly(name, level) => self.verify_anomaly(name, level.parse()?),
+            Claim::Anomaly(name, level) => {
+                self.verify_anomaly(name, level.parse::<Level>().map_err(|error| error.to_string())?)
+            }
             _ => Err("a case is no cycle and no anomaly".to_owned()),
         }
     }

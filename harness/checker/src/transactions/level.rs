@@ -125,13 +125,13 @@ impl fmt::Display for Level {
 }
 
 impl FromStr for Level {
-    type Err = String;
+    type Err = UnknownLevel;
 
-    fn from_str(text: &str) -> Result<Self, String> {
+    fn from_str(text: &str) -> Result<Self, UnknownLevel> {
         let is_it = |name: &str| name.eq_ignore_ascii_case(text.trim_start_matches(':'));
         let alias = ALIASES.iter().find(|(alias, _)| is_it(alias)).map(|(_, name)| *name);
         let found = Self::ALL.iter().find(|(name, _)| is_it(name) || alias == Some(name));
-        found.map(|(_, level)| *level).ok_or_else(|| format!("expected one of {}", Self::NAMES.join(", ")))
+        found.map(|(_, level)| *level).ok_or(UnknownLevel)
     }
 }
 
@@ -151,3 +151,8 @@ const ALIASES: [(&str, &str); 13] = [
     ("strong-session-PL-2", "strong-session-read-committed"),
     ("strong-session-PL-1", "strong-session-read-uncommitted"),
 ];
+
+/// A name that matches no isolation level.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("expected one of {}", Level::NAMES.join(", "))]
+pub struct UnknownLevel;

@@ -40,7 +40,7 @@ pub use certificate::{Certificate, CertificateError};
 pub use explanation::{Arrow, Example, Shown};
 pub use history::{Assumptions, Builder, EventError, Transactions};
 pub use judgement::{Isolation, IsolationDetails};
-pub use level::{Base, Level, Order};
+pub use level::{Base, Level, Order, UnknownLevel};
 
 /// The position of a transaction, a key or a version in its table.
 type Id = u32;

@@ -30,7 +30,7 @@ pub(crate) struct Visibility<'a> {
 
 impl<'a> Visibility<'a> {
     /// The error says why the level cannot be decided within so many bytes.
-    pub fn new(facts: &'a Facts<'a>, level: Level, bytes: u64) -> Result<Self, &'static str> {
+    pub(crate) fn new(facts: &'a Facts<'a>, level: Level, bytes: u64) -> Result<Self, &'static str> {
         Ok(Self {
             facts,
             level,

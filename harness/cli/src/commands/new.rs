@@ -22,7 +22,7 @@ pub fn section(catalog: &Catalog, file: &Path) -> Outcome {
     if !TestPlan::is_compose_file(&path) {
         return Err(Failure::usage(format!("--from: expected a file such as compose.yaml, found {path}")));
     }
-    let starter = (catalog.files()?.add_section)(file).map_err(Failure::usage)?;
+    let starter = (catalog.files()?.add_section)(file).map_err(|why| Failure::usage(why.to_string()))?;
     let next = format!("{program} target check {path}\n  {program} run {path}");
     let advice = if starter.has_protocol {
         "It is a guess from the images and ports, so read it"

@@ -61,7 +61,7 @@ fn depth(value: &Value) -> usize {
 }
 
 impl Operator {
-    pub async fn act(&self, action: &Action) -> Result<Reply, String> {
+    pub(crate) async fn act(&self, action: &Action) -> Result<Reply, String> {
         let order = match action {
             Action::Status => Order::Status,
             Action::Kill(who) => Order::Inject(Fault::kill(self.victim(&who.node).await?)),

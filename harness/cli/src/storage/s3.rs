@@ -39,7 +39,7 @@ pub struct S3 {
 
 impl S3 {
     /// `location` is `BUCKET/PREFIX`. The endpoint, the region and the credentials come from the variables of the AWS tools.
-    pub fn new(location: &str, variables: Variables<'_>) -> Result<Self, String> {
+    pub(crate) fn new(location: &str, variables: Variables<'_>) -> Result<Self, String> {
         let first =
             |names: &[&str]| names.iter().find_map(|name| variables(name).filter(|value| !value.is_empty()));
         let (name, prefix) = location.split_once('/').unwrap_or((location, ""));

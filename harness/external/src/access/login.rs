@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use ordalia_generator::Reply;
 use ordalia_node::Body;
-use ordalia_runner::target::Client;
+use ordalia_runner::target::{Client, TargetError};
 use ordalia_store::record::MALFORMED_ANSWER;
 use serde_json::json;
 use tokio::time::sleep;
@@ -23,7 +23,7 @@ impl Deployment {
     /// Sends a harmless request to each node that takes clients, if the file has credentials or TLS.
     ///
     /// Fails if a node refuses them, or if no node replies within `start_timeout`.
-    pub async fn log_in(self: &Arc<Self>) -> Result<(), String> {
+    pub async fn log_in(self: &Arc<Self>) -> Result<(), TargetError> {
         if !self.file.client.has_credentials() {
             return Ok(());
         }
@@ -39,7 +39,12 @@ impl Deployment {
             }
             if begun.elapsed() > self.file.start_limit() {
                 match replies.iter().map(failure).collect::<Option<Vec<_>>>() {
-                    Some(failures) => return Err(format!("clients cannot log in: {}", failures.join("; "))),
+                    Some(failures) => {
+                        return Err(TargetError::Unavailable(format!(
+                            "clients cannot log in: {}",
+                            failures.join("; ")
+                        )));
+                    }
                     // The node talks to the client. What its errors mean is for the test to find out.
                     None => break,
                 }
@@ -52,7 +57,7 @@ impl Deployment {
         Ok(())
     }
 
-    async fn ask_all(self: &Arc<Self>, request: &Body) -> Result<Vec<Reply>, String> {
+    async fn ask_all(self: &Arc<Self>, request: &Body) -> Result<Vec<Reply>, TargetError> {
         let mut replies = Vec::new();
         for (node, _) in self.members.iter().filter(|(_, member)| member.role.takes_clients()) {
             replies.push(Caller::new(self, *node, "login").call(request, TIMEOUT).await);

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use ordalia_node::{ErrorCode, Key, Refusal, Value};
-use ordalia_runner::target::Async;
+use ordalia_runner::target::{Async, TargetError};
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 use serde_json::json;
 use tokio::io::{AsyncWriteExt, BufReader};
@@ -38,7 +38,11 @@ pub(super) struct Nats {
 }
 
 /// Creates the bucket, with up to five replicas. That is possible only after the first election.
-pub(crate) async fn create_bucket(address: SocketAddr, nodes: usize, limit: Duration) -> Result<(), String> {
+pub(crate) async fn create_bucket(
+    address: SocketAddr,
+    nodes: usize,
+    limit: Duration,
+) -> Result<(), TargetError> {
     let config = json!({
         "name": STREAM, "subjects": [format!("{KEYS}.>")], "max_msgs_per_subject": 1, "discard": "new",
         "storage": "file", "num_replicas": nodes.min(5), "allow_direct": true,
@@ -54,7 +58,7 @@ pub(crate) async fn create_bucket(address: SocketAddr, nodes: usize, limit: Dura
         match timeout(Duration::from_secs(2), attempt).await {
             Ok(Ok((_, answer))) if answer.get("config").is_some() => return Ok(()),
             other if begun.elapsed() > limit => {
-                return Err(format!("the bucket cannot be created: {other:?}"));
+                return Err(TargetError::Unavailable(format!("the bucket cannot be created: {other:?}")));
             }
             _ => sleep(Duration::from_millis(100)).await,
         }

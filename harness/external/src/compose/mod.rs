@@ -7,6 +7,7 @@ mod yaml;
 
 use std::path::Path;
 
+use ordalia_runner::target::TargetError;
 use ordalia_store::record::read_text;
 pub(crate) use resolve::{override_file, resolve};
 pub(crate) use section::source;
@@ -17,7 +18,7 @@ use yaml::Document;
 const SECTION: &str = "x-ordalia";
 
 /// Reads a Compose file. The error names the file and the line.
-pub(crate) fn read(path: &Path) -> Result<Document, String> {
-    let text = read_text(path).map_err(|error| error.to_string())?;
-    yaml::parse(&text).map_err(|(line, why)| format!("{}:{line}: {why}", path.display()))
+pub(crate) fn read(path: &Path) -> Result<Document, TargetError> {
+    let text = read_text(path).map_err(TargetError::other)?;
+    yaml::parse(&text).map_err(|(line, why)| TargetError::Config(format!("{}:{line}: {why}", path.display())))
 }

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use ordalia_runner::placement::{Compose, ProjectSettings};
+use ordalia_runner::target::TargetError;
 use serde_json::Value;
 
 use super::{SECTION, read, yaml};
@@ -30,7 +31,7 @@ pub(crate) fn override_file(file: &Path) -> Option<PathBuf> {
 /// Returns the project as one document without variables, in which a literal `$` is written as `$$`.
 ///
 /// The Compose program does the work. A file that has nothing to resolve needs no engine, so a dry run works anywhere.
-pub(crate) fn resolve(settings: &ProjectSettings) -> Result<Value, String> {
+pub(crate) fn resolve(settings: &ProjectSettings) -> Result<Value, TargetError> {
     let mut written = read(&settings.file)?.value;
     if let Some(keys) = written.as_object_mut() {
         keys.remove(SECTION);
@@ -39,15 +40,22 @@ pub(crate) fn resolve(settings: &ProjectSettings) -> Result<Value, String> {
         return Ok(written);
     }
     let wrong = |why| {
-        format!("{}: Compose must resolve its variables and the other files: {why}", settings.file.display())
+        TargetError::caused(
+            format!(
+                "{}: Compose must resolve its variables and the other files: {why}",
+                settings.file.display()
+            ),
+            why,
+        )
     };
     let mut files = vec![settings.file.clone()];
     files.extend(settings.override_file.clone());
     let compose = Compose::find(settings.engine).map_err(wrong)?;
     let resolved = compose.resolve(&files, &profiles_of_nodes(&written, settings)).map_err(wrong)?;
     let parsed = yaml::parse(&resolved.text);
-    let mut document =
-        parsed.map_err(|(line, why)| wrong(format!("line {line} of its output: {why}")))?.value;
+    let mut document = parsed
+        .map_err(|(line, why)| wrong(TargetError::Protocol(format!("line {line} of its output: {why}"))))?
+        .value;
     if !resolved.is_escaped {
         escape_dollars(&mut document);
     }

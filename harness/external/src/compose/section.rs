@@ -3,19 +3,20 @@
 use std::path::Path;
 
 use ordalia_runner::placement::replica_names;
+use ordalia_runner::target::TargetError;
 use serde_json::{Value, json};
 
 use super::{Document, SECTION, read};
 use crate::file::Source;
 
 /// The description in a Compose file. Errors in it have the lines of that file.
-pub(crate) fn source(path: &Path) -> Result<Source, String> {
+pub(crate) fn source(path: &Path) -> Result<Source, TargetError> {
     let document = read(path)?;
     let name = path.display().to_string();
     let Some(Value::Object(mut section)) = document.value.get(SECTION).cloned() else {
-        return Err(format!(
+        return Err(TargetError::Config(format!(
             "{name}: expected a section {SECTION}; `ordalia target new --from {name}` writes one"
-        ));
+        )));
     };
     let mut source = Source { name, text: String::new(), lines: Vec::new() };
     let file = path.file_name().unwrap_or_default().to_string_lossy();
@@ -50,7 +51,12 @@ fn with_replicas(nodes: Value, document: &Value) -> Value {
 }
 
 /// Adds a line for each value that is no table.
-fn flatten(source: &mut Source, document: &Document, keys: &[String], value: &Value) -> Result<(), String> {
+fn flatten(
+    source: &mut Source,
+    document: &Document,
+    keys: &[String],
+    value: &Value,
+) -> Result<(), TargetError> {
     match value.as_object().filter(|table| !table.is_empty()) {
         Some(table) => table.iter().try_for_each(|(key, value)| {
             flatten(source, document, &[keys, std::slice::from_ref(key)].concat(), value)
@@ -59,13 +65,13 @@ fn flatten(source: &mut Source, document: &Document, keys: &[String], value: &Va
     }
 }
 
-fn add(source: &mut Source, keys: &[String], value: &Value, line: usize) -> Result<(), String> {
+fn add(source: &mut Source, keys: &[String], value: &Value, line: usize) -> Result<(), TargetError> {
     let missing = || {
-        format!(
+        TargetError::Config(format!(
             "{}:{line}: expected a value of {}; a text that begins with {{ needs quotes",
             source.name,
             keys.join(".")
-        )
+        ))
     };
     let value = inline(value).ok_or_else(missing)?;
     let keys = Vec::from_iter(keys.iter().map(|key| json!(key).to_string()));
@@ -99,7 +105,7 @@ mod tests {
         )
         .unwrap();
         let made = crate::load(&file).and_then(|system| system.target(&Default::default()).map(drop));
-        made.err().unwrap_or_default().replace(&file.display().to_string(), "")
+        made.err().map(|error| error.to_string()).unwrap_or_default().replace(&file.display().to_string(), "")
     }
 
     #[test]

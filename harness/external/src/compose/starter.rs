@@ -5,6 +5,7 @@ use std::fs::File;
 use std::io::Write;
 use std::path::Path;
 
+use ordalia_runner::target::TargetError;
 use serde_json::Value;
 
 use super::{Document, SECTION, read};
@@ -83,25 +84,26 @@ const KNOWN: [(&str, u16, &str); 9] = [
 ///
 /// # Errors
 /// Fails if the file cannot be read or written, has no services, or has such a section already.
-pub fn add_section(path: &Path) -> Result<StarterSection, String> {
+pub fn add_section(path: &Path) -> Result<StarterSection, TargetError> {
     let document = read(path)?;
     let name = path.display();
     if document.value.get(SECTION).is_some() {
-        return Err(format!("{name} has a section {SECTION} already"));
+        return Err(TargetError::Config(format!("{name} has a section {SECTION} already")));
     }
-    let section =
-        section(&document).ok_or_else(|| format!("{name}: expected a Compose file with `services`"))?;
-    let text = std::fs::read_to_string(path).map_err(|error| format!("{name}: {error}"))?;
+    let section = section(&document)
+        .ok_or_else(|| TargetError::Config(format!("{name}: expected a Compose file with `services`")))?;
+    let text = std::fs::read_to_string(path)
+        .map_err(|error| TargetError::caused(format!("{name}: {error}"), error))?;
     let added = format!("{}\n{}", if text.ends_with('\n') { "" } else { "\n" }, section.text);
     if super::yaml::parse(&(text + &added)).is_err() {
-        return Err(format!(
+        return Err(TargetError::Config(format!(
             "{name} is written in a style to which nothing can be appended; add this by hand:\n{}",
             section.text
-        ));
+        )));
     }
     let appended =
         File::options().append(true).open(path).and_then(|mut file| file.write_all(added.as_bytes()));
-    appended.map(|()| section).map_err(|error| format!("{name}: {error}"))
+    appended.map(|()| section).map_err(|error| TargetError::caused(format!("{name}: {error}"), error))
 }
 
 /// The section that [`add_section`] has written.
@@ -178,7 +180,7 @@ mod tests {
             std::fs::write(&file, format!("services:\n  db: {{image: '{image}', ports: ['1:81']}}\n"))
                 .unwrap();
             assert!(!add_section(&file).unwrap().has_protocol, "{image}");
-            let error = crate::load(&file).err().unwrap();
+            let error = crate::load(&file).err().unwrap().to_string();
             assert!(error.contains("http"), "{error}");
         }
     }
@@ -197,7 +199,7 @@ mod tests {
                 "{section}"
             );
             assert_eq!(crate::load(&file).unwrap().defaults().nodes, Some(2));
-            assert!(add_section(&file).unwrap_err().contains("already"));
+            assert!(add_section(&file).unwrap_err().to_string().contains("already"));
         }
     }
 }

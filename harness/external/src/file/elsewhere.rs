@@ -2,6 +2,7 @@
 
 use std::num::NonZeroU16;
 
+use ordalia_store::plan::ValueError;
 use serde::Deserialize;
 
 use super::Words;
@@ -27,13 +28,13 @@ pub(crate) struct ServiceSpec {
 }
 
 impl TryFrom<String> for ServiceSpec {
-    type Error = String;
+    type Error = ValueError;
 
-    fn try_from(text: String) -> Result<Self, String> {
+    fn try_from(text: String) -> Result<Self, ValueError> {
         let Some((name, port)) = text.split_once(':') else { return Ok(Self { name: text, port: None }) };
-        let port = port
-            .parse()
-            .map_err(|_| format!("expected a service such as db1 or db1:8080, found {text:?}"))?;
+        let port = port.parse().map_err(|_| {
+            ValueError::Invalid(format!("expected a service such as db1 or db1:8080, found {text:?}"))
+        })?;
         Ok(Self { name: name.to_owned(), port: Some(port) })
     }
 }

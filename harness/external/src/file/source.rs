@@ -1,5 +1,6 @@
 //! Reads a target file. Every error has the file and the line.
 
+use ordalia_runner::target::TargetError;
 use ordalia_store::plan::unknown;
 use serde::Deserialize;
 use toml::de::{DeTable, DeValue, Deserializer};
@@ -24,10 +25,14 @@ impl Source {
     }
 
     /// The description with these options, and the usual values of the others.
-    pub fn read(&self, given: &Values) -> Result<Description, String> {
+    pub fn read(&self, given: &Values) -> Result<Description, TargetError> {
         self.try_read(given).map_err(|(at, why)| {
             let line = self.text.bytes().take(at).filter(|byte| *byte == b'\n').count();
-            format!("{}:{}: {why}", self.name, self.lines.get(line).copied().unwrap_or(line + 1))
+            TargetError::Config(format!(
+                "{}:{}: {why}",
+                self.name,
+                self.lines.get(line).copied().unwrap_or(line + 1)
+            ))
         })
     }
 

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use ordalia_store::plan::ValueError;
 use regex_lite::Regex;
 use serde::Deserialize;
 
@@ -23,17 +24,24 @@ enum Command {
 }
 
 impl TryFrom<Command> for Words {
-    type Error = &'static str;
+    type Error = ValueError;
 
     fn try_from(command: Command) -> Result<Self, Self::Error> {
         let words = match command {
-            Command::Line(line) => shlex::split(&line).ok_or("a quote in this command is not closed")?,
+            Command::Line(line) => shlex::split(&line)
+                .ok_or_else(|| ValueError::Invalid("a quote in this command is not closed".to_owned()))?,
             Command::Words(words) => words,
         };
         if words.iter().any(|word| ["&&", "||", "|", ">", ">>", "&", "2>&1"].contains(&word.as_str())) {
-            return Err(r#"no shell reads this command; for that, write ["sh", "-c", "…"]"#);
+            return Err(ValueError::Invalid(
+                r#"no shell reads this command; for that, write ["sh", "-c", "…"]"#.to_owned(),
+            ));
         }
-        if words.is_empty() { Err("expected a command, found nothing") } else { Ok(Self(words)) }
+        if words.is_empty() {
+            Err(ValueError::Invalid("expected a command, found nothing".to_owned()))
+        } else {
+            Ok(Self(words))
+        }
     }
 }
 
@@ -50,9 +58,9 @@ impl Words {
 pub(crate) struct Span(pub Duration);
 
 impl TryFrom<String> for Span {
-    type Error = String;
+    type Error = ValueError;
 
-    fn try_from(text: String) -> Result<Self, String> {
+    fn try_from(text: String) -> Result<Self, ValueError> {
         ordalia_store::plan::span::parse(&text).map(Self)
     }
 }
@@ -64,15 +72,15 @@ impl TryFrom<String> for Span {
 pub(crate) struct Pointer(String);
 
 impl TryFrom<String> for Pointer {
-    type Error = String;
+    type Error = ValueError;
 
-    fn try_from(text: String) -> Result<Self, String> {
+    fn try_from(text: String) -> Result<Self, ValueError> {
         match text.is_empty() || text.starts_with('/') {
             true => Ok(Self(text)),
-            false => Err(format!(
+            false => Err(ValueError::Invalid(format!(
                 "expected a JSON pointer, which begins with /; did you mean \"/{}\"?",
                 text.trim_start_matches(['$', '.']).replace('.', "/")
-            )),
+            ))),
         }
     }
 }
@@ -100,15 +108,15 @@ pub(crate) enum Selector {
 }
 
 impl TryFrom<String> for Selector {
-    type Error = String;
+    type Error = ValueError;
 
-    fn try_from(text: String) -> Result<Self, String> {
+    fn try_from(text: String) -> Result<Self, ValueError> {
         const EXPECTED: &str = r"expected a JSON pointer such as /term, or a regular expression with one group such as term: (\d+)";
         match Regex::new(&text) {
             _ if text.starts_with('/') => Ok(Self::Pointer(Pointer(text))),
             Ok(pattern) if pattern.captures_len() == 2 => Ok(Self::Pattern(pattern)),
-            Ok(_) => Err(EXPECTED.to_owned()),
-            Err(why) => Err(format!("{EXPECTED}: {why}")),
+            Ok(_) => Err(ValueError::Invalid(EXPECTED.to_owned())),
+            Err(why) => Err(ValueError::Invalid(format!("{EXPECTED}: {why}"))),
         }
     }
 }
@@ -147,7 +155,12 @@ mod tests {
         assert_eq!(number(r"Zxid: (\w+)", "Sent: 3\nZxid: 0x10\n"), Some(16));
         assert_eq!(number(r"term: none|term: (\w+)", "term: none"), None);
         for wrong in ["term", "(a)(b)", "("] {
-            assert!(Selector::try_from(wrong.to_owned()).unwrap_err().starts_with("expected a JSON pointer"));
+            assert!(
+                Selector::try_from(wrong.to_owned())
+                    .unwrap_err()
+                    .to_string()
+                    .starts_with("expected a JSON pointer")
+            );
         }
     }
 }

@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use ordalia_history::Value;
+use ordalia_runner::target::TargetError;
 use ordalia_store::record::Program;
 
 use super::protocol::{Answer, Ready, Request, VERSION, check_version};
@@ -48,10 +49,10 @@ pub(super) struct Channel {
 
 impl Channel {
     /// Starts a program in a role such as `model`, and reads its first line.
-    pub fn start(role: &str, program: &Program) -> Result<(Self, Ready), String> {
+    pub fn start(role: &str, program: &Program) -> Result<(Self, Ready), TargetError> {
         let name = format!("the {role} `{program}`");
         let mut channel = Self::spawn(name.clone(), program)
-            .map_err(|error| format!("{name} cannot be started: {error}"))?;
+            .map_err(|error| TargetError::caused(format!("{name} cannot be started: {error}"), error))?;
         let expected = format!(r#"{{"type": "ready", "version": {VERSION}}} first"#);
         channel.receive(&expected, START_LIMIT)?;
         let first: Value = serde_json::from_str(&channel.line).unwrap_or_default();
@@ -93,9 +94,9 @@ impl Channel {
         request: &Request<'_>,
         (expected, limit): (&str, Duration),
         take: fn(Answer) -> Option<T>,
-    ) -> Result<T, String> {
+    ) -> Result<T, TargetError> {
         let expected = format!("an answer of type {expected:?}");
-        let mut line = serde_json::to_vec(request).map_err(|error| error.to_string())?;
+        let mut line = serde_json::to_vec(request).map_err(TargetError::other)?;
         line.push(b'\n');
         let mut socket = self.stream.get_ref();
         let sent = socket.set_write_timeout(at_least_a_moment(limit)).and_then(|()| socket.write_all(&line));
@@ -104,7 +105,7 @@ impl Channel {
         self.parse(&expected, take)
     }
 
-    fn receive(&mut self, expected: &str, limit: Duration) -> Result<(), String> {
+    fn receive(&mut self, expected: &str, limit: Duration) -> Result<(), TargetError> {
         self.read_line(limit).map_err(|error| self.lost(&error, expected, limit))
     }
 
@@ -136,7 +137,7 @@ impl Channel {
         Ok(())
     }
 
-    fn parse<T>(&mut self, expected: &str, take: fn(Answer) -> Option<T>) -> Result<T, String> {
+    fn parse<T>(&mut self, expected: &str, take: fn(Answer) -> Option<T>) -> Result<T, TargetError> {
         let detail = match serde_json::from_str(&wrap(&self.line)).map(take) {
             Ok(Some(taken)) => return Ok(taken),
             Err(error) if error.is_data() => format!(" ({error})"),
@@ -145,7 +146,7 @@ impl Channel {
         Err(self.fail(&format!("expected {expected}, but it printed {}{detail}", excerpt(&self.line))))
     }
 
-    fn lost(&mut self, error: &io::Error, expected: &str, limit: Duration) -> String {
+    fn lost(&mut self, error: &io::Error, expected: &str, limit: Duration) -> TargetError {
         let what = match error.kind() {
             ErrorKind::WouldBlock | ErrorKind::TimedOut => {
                 // At this signal Go, the JVM and our package for Python print where they are.
@@ -162,10 +163,14 @@ impl Channel {
     }
 
     /// Ends the program, and returns the error for a mistake of it.
-    pub fn fail(&mut self, why: &str) -> String {
+    pub fn fail(&mut self, why: &str) -> TargetError {
         self.signal(Signal::SIGKILL);
         let _ = self.errors_ended.recv_timeout(GRACE);
-        format!("{}: {why}{}", self.name, indented(&String::from_utf8_lossy(&lock(&self.errors))))
+        TargetError::Protocol(format!(
+            "{}: {why}{}",
+            self.name,
+            indented(&String::from_utf8_lossy(&lock(&self.errors)))
+        ))
     }
 
     /// The child is not waited for before the channel is dropped, so its id still names its group.
@@ -215,7 +220,7 @@ mod tests {
                 matches!(answer, Answer::NextOk { .. }).then_some(())
             })
         };
-        let error = Channel::start("workload", &program).and_then(ask).unwrap_err();
+        let error = Channel::start("workload", &program).and_then(ask).unwrap_err().to_string();
         error.split_once("`: ").unwrap().1.to_owned()
     }
 

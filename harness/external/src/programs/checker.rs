@@ -7,6 +7,7 @@ use std::sync::OnceLock;
 use ordalia_checker::{Budget, Checker, Inputs, Judgement, Message, Verdict, View, message, wording};
 use ordalia_history::Operation;
 use ordalia_history::verdict::Finding;
+use ordalia_runner::target::TargetError;
 use ordalia_store::record::Program;
 
 use super::channel::Channel;
@@ -25,7 +26,7 @@ pub struct OwnChecker {
 }
 
 /// Starts the program of a checker, and returns what it demands.
-pub(super) fn start(program: &Program) -> Result<(Channel, Option<String>), String> {
+pub(super) fn start(program: &Program) -> Result<(Channel, Option<String>), TargetError> {
     Channel::start("checker", program).map(|(channel, ready)| (channel, ready.about))
 }
 
@@ -35,7 +36,7 @@ impl OwnChecker {
         Self { name: name.to_owned(), program, failure: OnceLock::new() }
     }
 
-    fn ask(&self, history: &[Operation], budget: &Budget) -> Result<Judgement, String> {
+    fn ask(&self, history: &[Operation], budget: &Budget) -> Result<Judgement, TargetError> {
         let (mut channel, rule) = start(&self.program)?;
         let request =
             Request::Check { operations: history.iter().enumerate().map(CheckedOperation::new).collect() };
@@ -115,7 +116,8 @@ impl Checker for OwnChecker {
     }
 
     fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
-        self.ask(&seen.operations, budget).unwrap_or_else(|why| not_judged(self.failure.get_or_init(|| why)))
+        self.ask(&seen.operations, budget)
+            .unwrap_or_else(|why| not_judged(self.failure.get_or_init(|| why.to_string())))
     }
 
     fn failure(&self) -> Option<String> {

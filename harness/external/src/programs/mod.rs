@@ -19,7 +19,7 @@ pub use checker::OwnChecker;
 pub use model::OwnModel;
 use ordalia_checker::{Checker, ClaimInfo, Judgement, Verdict};
 use ordalia_generator::{Agreement, Backlog, Completion, Generator, Op, Reply, Workload};
-use ordalia_node::{Body, Status, Value};
+use ordalia_node::{Body, BoxError, Status, Value};
 use ordalia_store::record::{Program, Programs};
 pub(crate) use protocol::check_version;
 pub use workload::OwnWorkload;
@@ -81,12 +81,14 @@ impl Judged {
 #[deny(clippy::missing_trait_methods, reason = "a default would replace the method of the workload inside")]
 impl Workload for Judged {
     /// A program that cannot even start is noticed before the test, and not after it.
-    fn prepare(&self) -> Result<(), String> {
+    fn prepare(&self) -> Result<(), BoxError> {
         let mut names = Vec::from_iter(self.checkers().iter().map(|checker| checker.name().to_owned()));
         names.extend(ordalia_judge::JUDGEMENTS.map(|(name, _)| name.to_owned()));
         for (name, program) in &self.programs.checkers {
             if names.iter().filter(|other| *other == name).count() > 1 {
-                return Err(format!("[checkers.{name}]: the verdict has this name already; choose another"));
+                return Err(
+                    format!("[checkers.{name}]: the verdict has this name already; choose another").into()
+                );
             }
             checker::start(program)?;
         }

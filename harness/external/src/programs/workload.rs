@@ -19,7 +19,8 @@ use ordalia_generator::{
 };
 use ordalia_history::verdict::only_reads;
 use ordalia_history::{Event, Value};
-use ordalia_node::Body;
+use ordalia_node::{Body, BoxError};
+use ordalia_runner::target::TargetError;
 use ordalia_store::record::{Program, Programs};
 
 use self::scripts::Scripts;
@@ -81,7 +82,7 @@ impl OwnWorkload {
 }
 
 impl Source {
-    fn start(program: &Program, settings: &WorkloadSettings) -> Result<Self, String> {
+    fn start(program: &Program, settings: &WorkloadSettings) -> Result<Self, TargetError> {
         let (mut channel, _) = Channel::start("workload", program)?;
         let has_scripts = requests::start(&mut channel, settings)?;
         let (operations, worker) = if has_scripts {
@@ -129,7 +130,7 @@ fn final_operations(
     channel: &mut Channel,
     used: &UsedKeys,
     model: Option<&Program>,
-) -> Result<Vec<Op>, String> {
+) -> Result<Vec<Op>, TargetError> {
     let own = requests::final_operations(channel, &used.keys())?;
     if !own.is_empty() {
         return Ok(own);
@@ -163,7 +164,7 @@ fn are_reads(operations: &[Op]) -> bool {
 }
 
 impl Workload for OwnWorkload {
-    fn prepare(&self) -> Result<(), String> {
+    fn prepare(&self) -> Result<(), BoxError> {
         let program =
             self.programs.workload.as_ref().ok_or("the workload own needs [workload] in a target file")?;
         let source = Source::start(program, &self.settings)?;

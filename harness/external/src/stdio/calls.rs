@@ -74,7 +74,7 @@ impl Calls {
     /// Takes a message to a client, and returns the id of its request. The error says why it is no answer.
     ///
     /// Any node may answer, and a new leader may answer again. Only one process that answers twice is wrong.
-    pub fn answer(&mut self, from: Incarnation, client: &str, body: &Value) -> Result<u64, String> {
+    pub(crate) fn answer(&mut self, from: Incarnation, client: &str, body: &Value) -> Result<u64, String> {
         let id = body["in_reply_to"]
             .as_u64()
             .ok_or("expected \"in_reply_to\" with the msg_id of a request in a message to a client")?;

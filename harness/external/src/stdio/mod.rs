@@ -23,7 +23,7 @@ use ordalia_generator::Reply;
 use ordalia_history::OpError;
 use ordalia_node::{Body, NodeId};
 use ordalia_runner::placement::Pipes;
-use ordalia_runner::target::{Async, Client, NodePlace};
+use ordalia_runner::target::{Async, Client, NodePlace, TargetError};
 use ordalia_store::record::{Finding, Traffic};
 pub(crate) use settings::Settings;
 use switch::{Onward, Switch};
@@ -90,9 +90,9 @@ impl Hub {
         }
     }
 
-    pub fn is_ready(&self, node: NodeId) -> Result<(), String> {
+    pub fn is_ready(&self, node: NodeId) -> Result<(), TargetError> {
         let why = "it has not answered init with init_ok; does it end each message with a newline, and flush its output?";
-        if lock(&self.switch).is_ready(node) { Ok(()) } else { Err(why.to_owned()) }
+        if lock(&self.switch).is_ready(node) { Ok(()) } else { Err(TargetError::Unavailable(why.to_owned())) }
     }
 
     /// The violation of `--availability`.

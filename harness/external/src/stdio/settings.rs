@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use ordalia_node::Value;
+use ordalia_runner::target::TargetError;
 use rand::{Rng, RngExt};
 
 use crate::template::Values;
@@ -20,17 +21,16 @@ pub(crate) struct Settings {
 
 impl Settings {
     /// From the options of a file. Those that it does not have are as in Maelstrom.
-    pub fn new(options: &Values) -> Result<Self, String> {
+    pub fn new(options: &Values) -> Result<Self, TargetError> {
         let text = |name: &str| options.get(name).map_or("none", String::as_str);
-        let number = |name: &str, max: f64| match text(name) {
-            "none" => Ok(0.0),
-            "total" => Ok(max),
-            text => text
-                .parse()
-                .ok()
-                .filter(|number| (0.0..=max).contains(number))
-                .ok_or_else(|| format!("--{name}: expected 0 to {max}, found {text:?}")),
-        };
+        let number =
+            |name: &str, max: f64| match text(name) {
+                "none" => Ok(0.0),
+                "total" => Ok(max),
+                text => text.parse().ok().filter(|number| (0.0..=max).contains(number)).ok_or_else(|| {
+                    TargetError::Config(format!("--{name}: expected 0 to {max}, found {text:?}"))
+                }),
+            };
         Ok(Self {
             mean_latency: Duration::from_secs_f64(number("latency", 60_000.0)? / 1e3),
             distribution: match text("latency-dist") {

@@ -238,7 +238,7 @@ impl Switch {
     }
 
     /// Takes a line that a node has printed. The error says how it breaks the protocol.
-    pub fn route(&mut self, node: NodeId, text: &str) -> Result<Onward, String> {
+    pub(crate) fn route(&mut self, node: NodeId, text: &str) -> Result<Onward, String> {
         self.slots[node.index()].output.count(text, self.calls.count())?;
         if text.is_empty() {
             return Ok(Onward::Nothing);

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use ordalia_node::NodeId;
-use ordalia_runner::target::{Administrator, Async, CustomFaults, Proof, Shape};
+use ordalia_runner::target::{Administrator, Async, CustomFaults, Proof, Shape, TargetError};
 
 use super::{External, PROBE_TIMEOUT};
 use crate::deployment::Member;
@@ -18,20 +18,29 @@ const LIMIT: Duration = Duration::from_secs(10);
 const LIST_LIMIT: Duration = Duration::from_secs(5);
 
 impl External {
-    async fn run(&self, member: &Member, command: &Words, limit: Duration) -> Result<String, String> {
-        self.deployment().run(member, command, limit).await.map_err(|why| member.access.hide(why.to_string()))
+    async fn run(&self, member: &Member, command: &Words, limit: Duration) -> Result<String, TargetError> {
+        // The source is dropped, because its message may contain a secret.
+        let redacted = |why: std::io::Error| TargetError::Command(member.access.hide(why.to_string()));
+        self.deployment().run(member, command, limit).await.map_err(redacted)
     }
 
-    fn membership(&self) -> Result<&MembershipSpec, String> {
-        self.file.membership.as_ref().ok_or_else(|| "the file has no table [membership]".to_owned())
+    fn membership(&self) -> Result<&MembershipSpec, TargetError> {
+        self.file
+            .membership
+            .as_ref()
+            .ok_or_else(|| TargetError::Config("the file has no table [membership]".to_owned()))
     }
 
-    fn custom(&self, name: &str) -> Result<&CustomSpec, String> {
-        self.file.faults.custom.get(name).ok_or_else(|| format!("the file has no table [faults.{name}]"))
+    fn custom(&self, name: &str) -> Result<&CustomSpec, TargetError> {
+        self.file
+            .faults
+            .custom
+            .get(name)
+            .ok_or_else(|| TargetError::Config(format!("the file has no table [faults.{name}]")))
     }
 
     /// Asks a probe for a value. With a pointer and without `contains`, it passes if there is any value.
-    pub(super) async fn look(&self, node: NodeId, probe: &Probe) -> Result<Proof, String> {
+    pub(super) async fn look(&self, node: NodeId, probe: &Probe) -> Result<Proof, TargetError> {
         let member = &self.deployment().members[&node];
         let is_of_value = probe.pointer.is_some() && probe.contains.is_none();
         let (passes, answer) = match self.deployment().probe(member, probe, PROBE_TIMEOUT).await {
@@ -45,7 +54,7 @@ impl External {
 }
 
 impl Administrator for External {
-    fn remove(&self, node: NodeId, via: NodeId) -> Async<'_, Result<(), String>> {
+    fn remove(&self, node: NodeId, via: NodeId) -> Async<'_, Result<(), TargetError>> {
         Box::pin(async move {
             self.run(&self.deployment().with_peer(node, via), &self.membership()?.remove, LIMIT)
                 .await
@@ -53,27 +62,29 @@ impl Administrator for External {
         })
     }
 
-    fn add(&self, node: NodeId, via: NodeId) -> Async<'_, Result<(), String>> {
+    fn add(&self, node: NodeId, via: NodeId) -> Async<'_, Result<(), TargetError>> {
         Box::pin(async move {
             let Some(command) = &self.membership()?.add else { return Ok(()) };
             self.run(&self.deployment().with_peer(node, via), command, LIMIT).await.map(drop)
         })
     }
 
-    fn is_member(&self, node: NodeId, via: NodeId) -> Async<'_, Result<bool, String>> {
+    fn is_member(&self, node: NodeId, via: NodeId) -> Async<'_, Result<bool, TargetError>> {
         Box::pin(async move {
             let MembershipSpec { list, listed_as, .. } = self.membership()?;
             let listing = self.run(&self.deployment().with_peer(node, via), list, LIST_LIMIT).await?;
             let name = |node: NodeId| self.deployment().members[&node].render(listed_as);
             // A pipeline can succeed without any output. A member knows at least of itself.
             match (has_word(&listing, &name(via)), node != via && name(node) == name(via)) {
-                (_, true) => {
-                    Err("`listed_as` is the same for all nodes; expected a text such as {id}".to_owned())
-                }
+                (_, true) => Err(TargetError::Config(
+                    "`listed_as` is the same for all nodes; expected a text such as {id}".to_owned(),
+                )),
                 (true, _) => Ok(has_word(&listing, &name(node))),
-                (false, _) => {
-                    Err(format!("expected {:?} in its list, found {:?}", name(via), excerpt(&listing)))
-                }
+                (false, _) => Err(TargetError::Protocol(format!(
+                    "expected {:?} in its list, found {:?}",
+                    name(via),
+                    excerpt(&listing)
+                ))),
             }
         })
     }
@@ -84,7 +95,7 @@ impl Administrator for External {
 }
 
 impl CustomFaults for External {
-    fn start<'a>(&'a self, name: &'a str, node: NodeId) -> Async<'a, Result<(), String>> {
+    fn start<'a>(&'a self, name: &'a str, node: NodeId) -> Async<'a, Result<(), TargetError>> {
         Box::pin(async move {
             self.run(&self.deployment().members[&node], &self.custom(name)?.start, LIMIT).await.map(drop)
         })
@@ -98,17 +109,24 @@ impl CustomFaults for External {
         }
     }
 
-    fn stop<'a>(&'a self, name: &'a str, node: NodeId) -> Async<'a, Result<(), String>> {
+    fn stop<'a>(&'a self, name: &'a str, node: NodeId) -> Async<'a, Result<(), TargetError>> {
         Box::pin(async move {
             let Some(command) = &self.custom(name)?.stop else { return Ok(()) };
             self.run(&self.deployment().members[&node], command, LIMIT).await.map(drop)
         })
     }
 
-    fn prove<'a>(&'a self, name: &'a str, node: NodeId) -> Async<'a, Result<Proof, String>> {
-        Box::pin(
-            async move { self.look(node, self.custom(name)?.proof.as_ref().ok_or("it has no proof")?).await },
-        )
+    fn prove<'a>(&'a self, name: &'a str, node: NodeId) -> Async<'a, Result<Proof, TargetError>> {
+        Box::pin(async move {
+            self.look(
+                node,
+                self.custom(name)?
+                    .proof
+                    .as_ref()
+                    .ok_or_else(|| TargetError::Config("it has no proof".to_owned()))?,
+            )
+            .await
+        })
     }
 }
 

@@ -94,7 +94,7 @@ mod tests {
 
     fn read(keys: &str) -> Result<Description, String> {
         let text = format!("{keys}\n[node]\ncommand = 'serve {{listen}}'\n[client]\nprotocol = 'maelstrom'");
-        Source::new("t.toml".to_owned(), text).read(&Values::new())
+        Source::new("t.toml".to_owned(), text).read(&Values::new()).map_err(|error| error.to_string())
     }
 
     fn scope(keys: &str) -> Scope {

@@ -19,7 +19,8 @@ use ordalia_node::{FaultModel, Group, NodeId};
 use ordalia_runner::placement::{LaunchSpec, Local, Pipes, Placement, Site};
 use ordalia_runner::target::{
     Administrator, Async, Client, ClientKind, Companion, CustomFaults, DataInfo, Inspector, KeptConnection,
-    Layout, NodePlace, NodeReport, Ports, Probes, Proof, Setup, Target, TargetInfo, Timing, Wiring,
+    Layout, NodePlace, NodeReport, Ports, Probes, Proof, Setup, Target, TargetError, TargetInfo, Timing,
+    Wiring,
 };
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{CLIENT_LOG, Finding, StateHash, TargetSettings, Traffic};
@@ -81,23 +82,25 @@ impl Drop for Keeper {
 }
 
 impl External {
-    pub fn new(system: &Described, plan: &TestPlan) -> Result<Self, String> {
+    pub fn new(system: &Described, plan: &TestPlan) -> Result<Self, TargetError> {
         let given = &plan.options;
         let file = system.source.read(given)?;
-        file.client.missing_feature().map_or(Ok(()), Err)?;
+        file.client.missing_feature().map(TargetError::Config).map_or(Ok(()), Err)?;
         let unpacked = unpack(system.beside).map_err(|error| {
-            format!(
-                "the programs of {} cannot be written to $TMPDIR, or else /tmp: {error}",
-                system.info.name
+            TargetError::caused(
+                format!(
+                    "the programs of {} cannot be written to $TMPDIR, or else /tmp: {error}",
+                    system.info.name
+                ),
+                error,
             )
         })?;
         let directory = unpacked.as_ref().map_or(system.directory.as_path(), TempDir::path);
         let mut common = Values::from([("directory".to_owned(), directory.display().to_string())]);
         for (name, option) in &file.options {
-            let value = given
-                .get(name)
-                .or(option.usual())
-                .ok_or_else(|| format!("{} needs --{name}: {}", system.info.name, option.about))?;
+            let value = given.get(name).or(option.usual()).ok_or_else(|| {
+                TargetError::Config(format!("{} needs --{name}: {}", system.info.name, option.about))
+            })?;
             common.insert(name.clone(), value.clone());
         }
         let site = site::from_description(&file, &common, plan)?;
@@ -199,7 +202,7 @@ impl Layout for External {
 }
 
 impl Setup for External {
-    fn build<'a>(&'a self, run_directory: &'a Path) -> Async<'a, Result<(), String>> {
+    fn build<'a>(&'a self, run_directory: &'a Path) -> Async<'a, Result<(), TargetError>> {
         Box::pin(async move {
             let Some(command) = &self.file.build else { return Ok(()) };
             let words = command.render(&self.common);
@@ -215,8 +218,10 @@ impl Setup for External {
                 log_file: run_directory.join("build.log"),
                 ..spec
             };
-            let here = Local::new().map_err(|why| format!("build: {why}"))?;
-            run(&here, ONLY, spec, COMMAND_LIMIT).await.map_err(|why| format!("build: {why}"))?;
+            let here = Local::new().map_err(|why| TargetError::caused(format!("build: {why}"), why))?;
+            run(&here, ONLY, spec, COMMAND_LIMIT)
+                .await
+                .map_err(|why| TargetError::caused(format!("build: {why}"), why))?;
             built.insert(key);
             Ok(())
         })
@@ -267,13 +272,13 @@ impl Setup for External {
             .collect()
     }
 
-    fn reset(&self) -> Async<'_, Result<(), String>> {
+    fn reset(&self) -> Async<'_, Result<(), TargetError>> {
         Box::pin(async move {
             self.deployment().check()?;
             for (node, member) in &self.deployment().members {
                 let Some(command) = &member.role.reset else { continue };
                 let reset = self.deployment().run(member, command, COMMAND_LIMIT).await;
-                reset.map_err(|why| format!("reset of {node}: {why}"))?;
+                reset.map_err(|why| TargetError::caused(format!("reset of {node}: {why}"), why))?;
             }
             Ok(())
         })
@@ -285,14 +290,14 @@ impl Setup for External {
         }
     }
 
-    fn set_up(&self) -> Async<'_, Result<(), String>> {
+    fn set_up(&self) -> Async<'_, Result<(), TargetError>> {
         Box::pin(async move {
             let Some(first) = self.deployment().members.values().next() else { return Ok(()) };
             if let Some(command) = &self.file.setup {
                 self.deployment()
                     .run(first, command, COMMAND_LIMIT)
                     .await
-                    .map_err(|why| format!("setup: {why}"))?;
+                    .map_err(|why| TargetError::caused(format!("setup: {why}"), why))?;
             }
             if self.file.client.protocol == Protocol::Nats {
                 nats::create_bucket(first.place.listen, first.place.nodes.len(), self.file.start_limit())
@@ -304,7 +309,7 @@ impl Setup for External {
 }
 
 impl Probes for External {
-    fn ready(&self, node: NodeId) -> Async<'_, Result<(), String>> {
+    fn ready(&self, node: NodeId) -> Async<'_, Result<(), TargetError>> {
         Box::pin(async move {
             let member = &self.deployment().members[&node];
             self.hub.get().map(|hub| hub.is_ready(member.place.node)).transpose()?;
@@ -317,14 +322,14 @@ impl Probes for External {
         })
     }
 
-    fn health(&self) -> Async<'_, Result<(), String>> {
+    fn health(&self) -> Async<'_, Result<(), TargetError>> {
         Box::pin(async move {
             for (node, member) in &self.deployment().members {
                 let Some(probe) = &member.role.healthy else { continue };
                 self.deployment()
                     .demand(member, ("healthy", probe), PROBE_TIMEOUT)
                     .await
-                    .map_err(|why| format!("{node}: {why}"))?;
+                    .map_err(|why| TargetError::caused(format!("{node}: {why}"), why))?;
             }
             if !self.file.several_leaders {
                 self.check_leaders().await?;
@@ -345,18 +350,18 @@ impl Probes for External {
         Box::pin(self.deployment().ignores_probes(&self.deployment().members[&node], PROBE_TIMEOUT))
     }
 
-    fn version(&self, node: NodeId) -> Async<'_, Option<Result<String, String>>> {
+    fn version(&self, node: NodeId) -> Async<'_, Option<Result<String, TargetError>>> {
         Box::pin(async move {
             let looked = self.look(node, self.file.upgrade.as_ref()?.version.as_ref()?).await;
             let version = |proof: Proof| {
                 let text = crate::excerpt(&proof.answer);
-                if proof.passes { Ok(text) } else { Err(text) }
+                if proof.passes { Ok(text) } else { Err(TargetError::Protocol(text)) }
             };
             Some(looked.and_then(version))
         })
     }
 
-    fn state(&self, node: NodeId) -> Async<'_, Option<Result<StateHash, String>>> {
+    fn state(&self, node: NodeId) -> Async<'_, Option<Result<StateHash, TargetError>>> {
         Box::pin(async move {
             let member = &self.deployment().members[&node];
             if !member.role.takes_clients() {
@@ -470,7 +475,7 @@ impl Target for External {
         }
     }
 
-    fn status(&self, address: SocketAddr, within: Duration) -> Async<'_, Result<NodeReport, String>> {
+    fn status(&self, address: SocketAddr, within: Duration) -> Async<'_, Result<NodeReport, TargetError>> {
         Box::pin(async move { self.poll_status(&mut KeptConnection::default(), address, within).await })
     }
 
@@ -479,10 +484,10 @@ impl Target for External {
         kept: &'a mut KeptConnection,
         address: SocketAddr,
         within: Duration,
-    ) -> Async<'a, Result<NodeReport, String>> {
+    ) -> Async<'a, Result<NodeReport, TargetError>> {
         Box::pin(async move {
             let member = self.deployment().members.values().find(|member| member.place.listen == address);
-            let member = member.ok_or_else(|| format!("no node is at {address}"))?;
+            let member = member.ok_or_else(|| TargetError::Config(format!("no node is at {address}")))?;
             Ok(NodeReport { pid: None, fsyncs: None, status: self.poll(kept, member, within).await? })
         })
     }

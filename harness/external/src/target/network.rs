@@ -1,7 +1,7 @@
 //! Chooses between proxies and namespaces.
 
 use ordalia_runner::placement::Site;
-use ordalia_runner::target::Transport;
+use ordalia_runner::target::{TargetError, Transport};
 
 use crate::file::{Description, Network};
 
@@ -19,7 +19,7 @@ pub(super) fn choose(
     site: &Site,
     option: &str,
     is_deterministic: bool,
-) -> Result<Links, String> {
+) -> Result<Links, TargetError> {
     let is_told = file.lists_any(&["peer_addr", "peer_port"]);
     let needs_userns =
         file.network == Network::Userns || !is_told && file.lists_any(&["peer_host", "peer_client"]);
@@ -31,12 +31,18 @@ pub(super) fn choose(
     };
     match option {
         "auto" if !site.is_here() => Ok(Links::Controlled(Transport::Packets)),
-        _ if !site.is_here() => Err(format!("--network {option}: nodes on hosts use the network of the hosts")),
-        "userns" if file.client.stdio => Err("--network userns: these nodes talk over standard input and output, not over a network".to_owned()),
+        _ if !site.is_here() => Err(TargetError::Config(
+            format!("--network {option}: nodes on hosts use the network of the hosts"),
+        )),
+        "userns" if file.client.stdio => Err(TargetError::Config(
+            "--network userns: these nodes talk over standard input and output, not over a network".to_owned(),
+        )),
         _ if file.client.stdio => Ok(Links::Controlled(Transport::Datagrams)),
-        "userns" => userns().map_err(|why| format!("--network userns: {why}")),
-        "proxy" if needs_userns => Err("--network proxy: these nodes would find each other's addresses, and go around the proxies; use userns".to_owned()),
-        _ if needs_userns => Ok(userns().unwrap_or_else(Links::Direct)),
+        "userns" => userns().map_err(|why| TargetError::caused(format!("--network userns: {why}"), why)),
+        "proxy" if needs_userns => Err(TargetError::Config(
+            "--network proxy: these nodes would find each other's addresses, and go around the proxies; use userns".to_owned(),
+        )),
+        _ if needs_userns => Ok(userns().unwrap_or_else(|why| Links::Direct(why.to_string()))),
         _ if is_told => Ok(Links::Controlled(Transport::Streams)),
         _ => Ok(Links::Direct("the nodes are not told their {peers}".to_owned())),
     }

@@ -10,6 +10,7 @@ use ordalia_runner::placement::{
     EngineChoice, HostsPlan, LinkCommands, NodeService, Project, ProjectSettings, RunningNode, RunningPlan,
     Site, Upload,
 };
+use ordalia_runner::target::TargetError;
 use ordalia_store::plan::{Command, TestPlan};
 
 use crate::file::{ComposeSpec, Description, RunningSpec, Words};
@@ -23,16 +24,20 @@ pub(crate) const ENGINE: OptionInfo = OptionInfo::one_of(
 );
 
 /// Decides where the nodes of a description run under this plan. `common` has the values of the options and `{directory}`.
-pub(super) fn from_description(file: &Description, common: &Values, plan: &TestPlan) -> Result<Site, String> {
+pub(super) fn from_description(
+    file: &Description,
+    common: &Values,
+    plan: &TestPlan,
+) -> Result<Site, TargetError> {
     match (&file.compose, &file.running, plan.hosts.is_empty()) {
         (None, None, true) => Ok(Site::Here),
         (Some(compose), _, true) => {
             containers(file, compose, common, ENGINE.text(&plan.options)).map(Box::new).map(Site::Containers)
         }
         (_, Some(running), true) => already_running(file, running, common).map(Site::Running),
-        (None, None, false) if file.client.stdio => {
-            Err("--hosts: these nodes talk over standard input and output, not over a network".to_owned())
-        }
+        (None, None, false) if file.client.stdio => Err(TargetError::Config(
+            "--hosts: these nodes talk over standard input and output, not over a network".to_owned(),
+        )),
         (None, None, false) => Ok(Site::Hosts(HostsPlan {
             hosts: plan.hosts.clone(),
             port: file.port.map(u16::from),
@@ -45,10 +50,10 @@ pub(super) fn from_description(file: &Description, common: &Values, plan: &TestP
                 .collect(),
             install: file.install.clone(),
         })),
-        (.., false) => Err(
+        (.., false) => Err(TargetError::Config(
             "--hosts: this file lists its nodes already; hosts need a target file with a `command` in [node]"
                 .to_owned(),
-        ),
+        )),
     }
 }
 
@@ -88,7 +93,7 @@ fn containers(
     compose: &ComposeSpec,
     common: &Values,
     engine: &str,
-) -> Result<Project, String> {
+) -> Result<Project, TargetError> {
     let path = Path::new(&common["directory"]).join(render(&compose.file, common));
     let nodes = compose
         .nodes
@@ -107,12 +112,14 @@ fn containers(
         engine,
     };
     let document = crate::compose::resolve(&settings)?;
-    let wrong = |why| format!("{}: {why}", path.display());
+    let wrong = |why| TargetError::caused(format!("{}: {why}", path.display()), why);
     let project = Project::new(settings, &document).map_err(wrong)?;
     if project.keeps_data
         && let Some(why) = &file.shares_data
     {
-        return Err(wrong(format!("a writable mount may have data from before the run, so {why}")));
+        return Err(wrong(TargetError::Config(format!(
+            "a writable mount may have data from before the run, so {why}"
+        ))));
     }
     Ok(project)
 }
@@ -121,7 +128,7 @@ fn already_running(
     file: &Description,
     running: &RunningSpec,
     common: &Values,
-) -> Result<RunningPlan, String> {
+) -> Result<RunningPlan, TargetError> {
     let names = Vec::from_iter(running.addresses.iter().map(|address| render(address, common)));
     let ids = NodeId::all(names.len() as u16);
     let values = |node: NodeId| {
@@ -135,9 +142,9 @@ fn already_running(
             stop_and_start.map(|(stop, start)| (stop.render(&values), start.render(&values)));
         Ok(RunningNode { address: resolve(&name)?, name, stop_and_start })
     };
-    let nodes: Vec<RunningNode> = ids.iter().map(node).collect::<Result<_, String>>()?;
+    let nodes: Vec<RunningNode> = ids.iter().map(node).collect::<Result<_, TargetError>>()?;
     if BTreeSet::from_iter(nodes.iter().map(|node| node.address)).len() < nodes.len() {
-        return Err("[running]: expected another address for each node".to_owned());
+        return Err(TargetError::Config("[running]: expected another address for each node".to_owned()));
     }
     let link = |link: Link| {
         let mut values = values(link.to);
@@ -177,15 +184,15 @@ fn placeholders(prefix: &str, node: NodeId, address: &str) -> [(String, String);
 }
 
 /// Not every client can use IPv6, so an IPv4 address comes first.
-fn resolve(address: &str) -> Result<SocketAddr, String> {
+fn resolve(address: &str) -> Result<SocketAddr, TargetError> {
     let wrong = |why: &dyn std::fmt::Display| {
         format!("[running]: expected an address such as db1:5432, found {address:?}: {why}")
     };
     address
         .to_socket_addrs()
-        .map_err(|error| wrong(&error))?
+        .map_err(|error| TargetError::caused(wrong(&error), error))?
         .min_by_key(SocketAddr::is_ipv6)
-        .ok_or_else(|| wrong(&"it has none"))
+        .ok_or_else(|| TargetError::Config(wrong(&"it has none")))
 }
 
 #[cfg(test)]
@@ -207,7 +214,7 @@ mod tests {
             let file = directory.path().join("compose.yaml");
             fs::write(&file, format!("services: {{db: {{volumes: ['{mount}']}}}}\nx-ordalia: {section}"))
                 .unwrap();
-            crate::load(&file).unwrap().target(&TestPlan::default()).err()
+            crate::load(&file).unwrap().target(&TestPlan::default()).err().map(|error| error.to_string())
         };
         assert_eq!([error("/data", "sum"), error("./data:/data", "{token}")], [None, None]);
         assert!(error("./data:/data", "sum").unwrap().contains("expected {token} in the request read"));

@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use ordalia_node::{Group, Status};
-use ordalia_runner::target::KeptConnection;
+use ordalia_runner::target::{KeptConnection, TargetError};
 use ordalia_store::record::StateHash;
 
 use super::{External, PROBE_TIMEOUT};
@@ -33,7 +33,7 @@ impl External {
         kept: &mut KeptConnection,
         member: &Member,
         within: Duration,
-    ) -> Result<Status, String> {
+    ) -> Result<Status, TargetError> {
         let probe = self.file.leader_probe(&member.role);
         if self.is_deterministic && probe.is_some_and(|probe| probe.command.is_some()) {
             tokio::time::sleep(VIRTUAL_COMMAND_TIME).await;
@@ -70,7 +70,7 @@ impl External {
         responds
     }
 
-    pub(super) async fn status_of(&self, member: &Member, within: Duration) -> Result<Status, String> {
+    pub(super) async fn status_of(&self, member: &Member, within: Duration) -> Result<Status, TargetError> {
         self.status_over(&mut Connections::default(), member, within).await
     }
 
@@ -79,7 +79,7 @@ impl External {
         kept: &mut Connections,
         member: &Member,
         within: Duration,
-    ) -> Result<Status, String> {
+    ) -> Result<Status, TargetError> {
         let Member { role, place, .. } = member;
         let leader = self.file.leader_probe(role);
         let mut status = Status::new(if role.name.is_empty() { "up" } else { &role.name });
@@ -88,7 +88,9 @@ impl External {
                 status = etcd::status(&mut kept.client, member, within).await?
             }
             _ if leader.is_some() => {}
-            None if role.is_portless() => return Err("it has no port to report a status on".to_owned()),
+            None if role.is_portless() => {
+                return Err(TargetError::Unavailable("it has no port to report a status on".to_owned()));
+            }
             Some(hub) => hub.is_ready(place.node)?,
             None => self.deployment().demand(member, ("ready", &Probe::default()), within).await?,
         }
@@ -107,7 +109,7 @@ impl External {
     }
 
     /// Checks that exactly one node passes the leader probe in each replica set that has such a probe.
-    pub(super) async fn check_leaders(&self) -> Result<(), String> {
+    pub(super) async fn check_leaders(&self) -> Result<(), TargetError> {
         let members = &self.deployment().members;
         let groups = self.file.groups(u16::try_from(members.len()).unwrap_or(u16::MAX));
         for set in Group::replica_sets(&groups) {
@@ -124,7 +126,12 @@ impl External {
     }
 
     /// Checks that exactly one of these nodes passes the probe with this name.
-    async fn check_one_leader(&self, members: &[&Member], probe: &Probe, name: &str) -> Result<(), String> {
+    async fn check_one_leader(
+        &self,
+        members: &[&Member],
+        probe: &Probe,
+        name: &str,
+    ) -> Result<(), TargetError> {
         let mut leaders = Vec::new();
         let mut others = Vec::new();
         for member in members {
@@ -141,7 +148,9 @@ impl External {
         let found = match &leaders[..] {
             // Later, a missing term must not look like a cluster that has not recovered.
             [(node, None)] if needs_term && !self.has_seen_term.load(Ordering::Relaxed) => {
-                return Err(format!("{name}: `term` selects no number in the answer of {node}"));
+                return Err(TargetError::Unavailable(format!(
+                    "{name}: `term` selects no number in the answer of {node}"
+                )));
             }
             [(_, term)] => {
                 self.has_seen_term.fetch_or(term.is_some(), Ordering::Relaxed);
@@ -150,21 +159,25 @@ impl External {
             [] => ["none".to_owned()].into_iter().chain(others).collect::<Vec<_>>().join("; "),
             _ => Vec::from_iter(leaders.into_iter().map(|(node, _)| node)).join(", "),
         };
-        Err(format!("expected one node that passes the probe {name}, found {found}"))
+        Err(TargetError::Unavailable(format!(
+            "expected one node that passes the probe {name}, found {found}"
+        )))
     }
 
-    pub(super) async fn state_of(&self, member: &Member, probe: &Probe) -> Result<StateHash, String> {
+    pub(super) async fn state_of(&self, member: &Member, probe: &Probe) -> Result<StateHash, TargetError> {
         let node = member.place.node;
         let values = &member.values;
         let probed = self.deployment().probe(member, probe, PROBE_TIMEOUT).await;
-        let Probed { passes, whole, .. } = probed.map_err(|error| format!("[state] of {node}: {error}"))?;
+        let Probed { passes, whole, .. } =
+            probed.map_err(|error| TargetError::caused(format!("[state] of {node}: {error}"), error))?;
         let index = probe.index.as_ref().and_then(|index| index.text(&whole, values));
         let hash = probe.hash.as_ref().and_then(|hash| hash.text(&whole, values));
         match index.zip(hash).filter(|(_, hash)| passes && !hash.is_empty()) {
             Some((index, hash)) => Ok(StateHash { node, index, hash }),
-            None => {
-                Err(format!("[state] of {node}: expected an index and a hash, found {}", excerpt(&whole)))
-            }
+            None => Err(TargetError::Protocol(format!(
+                "[state] of {node}: expected an index and a hash, found {}",
+                excerpt(&whole)
+            ))),
         }
     }
 }

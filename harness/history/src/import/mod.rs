@@ -19,6 +19,9 @@ mod overlaps;
 mod processes;
 mod records;
 mod settings;
+/// The callback of [`Import::stream`]. An error stops the import, and is reported with the current line number.
+pub type Receiver<'a> = dyn FnMut(Streamed<'_>) -> Result<(), Box<dyn std::error::Error + Send + Sync>> + 'a;
+
 #[cfg(test)]
 mod tests;
 mod time;
@@ -114,16 +117,12 @@ impl Import {
     /// # Errors
     /// Fails if the file cannot be read or is not a history, if the receiver refuses an item, or if the events would have
     /// to be sorted.
-    pub fn stream(
-        &self,
-        path: &Path,
-        receiver: &mut dyn FnMut(Streamed<'_>) -> Result<(), String>,
-    ) -> Result<Recorded, ReadError> {
+    pub fn stream(&self, path: &Path, receiver: &mut Receiver<'_>) -> Result<Recorded, ReadError> {
         let (format, mut input) = self.open(path)?;
         let mut index = 0;
         let mut last = 0;
         let mut give = |streamed: Streamed<'_>, line| {
-            receiver(streamed).map_err(|why| ParseError::Refused { line, why })
+            receiver(streamed).map_err(|why| ParseError::Refused { line, why: why.to_string() })
         };
         let recorded = if format.has_only_sessions() {
             self.stream_sessions(format, input, path, &mut |txn, line| give(Streamed::Txn(txn), line))

@@ -101,7 +101,7 @@ impl<N: Node> TestHost<N> {
     ///
     /// # Errors
     /// Fails if the storage is damaged, if the disk failed, or if the node returned an error or panicked.
-    pub fn start(&mut self) -> Result<(), String> {
+    pub fn start(&mut self) -> Result<(), NodeFailure> {
         self.disk.open();
         self.durable = self.disk.image();
         let journal = Arc::clone(&self.journal);
@@ -270,13 +270,25 @@ impl<N: Node> TestHost<N> {
 }
 
 /// Calls the driver. As in a host, a panic ends the process.
-fn guarded<T, E: std::fmt::Display>(call: impl FnOnce() -> Result<T, E>) -> Result<T, String> {
+fn guarded<T>(call: impl FnOnce() -> Result<T, HostError>) -> Result<T, NodeFailure> {
     match catch_unwind(AssertUnwindSafe(call)) {
-        Ok(outcome) => outcome.map_err(|error| error.to_string()),
-        Err(_) => Err("it panicked".to_owned()),
+        Ok(outcome) => outcome.map_err(NodeFailure::Host),
+        Err(_) => Err(NodeFailure::Panicked),
     }
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Why a node under test failed to start or to process its input.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum NodeFailure {
+    /// The host returned an error.
+    #[error("{0}")]
+    Host(#[source] HostError),
+    /// The node panicked.
+    #[error("it panicked")]
+    Panicked,
 }

@@ -6,7 +6,7 @@ use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::definition::{Definition, KindInfo, Variant, swept, weighted};
+use crate::definition::{Definition, KindInfo, ParameterError, Variant, swept, weighted};
 use crate::label::links_label;
 use crate::schedule::is_zero;
 use crate::{Fault, Injection, Link, LinkChange, Roles};
@@ -65,13 +65,16 @@ impl Definition for Bandwidth {
         format!("bandwidth {} B/s{jam} {}", self.bytes_per_s, links_label(&self.links))
     }
 
-    fn check(&self) -> Result<(), String> {
+    fn check(&self) -> Result<(), ParameterError> {
         match self.bytes_per_s {
-            0 => Err("expected a bandwidth of at least 1 byte per second, found 0; use a partition instead"
-                .to_owned()),
-            _ if self.jam_ms > MAX_JAM_MS => {
-                Err(format!("expected jam_ms up to {MAX_JAM_MS}, found {}", self.jam_ms))
-            }
+            0 => Err(ParameterError::OutOfRange(
+                "expected a bandwidth of at least 1 byte per second, found 0; use a partition instead"
+                    .to_owned(),
+            )),
+            _ if self.jam_ms > MAX_JAM_MS => Err(ParameterError::OutOfRange(format!(
+                "expected jam_ms up to {MAX_JAM_MS}, found {}",
+                self.jam_ms
+            ))),
             _ => Ok(()),
         }
     }

@@ -10,7 +10,7 @@ use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::definition::{Definition, KindInfo, Variant, weighted};
+use crate::definition::{Definition, KindInfo, ParameterError, Variant, weighted};
 use crate::label::targets_label;
 use crate::{Fault, Injection, Roles, Targets};
 
@@ -112,15 +112,15 @@ impl Definition for Clock {
         format!("clock of {} {what}", targets_label(&self.targets, resolved))
     }
 
-    fn check(&self) -> Result<(), String> {
+    fn check(&self) -> Result<(), ParameterError> {
         let Self { jump_ms, drift_ppm, .. } = self;
         let possible =
             jump_ms.unsigned_abs() <= MAX_JUMP_MS && (MIN_DRIFT_PPM..=MAX_DRIFT_PPM).contains(drift_ppm);
         if possible && (*jump_ms, *drift_ppm) != (0, 0) {
             return Ok(());
         }
-        Err(format!(
+        Err(ParameterError::OutOfRange(format!(
             "expected jump_ms up to {MAX_JUMP_MS} and drift_ppm from {MIN_DRIFT_PPM} to {MAX_DRIFT_PPM}, and not both 0; found jump_ms {jump_ms} and drift_ppm {drift_ppm}"
-        ))
+        )))
     }
 }

@@ -5,7 +5,7 @@ use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::check::MAX_DELAY_MS;
-use crate::definition::{Definition, KindInfo, Variant, swept, weighted};
+use crate::definition::{Definition, KindInfo, ParameterError, Variant, swept, weighted};
 use crate::label::links_label;
 use crate::{Injection, Link, LinkChange, Roles};
 
@@ -59,10 +59,12 @@ impl Definition for Delay {
         format!("delay {span} ms {}", links_label(&self.links))
     }
 
-    fn check(&self) -> Result<(), String> {
+    fn check(&self) -> Result<(), ParameterError> {
         match self.delay_ms.max(self.jitter_ms) {
             0..=MAX_DELAY_MS => Ok(()),
-            found => Err(format!("expected delay_ms and jitter_ms up to {MAX_DELAY_MS}, found {found}")),
+            found => Err(ParameterError::OutOfRange(format!(
+                "expected delay_ms and jitter_ms up to {MAX_DELAY_MS}, found {found}"
+            ))),
         }
     }
 }

@@ -8,7 +8,7 @@ use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::check::MAX_DELAY_MS;
-use crate::definition::{Definition, KindInfo, Variant, weighted};
+use crate::definition::{Definition, KindInfo, ParameterError, Variant, weighted};
 use crate::label::targets_label;
 use crate::{Injection, Roles, Targets};
 
@@ -148,12 +148,14 @@ impl Definition for Disk {
         format!("disk of {} {what}", targets_label(&self.targets, resolved))
     }
 
-    fn check(&self) -> Result<(), String> {
+    fn check(&self) -> Result<(), ParameterError> {
         match self.fault {
             DiskFault::Slow { delay_ms } | DiskFault::Restart { delay_ms }
                 if !(1..=MAX_DELAY_MS).contains(&delay_ms) =>
             {
-                Err(format!("expected delay_ms from 1 to {MAX_DELAY_MS}, found {delay_ms}"))
+                Err(ParameterError::OutOfRange(format!(
+                    "expected delay_ms from 1 to {MAX_DELAY_MS}, found {delay_ms}"
+                )))
             }
             _ => Ok(()),
         }

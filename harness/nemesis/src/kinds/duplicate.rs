@@ -4,7 +4,7 @@ use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::definition::{Definition, KindInfo, weighted};
+use crate::definition::{Definition, KindInfo, ParameterError, weighted};
 use crate::label::{links_label, percent};
 use crate::{Injection, Link, LinkChange, Roles};
 
@@ -39,7 +39,7 @@ impl Definition for Duplicate {
         format!("duplicate {} {}", percent(self.probability), links_label(&self.links))
     }
 
-    fn check(&self) -> Result<(), String> {
+    fn check(&self) -> Result<(), ParameterError> {
         crate::check::probability(self.probability)
     }
 }

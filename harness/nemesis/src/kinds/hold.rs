@@ -8,7 +8,7 @@ use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::definition::{Definition, KindInfo, weighted};
+use crate::definition::{Definition, KindInfo, ParameterError, weighted};
 use crate::label::links_label;
 use crate::links::halves;
 use crate::{Fault, Injection, Link, LinkChange, Roles};
@@ -50,10 +50,13 @@ impl Definition for Hold {
         format!("hold type {} {}", self.nth_type, links_label(&self.links))
     }
 
-    fn check(&self) -> Result<(), String> {
+    fn check(&self) -> Result<(), ParameterError> {
         match self.nth_type {
             0..TYPES => Ok(()),
-            found => Err(format!("expected nth_type from 0 to {}, found {found}", TYPES - 1)),
+            found => Err(ParameterError::OutOfRange(format!(
+                "expected nth_type from 0 to {}, found {found}",
+                TYPES - 1
+            ))),
         }
     }
 

@@ -8,7 +8,7 @@ use std::time::Instant;
 use ordalia_campaign::{Cell, CheckerVerdict, Job, JobOutcome, JobResult, Watcher, not_valid, storable};
 use ordalia_checker::{Budget, TestVerdict, Verdict};
 use ordalia_judge::RunVerdict;
-use ordalia_node::Assertions;
+use ordalia_node::{Assertions, BoxError};
 use ordalia_runner::Observer;
 use ordalia_store::metrics::{Metrics, metrics_of};
 use ordalia_store::plan::{Mode, TestPlan, span};
@@ -304,16 +304,15 @@ impl ordalia_campaign::JobExecutor for LocalExecutor<'_> {
         command.ok().flatten().unwrap_or_default()
     }
 
-    fn abandon(&self, directory: &str) -> Result<(), String> {
-        let run = inside(&self.directory, directory).map_err(|error| error.to_string())?;
+    fn abandon(&self, directory: &str) -> Result<(), BoxError> {
+        let run = inside(&self.directory, directory)?;
         let run_json = ConfinedPath::new(&run).join("run.json");
         // If the run was killed before its settings were written, there is nothing to mark.
         if !run_json.exists() {
             return Ok(());
         }
-        let _lock = DirectoryLock::new(&run).map_err(|error| error.to_string())?;
-        let info = RunInfo::read(&run_json);
-        let mut info = info.map_err(|error| error.to_string())?;
+        let _lock = DirectoryLock::new(&run)?;
+        let mut info = RunInfo::read(&run_json)?;
         // A complete run keeps its verdict; only the campaign has no record of it.
         if info.heal.is_some() {
             return Ok(());
@@ -324,6 +323,6 @@ impl ordalia_campaign::JobExecutor for LocalExecutor<'_> {
             Some(own) => own.write_info(&info),
             None => write_json(&run_json, &info),
         };
-        written.map_err(|error| error.to_string())
+        Ok(written?)
     }
 }

@@ -175,7 +175,7 @@ pub fn merge(
     results: &Path,
     note: Note<'_>,
 ) -> Result<MergedCampaign, Failure> {
-    let plan = settings.plan().map_err(|why| as_failure(shards.wrong_settings(why)))?;
+    let plan = settings.plan().map_err(|why| as_failure(shards.wrong_settings(why.to_string())))?;
     let division = divide(&plan);
     let mut merged: Merged<Totals, Row> =
         shards.merge(|shard, row: &Row| division.has(shard, row.job)).map_err(as_failure)?;

@@ -84,7 +84,7 @@ mod tests {
     use std::sync::Arc;
 
     use ordalia_node::Declaration;
-    use ordalia_runner::target::{Samples, System, Target};
+    use ordalia_runner::target::{Samples, System, Target, TargetError};
 
     use super::*;
 
@@ -111,11 +111,11 @@ mod tests {
         fn missing(&self) -> Option<String> {
             None
         }
-        fn check_size(&self, _: u16) -> Result<(), String> {
+        fn check_size(&self, _: u16) -> Result<(), ordalia_node::SizeError> {
             Ok(())
         }
-        fn target(&self, _: &ordalia_store::plan::TestPlan) -> Result<Box<dyn Target>, String> {
-            Err(String::new())
+        fn target(&self, _: &ordalia_store::plan::TestPlan) -> Result<Box<dyn Target>, TargetError> {
+            Err(TargetError::Config(String::new()))
         }
         fn samples(&self) -> Samples {
             Samples::default()

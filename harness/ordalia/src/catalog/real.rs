@@ -8,7 +8,7 @@ use anyhow::Context;
 use ordalia_host::HostSettings;
 use ordalia_node::{BugInfo, Node, OptionInfo};
 use ordalia_runner::BuiltIn;
-use ordalia_runner::target::{Backing, OwnTransport, System, Target};
+use ordalia_runner::target::{Backing, OwnTransport, System, Target, TargetError};
 use ordalia_store::plan::{Mode, TestPlan};
 use ordalia_store::record::{Fingerprint, TargetSettings};
 
@@ -29,13 +29,13 @@ pub type SystemEntry = Arc<dyn System>;
 #[derive(Clone, Copy, Debug)]
 pub struct Files {
     /// Reads a target file. The error names the line.
-    pub load: fn(&Path) -> Result<SystemEntry, String>,
+    pub load: fn(&Path) -> Result<SystemEntry, TargetError>,
     /// The template that `target new` writes.
     pub template: &'static str,
     /// The JSON Schema of a target file.
     pub schema: &'static str,
     /// Adds a first description to a Compose file, and returns it. The error says what is expected of the file.
-    pub add_section: fn(&Path) -> Result<ordalia_external::StarterSection, String>,
+    pub add_section: fn(&Path) -> Result<ordalia_external::StarterSection, TargetError>,
 }
 
 /// An installed store that can stand behind the external service of a target.
@@ -48,7 +48,7 @@ pub struct StoreEntry {
 }
 
 /// Makes a target that uses an external system as its ensemble. The error says what is not installed.
-pub type MakeMixed = fn(Box<dyn Target>, TargetSettings) -> Result<Box<dyn Target>, String>;
+pub type MakeMixed = fn(Box<dyn Target>, TargetSettings) -> Result<Box<dyn Target>, TargetError>;
 
 /// A target of this program that can use an external system as its ensemble.
 #[derive(Clone, Copy, Debug)]
@@ -103,7 +103,7 @@ impl TargetEntry {
             None => running.clone(),
             Some(build) if !build.is_file() => {
                 let why = format!("--executable {}: no such file", build.display());
-                return Err(Failure::wrong("target", why));
+                return Err(Failure::wrong("target", why.to_string()));
             }
             Some(build) => build.canonicalize().with_context(|| build.display().to_string())?,
         };
@@ -113,7 +113,7 @@ impl TargetEntry {
         if !hosts.is_empty() && (self.own_transport.is_some() || has_service()) {
             let why =
                 format!("--hosts: the nodes of {} use addresses that only this machine has", self.info.name);
-            return Err(Failure::wrong("target", why));
+            return Err(Failure::wrong("target", why.to_string()));
         }
         let settings = TargetSettings { name: self.info.name.to_owned(), options, bugs };
         Ok(BuiltIn {
@@ -193,13 +193,13 @@ impl Catalog {
         if TestPlan::is_file(name) {
             return (self.files()?.load)(Path::new(name))
                 .map(Startable::System)
-                .map_err(|why| Failure::wrong("target", why));
+                .map_err(|why| Failure::wrong("target", why.to_string()));
         }
         if name.contains(['/', '.']) && self.files.is_some() {
             let why = format!(
                 "expected a name or a .toml file, found {name:?}; `target new` writes a file for a server, and `run --maelstrom` takes a program"
             );
-            return Err(Failure::wrong("target", why));
+            return Err(Failure::wrong("target", why.to_string()));
         }
         self.check_built(name)?;
         let system = self.systems.iter().find(|system| system.info().name == name);

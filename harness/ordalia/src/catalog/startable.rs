@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use ordalia_node::Declaration;
 use ordalia_runner::BuiltIn;
-use ordalia_runner::target::Target;
+use ordalia_runner::target::{Target, TargetError};
 use ordalia_store::plan::TestPlan;
 
 use super::{Catalog, ENSEMBLE, MixedEntry, SystemEntry, TargetEntry, check_bugs, unknown};
@@ -103,7 +103,8 @@ impl Startable {
     /// # Errors
     /// Fails if the system is not installed, or if the executable does not exist.
     pub fn make(&self, plan: &TestPlan) -> Result<Box<dyn Target>, Failure> {
-        let not_installed = |why: String| Failure::from(anyhow::Error::msg(why));
+        // The message includes its causes, so `msg` keeps them from being printed again.
+        let not_installed = |why: TargetError| Failure::from(anyhow::Error::msg(why));
         match self {
             Startable::Own(entry) => Ok(Box::new(entry.built_in(plan)?)),
             Startable::Mixed(entry, mixed) => mixed.make(entry.built_in(plan)?).map_err(not_installed),
@@ -113,12 +114,12 @@ impl Startable {
             ))),
             Startable::System(entry) => {
                 // Wrong usage comes first: installing the system would not help a program that lacks its client.
-                let target = entry.target(plan).map_err(|why| Failure::wrong("options", why))?;
+                let target = entry.target(plan).map_err(|why| Failure::wrong("options", why.to_string()))?;
                 // Hosts are asked for their programs when they are reached.
                 if let Some(why) = entry.missing()
                     && plan.hosts.is_empty()
                 {
-                    return Err(not_installed(why));
+                    return Err(not_installed(TargetError::NotInstalled(why)));
                 }
                 Ok(target)
             }
@@ -128,7 +129,7 @@ impl Startable {
 
 impl MixedEntry {
     /// The target with the external system as its ensemble.
-    fn make(&self, mut own: BuiltIn) -> Result<Box<dyn Target>, String> {
+    fn make(&self, mut own: BuiltIn) -> Result<Box<dyn Target>, TargetError> {
         let settings = own.settings.clone();
         if settings.options.get(ENSEMBLE).is_some_and(|ensemble| TestPlan::is_compose_file(ensemble)) {
             // The store is in a container too.

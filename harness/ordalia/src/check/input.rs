@@ -212,17 +212,15 @@ fn streamed(check: &Check, mut builder: Builder, mut is_certain: bool) -> Result
         // An error stops the reader. If the first events had no transaction, the error only serves to stop, so it has no text.
         event_count += 1;
         if !is_certain && event_count > MAX_EVENTS_TO_GUESS {
-            return Err(String::new());
+            return Err("".into());
         }
         if builder.bytes() > max_bytes {
-            return Err(too_large(max_bytes));
+            return Err(too_large(max_bytes).into());
         }
         match streamed {
-            Streamed::Event(event) => builder.push(event).map_err(|error| error.to_string()),
-            Streamed::MicroOps(event, steps) => {
-                builder.push_micro_ops(event, steps).map_err(|error| error.to_string())
-            }
-            Streamed::Txn(txn) => builder.push_session(txn).map_err(|error| error.to_string()),
+            Streamed::Event(event) => builder.push(event).map_err(Into::into),
+            Streamed::MicroOps(event, steps) => builder.push_micro_ops(event, steps).map_err(Into::into),
+            Streamed::Txn(txn) => builder.push_session(txn).map_err(Into::into),
         }
     });
 

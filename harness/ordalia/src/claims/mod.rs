@@ -117,7 +117,8 @@ impl Row {
             workload: self.claim.workload.map(str::to_owned),
             ..TestPlan::default()
         };
-        plan.with_target(&format!("{} {options}", self.target.info.name)).map_err(Failure::usage)
+        plan.with_target(&format!("{} {options}", self.target.info.name))
+            .map_err(|why| Failure::usage(why.to_string()))
     }
 
     /// The assumptions in words.

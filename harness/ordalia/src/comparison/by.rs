@@ -3,6 +3,8 @@
 use std::fmt;
 use std::str::FromStr;
 
+use ordalia_store::plan::ValueError;
+
 /// The maximum number of values of a setting.
 const MAX_VALUES: usize = 100;
 
@@ -16,11 +18,14 @@ pub struct By {
 }
 
 impl FromStr for By {
-    type Err = String;
+    type Err = ValueError;
 
-    fn from_str(text: &str) -> Result<Self, String> {
-        let wrong =
-            || format!("expected a setting with up to {MAX_VALUES} whole numbers, such as nodes=3,5,7");
+    fn from_str(text: &str) -> Result<Self, ValueError> {
+        let wrong = || {
+            ValueError::Invalid(format!(
+                "expected a setting with up to {MAX_VALUES} whole numbers, such as nodes=3,5,7"
+            ))
+        };
         let (setting, values) = text.split_once('=').ok_or_else(wrong)?;
         let values = values.split(',').map(|value| value.trim().parse().map_err(|_| wrong()));
         let mut values: Vec<u64> = values.collect::<Result<_, _>>()?;

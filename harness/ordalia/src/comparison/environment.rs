@@ -4,7 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use ordalia_sim::{Environment, Latency};
-use ordalia_store::plan::unknown;
+use ordalia_store::plan::{ValueError, unknown};
 
 /// Where the machines of a simulated comparison are. The choice can decide a comparison, so the result states it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -78,11 +78,11 @@ impl fmt::Display for SimEnvironment {
 }
 
 impl FromStr for SimEnvironment {
-    type Err = String;
+    type Err = ValueError;
 
-    fn from_str(text: &str) -> Result<Self, String> {
+    fn from_str(text: &str) -> Result<Self, ValueError> {
         let found = Self::ALL.into_iter().find(|environment| environment.name() == text);
-        found.ok_or_else(|| unknown("environment", text, Self::ALL.map(Self::name)))
+        found.ok_or_else(|| ValueError::Unknown(unknown("environment", text, Self::ALL.map(Self::name))))
     }
 }
 

@@ -32,7 +32,7 @@ impl Side {
             Failure::Usage(why) => Failure::usage(format!("side {text:?}: {why}")),
             other => other,
         };
-        let plan = common.with_target(text).map_err(|why| about(Failure::usage(why)))?;
+        let plan = common.with_target(text).map_err(|why| about(Failure::usage(why.to_string())))?;
         // The workload, the number of nodes and the faults are chosen later, for all sides together.
         let alone = TestPlan {
             workload: None,

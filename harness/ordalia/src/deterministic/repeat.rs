@@ -10,7 +10,7 @@ use ordalia_checker::TestVerdict;
 use ordalia_deterministic::{Ending, Inputs, Records, Settings, copy_directory};
 use ordalia_report::Story;
 use ordalia_runner::Observer;
-use ordalia_store::plan::{TestPlan, span};
+use ordalia_store::plan::{TestPlan, ValueError, span};
 use ordalia_store::record::{
     CrossCheck, Determinism, RecordError, Repetition, RunDirectory, create_directory, read_json,
 };
@@ -53,15 +53,15 @@ pub struct Stopped {
 }
 
 impl FromStr for StopAt {
-    type Err = String;
+    type Err = ValueError;
 
-    fn from_str(text: &str) -> Result<Self, String> {
+    fn from_str(text: &str) -> Result<Self, ValueError> {
         if text == "finding" {
             return Ok(Self::Finding);
         }
-        span::parse(text)
-            .map(Self::Time)
-            .map_err(|_| format!("expected a time such as 3.2s, or finding, found {text:?}"))
+        span::parse(text).map(Self::Time).map_err(|_| {
+            ValueError::Invalid(format!("expected a time such as 3.2s, or finding, found {text:?}"))
+        })
     }
 }
 

@@ -125,7 +125,7 @@ fn settings(
     let schedule = plan.schedule.as_deref().map(|path| read_schedule(path, plan, cluster)).transpose()?;
     let nodes = plan.nodes.or(schedule.as_ref().map(|schedule| schedule.nodes));
     TestPlan { nodes, ..plan.clone() }.check().map_err(Failure::Usage)?;
-    plan.load_shape().check().map_err(Failure::usage)?;
+    plan.load_shape().check().map_err(|why| Failure::usage(why.to_string()))?;
     if let Some(nodes) = nodes {
         check_size(nodes)?;
         if let Some(schedule) = &schedule {
@@ -159,7 +159,7 @@ fn check_own(own: &TargetEntry, plan: &TestPlan, nodes: Option<u16>) -> Result<(
     if plan.executable.is_none() && !plan.options.is_empty() {
         let settings =
             TargetSettings { name: plan.target.clone(), options: plan.options.clone(), bugs: Vec::new() };
-        (own.check_options)(settings, nodes).map_err(|why| Failure::wrong("options", why))?;
+        (own.check_options)(settings, nodes).map_err(|why| Failure::wrong("options", why.to_string()))?;
     }
 
     let Some(byzantine) = plan.byzantine_nodes else { return Ok(()) };
@@ -190,7 +190,7 @@ fn read_schedule(path: &Path, plan: &TestPlan, cluster: Cluster<'_>) -> Result<S
             .map_err(|error| Failure::wrong("schedule", error.to_string()));
     }
 
-    let script = Script::parse(&text, &name).map_err(|why| Failure::wrong("schedule", why))?;
+    let script = Script::parse(&text, &name).map_err(|why| Failure::wrong("schedule", why.to_string()))?;
     let (groups, custom) = cluster(plan.nodes.or(script.nodes))?;
     let subject = Subject { groups, ..Subject::new(1) };
     let pace = plan.pace().unwrap_or_default();

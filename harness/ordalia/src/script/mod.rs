@@ -24,6 +24,7 @@ use ordalia_nemesis::{Schedule, ScriptStep};
 use ordalia_node::NodeId;
 use ordalia_store::plan::{Command, Seeds, TestPlan};
 use ordalia_store::record::{RecordError, RunDirectory, read_json};
+pub use read::ScriptError;
 
 use crate::run::{info_of, plan_of};
 use crate::{Catalog, Failure};

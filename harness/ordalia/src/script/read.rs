@@ -21,6 +21,23 @@ struct File {
     step: Vec<Spanned<Table>>,
 }
 
+/// Why a text is not a valid script.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum ScriptError {
+    /// The text is not TOML, or does not have the structure of a script.
+    #[error("{place}: {}", source.message())]
+    Toml {
+        /// The location of the error, as `FILE:LINE`.
+        place: String,
+        /// The parser's error.
+        source: Box<toml::de::Error>,
+    },
+    /// A step is missing or invalid. The message starts with the location.
+    #[error("{0}")]
+    Invalid(String),
+}
+
 type Table = BTreeMap<String, Spanned<Value>>;
 
 impl Script {
@@ -28,20 +45,26 @@ impl Script {
     ///
     /// # Errors
     /// Fails if the text is not a script. The message names the line, and says what was expected.
-    pub fn parse(text: &str, name: &str) -> Result<Self, String> {
+    pub fn parse(text: &str, name: &str) -> Result<Self, ScriptError> {
         let source = Source { text, name };
         let file: File = toml::from_str(text).map_err(|error| {
             let offset = error.span().map_or(0, |span| span.start);
-            format!("{}: {}", source.place(offset), error.message())
+            ScriptError::Toml { place: source.place(offset), source: Box::new(error) }
         })?;
         if file.step.is_empty() {
-            return Err(format!("{name}: expected at least one [[step]], such as fault = \"kill:leader\""));
+            return Err(ScriptError::Invalid(format!(
+                "{name}: expected at least one [[step]], such as fault = \"kill:leader\""
+            )));
         }
 
         let mut steps = Vec::new();
         for table in file.step {
             let offset = table.span().start;
-            steps.push(Keys { source, offset, table: table.into_inner() }.into_step()?);
+            steps.push(
+                Keys { source, offset, table: table.into_inner() }
+                    .into_step()
+                    .map_err(ScriptError::Invalid)?,
+            );
         }
         Ok(Self { nodes: file.nodes, leader: file.leader, steps })
     }

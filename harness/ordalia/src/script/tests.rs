@@ -23,17 +23,19 @@ fn a_step_is_known_by_the_line_of_its_fault() {
 
 #[test]
 fn a_wrong_duration_is_named_with_its_line() {
-    let error = Script::parse("[[step]]\nfault = \"kill\"\nfor = 5\n", "faults.toml").unwrap_err();
+    let error =
+        Script::parse("[[step]]\nfault = \"kill\"\nfor = 5\n", "faults.toml").unwrap_err().to_string();
     assert!(error.starts_with("faults.toml:3: for: expected a duration"), "{error}");
 }
 
 #[test]
 fn a_script_without_steps_is_refused() {
-    assert!(Script::parse("", "faults.toml").unwrap_err().contains("[[step]]"));
+    assert!(Script::parse("", "faults.toml").unwrap_err().to_string().contains("[[step]]"));
 }
 
 #[test]
 fn an_empty_list_of_nodes_is_refused() {
-    let error = Script::parse("[[step]]\nfault = \"kill\"\nnodes = []\n", "faults.toml").unwrap_err();
+    let error =
+        Script::parse("[[step]]\nfault = \"kill\"\nnodes = []\n", "faults.toml").unwrap_err().to_string();
     assert!(error.contains("at least one node"), "{error}");
 }

@@ -6,7 +6,7 @@ use std::str::FromStr;
 use ordalia_campaign::CampaignSettings;
 use ordalia_campaign::gate::Baseline;
 use ordalia_campaign::shard::{FORMAT, SETTINGS, Settings, ShardSet, checksum};
-use ordalia_store::plan::{Mode, TestPlan};
+use ordalia_store::plan::{Mode, TestPlan, ValueError};
 use ordalia_store::record::{Fingerprint, RecordError, binary_checksum, time_stamp};
 use serde::{Deserialize, Serialize};
 
@@ -160,15 +160,17 @@ pub struct Submission {
 }
 
 impl FromStr for Submission {
-    type Err = String;
+    type Err = ValueError;
 
-    fn from_str(text: &str) -> Result<Self, String> {
+    fn from_str(text: &str) -> Result<Self, ValueError> {
         let is_word = |part: &&str| !part.is_empty() && part.chars().all(|c| c.is_ascii_alphanumeric());
         match text.split('-').collect::<Vec<_>>()[..] {
             [stamp, settings, build] if [stamp, settings, build].iter().all(is_word) => {
                 Ok(Self { stamp: stamp.to_owned(), settings: settings.to_owned(), build: build.to_owned() })
             }
-            _ => Err(format!("expected STAMP-CHECKSUM-BUILD, as --print writes it, found {text:?}")),
+            _ => Err(ValueError::Invalid(format!(
+                "expected STAMP-CHECKSUM-BUILD, as --print writes it, found {text:?}"
+            ))),
         }
     }
 }
@@ -180,9 +182,9 @@ impl fmt::Display for Submission {
 }
 
 impl TryFrom<String> for Submission {
-    type Error = String;
+    type Error = ValueError;
 
-    fn try_from(text: String) -> Result<Self, String> {
+    fn try_from(text: String) -> Result<Self, ValueError> {
         text.parse()
     }
 }

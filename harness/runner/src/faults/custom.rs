@@ -21,7 +21,7 @@ use super::processes::{Processes, superseded};
 use super::supervised::shown;
 use crate::lock;
 use crate::placement::Order;
-use crate::target::{CustomFaults, Proof, Shape};
+use crate::target::{CustomFaults, Proof, Shape, TargetError};
 use crate::world::World;
 
 /// How long a fault may take to show its effect.
@@ -114,51 +114,61 @@ impl Started {
 }
 
 impl Instance<'_> {
-    async fn run_start(&self) -> Result<(), String> {
+    async fn run_start(&self) -> Result<(), TargetError> {
         let started = self.faults.start(self.name, self.node).await;
         self.declare_durable().await?;
         started
     }
 
-    async fn run_stop(&self) -> Result<(), String> {
+    async fn run_stop(&self) -> Result<(), TargetError> {
         let stopped = self.faults.stop(self.name, self.node).await;
         self.declare_durable().await?;
         stopped
     }
 
     /// The supervisor does not see the syncs of a command, so a power loss would take back the files that it has created.
-    async fn declare_durable(&self) -> Result<(), String> {
+    async fn declare_durable(&self) -> Result<(), TargetError> {
         if self.world.is_supervised {
             let declared = self.world.placement.order(self.node, Order::DeclareDurable).await;
-            declared.map_err(|error| format!("its supervisor cannot be reached: {error}"))?;
+            declared.map_err(|error| {
+                TargetError::caused(format!("its supervisor cannot be reached: {error}"), error)
+            })?;
         }
         Ok(())
     }
 
-    async fn prove(&self) -> Result<Proof, String> {
-        self.faults.prove(self.name, self.node).await.map_err(|why| format!("proof: {why}"))
+    async fn prove(&self) -> Result<Proof, TargetError> {
+        self.faults
+            .prove(self.name, self.node)
+            .await
+            .map_err(|why| TargetError::caused(format!("proof: {why}"), why))
     }
 
     /// The proof before the start. Fails if no later one could show anything.
-    async fn before(&self) -> Result<Proof, String> {
+    async fn before(&self) -> Result<Proof, TargetError> {
         // A node that is still starting passes no proof, whatever it will say later.
-        self.world.is_ready(self.node).await.map_err(|why| format!("it is not ready: {why}"))?;
+        self.world
+            .is_ready(self.node)
+            .await
+            .map_err(|why| TargetError::caused(format!("it is not ready: {why}"), why))?;
         let before = self.prove().await?;
         if before.passes && self.faults.shape(self.name) == Shape::State {
-            return Err(
-                "the proof passes before the start; it must pass only while the fault lasts".to_owned()
-            );
+            return Err(TargetError::Command(
+                "the proof passes before the start; it must pass only while the fault lasts".to_owned(),
+            ));
         }
         if before.passes {
             sleep(STEADY).await;
             if self.prove().await? != before {
-                return Err("the answer of the proof changes without the fault".to_owned());
+                return Err(TargetError::Command(
+                    "the answer of the proof changes without the fault".to_owned(),
+                ));
             }
         }
         Ok(before)
     }
 
-    async fn start(&self, before: Proof) -> Result<Outcome, String> {
+    async fn start(&self, before: Proof) -> Result<Outcome, TargetError> {
         let limit = if before.passes { STEADY - PERIOD } else { EFFECT_LIMIT };
         let started = self.run_start().await;
         let begun = Instant::now();
@@ -172,40 +182,44 @@ impl Instance<'_> {
                 }
                 _ if started.is_ok() && begun.elapsed() < limit => sleep(PERIOD).await,
                 after => {
-                    started.map_err(|why| format!("start: {why}"))?;
-                    return Err(format!(
+                    started.map_err(|why| TargetError::caused(format!("start: {why}"), why))?;
+                    return Err(TargetError::Command(format!(
                         "the proof shows no effect; it answers {:?}",
                         shorten(&after?.answer, SHOWN)
-                    ));
+                    )));
                 }
             }
         }
     }
 
-    async fn stop(&self, mut patience: Patience<'_>) -> Result<Outcome, String> {
+    async fn stop(&self, mut patience: Patience<'_>) -> Result<Outcome, TargetError> {
         patience.retry(async |_| self.try_to_stop().await).await?;
         Ok(shown(self.node, false, &json!({"stopped": true})))
     }
 
     /// A restart of the node may have ended the fault, and then the command may fail. So only the proof counts, but not that of
     /// a node that is down or starting.
-    async fn try_to_stop(&self) -> Result<(), String> {
+    async fn try_to_stop(&self) -> Result<(), TargetError> {
         let Self { world, node, .. } = *self;
         let will_start = world.info.has_watchdog || world.holds.is_down(node) || world.holds.is_excused(node);
         let pid = world.placement.pid(node);
         if pid.is_none() && will_start {
-            return Err("it is down".to_owned());
+            return Err(TargetError::Unavailable("it is down".to_owned()));
         }
-        let stopped = self.run_stop().await.map_err(|why| format!("stop: {why}"));
+        let stopped = self.run_stop().await.map_err(|why| TargetError::caused(format!("stop: {why}"), why));
         if pid.is_none() {
             // Nothing starts it before the heal, and its exit is judged by itself.
             return Ok(());
         }
         let ready = world.is_ready(node).await;
         match self.prove().await?.passes {
-            true => stopped.and(Err("the proof still passes".to_owned())),
-            false if world.placement.pid(node) != pid => Err("its process has ended".to_owned()),
-            false => ready.map_err(|why| stopped.err().unwrap_or(format!("it is not ready: {why}"))),
+            true => stopped.and(Err(TargetError::Command("the proof still passes".to_owned()))),
+            false if world.placement.pid(node) != pid => {
+                Err(TargetError::Command("its process has ended".to_owned()))
+            }
+            false => ready.map_err(|why| {
+                stopped.err().unwrap_or(TargetError::caused(format!("it is not ready: {why}"), why))
+            }),
         }
     }
 

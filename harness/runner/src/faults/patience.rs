@@ -4,6 +4,8 @@ use std::time::{Duration, Instant};
 
 use tokio::time::sleep;
 
+use crate::target::TargetError;
+
 /// The time between two attempts.
 const PAUSE: Duration = Duration::from_millis(100);
 
@@ -25,12 +27,12 @@ impl<'a> Patience<'a> {
     }
 
     /// Takes the failure of an attempt, and waits until the next one is due. Returns the failure if the time is over.
-    pub(super) async fn bear(&mut self, failure: String) -> Result<(), String> {
+    pub(super) async fn bear(&mut self, failure: TargetError) -> Result<(), TargetError> {
         if (self.is_disturbed)() {
             self.renew();
         }
         if self.calm_since.elapsed() > self.limit {
-            return Err(format!("{failure} (tried for {:?})", self.limit));
+            return Err(TargetError::caused(format!("{failure} (tried for {:?})", self.limit), failure));
         }
         sleep(PAUSE).await;
         Ok(())
@@ -39,8 +41,8 @@ impl<'a> Patience<'a> {
     /// Repeats an attempt until it succeeds. It gets the number of earlier attempts.
     pub(super) async fn retry(
         &mut self,
-        mut attempt: impl AsyncFnMut(usize) -> Result<(), String>,
-    ) -> Result<(), String> {
+        mut attempt: impl AsyncFnMut(usize) -> Result<(), TargetError>,
+    ) -> Result<(), TargetError> {
         self.renew();
         let mut number = 0;
         while let Err(failure) = attempt(number).await {

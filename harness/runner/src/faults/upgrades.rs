@@ -12,7 +12,7 @@ use super::processes::{Processes, superseded, without_proof};
 use super::supervised::shown;
 use crate::RunError;
 use crate::placement::{LaunchSpec, Order, Report};
-use crate::target::NodePlace;
+use crate::target::{NodePlace, TargetError};
 use crate::world::{POLL_INTERVAL, World};
 
 /// How long a node may take to shut down. Many systems can change their version only after a clean shutdown.
@@ -34,10 +34,10 @@ pub(super) async fn check(world: &World<'_>) -> Result<(), RunError> {
             world.placement.order(node, order).await.map_err(RunError::system("a version cannot be read"))
         };
         if ask(Order::Find(new.program.clone())).await? == Report::Done {
-            return Err(RunError::Target(format!(
+            return Err(RunError::Target(TargetError::Config(format!(
                 "the new version {} does not exist; a program that is not in PATH needs a path such as ./server",
                 new.program.display()
-            )));
+            ))));
         }
         // A copy under another name is no other version.
         has_two_versions = has_two_versions
@@ -46,7 +46,7 @@ pub(super) async fn check(world: &World<'_>) -> Result<(), RunError> {
             || ask(Order::Digest(old.program)).await? != ask(Order::Digest(new.program)).await?;
     }
     let why = "the fault upgrade needs two versions, but the old and the new one are the same program";
-    if has_two_versions { Ok(()) } else { Err(RunError::Target(why.to_owned())) }
+    if has_two_versions { Ok(()) } else { Err(RunError::Target(TargetError::Config(why.to_owned()))) }
 }
 
 fn launch(world: &World<'_>, node: NodeId, version: Version) -> LaunchSpec {
@@ -106,7 +106,7 @@ async fn prove(
     world: &World<'_>,
     node: NodeId,
     version: Version,
-    before: Option<Result<String, String>>,
+    before: Option<Result<String, TargetError>>,
 ) -> Outcome {
     if world.dies_soon(node).await {
         let log = world.log_tail(node).await.join("\n    ");
@@ -132,7 +132,7 @@ async fn prove(
 }
 
 /// What a node says of its version, if the target can ask. A node that is ready may still need a moment for that.
-async fn ask_version(world: &World<'_>, node: NodeId) -> Option<Result<String, String>> {
+async fn ask_version(world: &World<'_>, node: NodeId) -> Option<Result<String, TargetError>> {
     let probes = world.target.probes()?;
     let begun = Instant::now();
     loop {

@@ -30,7 +30,7 @@ impl Calls<'_> {
             .get(&node)
             .ok_or_else(|| Impossible(format!("the cluster has no node {node}")))?;
         let inspection = self.world.target.client(node, *address, "inspect").inspect(self.timeout);
-        inspection.await.map_err(Failed)
+        inspection.await.map_err(|why| Failed(why.to_string()))
     }
     /// Runs an operation on a node, records it in the history, and returns its completion.
     pub async fn call(&self, node: NodeId, op: &Op) -> Result<Event, OrderError> {

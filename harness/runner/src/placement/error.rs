@@ -9,6 +9,7 @@ use ordalia_supervisor::SupervisorError;
 use thiserror::Error;
 
 use crate::placement::Exit;
+use crate::target::TargetError;
 
 /// An error of a process.
 #[derive(Debug, Error)]
@@ -70,7 +71,8 @@ pub enum PlacementError {
         /// The host, the service, the file or the address.
         place: String,
         /// What is wrong, and what may help.
-        why: String,
+        #[source]
+        why: TargetError,
     },
     /// One of them has failed during the test.
     #[error("{place}: {why}")]
@@ -78,7 +80,8 @@ pub enum PlacementError {
         /// The host, the service or the address.
         place: String,
         /// What has happened.
-        why: String,
+        #[source]
+        why: TargetError,
     },
     /// The node is already running.
     #[error("{node}: expected it not to run, found it running as process {pid}")]

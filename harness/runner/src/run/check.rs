@@ -4,7 +4,7 @@ use ordalia_nemesis::{FaultKind, TimedFault};
 use ordalia_node::NodeInfo;
 use ordalia_store::plan::{Concurrency, unknown};
 
-use crate::target::{Target, TargetInfo};
+use crate::target::{Target, TargetError, TargetInfo};
 use crate::{RunError, TestSettings};
 
 /// Checks the settings before anything is started.
@@ -98,13 +98,17 @@ fn check_fault(target: &TargetInfo, fault: &TimedFault, is_direct: bool) -> Resu
 ///
 /// # Errors
 /// Fails if there is no single leader among at least three nodes, or links cannot be cut. The text says what was expected.
-pub fn check_rotate_leaders(target: &dyn Target, nodes: u16) -> Result<(), String> {
+pub fn check_rotate_leaders(target: &dyn Target, nodes: u16) -> Result<(), TargetError> {
     let groups = target.layout().groups(nodes);
     match ordalia_node::Group::electing(&groups).len() {
-        0 => Err("expected a target with a leader, such as a target file with [leader]".to_owned()),
-        found @ 1..3 => Err(format!("expected at least 3 nodes that elect a leader, found {found}")),
+        0 => Err(TargetError::Config(
+            "expected a target with a leader, such as a target file with [leader]".to_owned(),
+        )),
+        found @ 1..3 => {
+            Err(TargetError::Config(format!("expected at least 3 nodes that elect a leader, found {found}")))
+        }
         _ if !target.info().faults.contains(&FaultKind::Partition) => {
-            Err("expected a target that supports partitions".to_owned())
+            Err(TargetError::Config("expected a target that supports partitions".to_owned()))
         }
         _ => Ok(()),
     }

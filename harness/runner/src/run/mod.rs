@@ -42,7 +42,7 @@ use crate::recording::logs::compact_logs;
 use crate::run::engine::ProcessEngine;
 use crate::run::observer::Observer;
 use crate::service::{Server, ServiceEvents};
-use crate::target::{Target, Transport};
+use crate::target::{Target, TargetError, Transport};
 use crate::world::monitor::{Monitor, SharedView, mark_logs};
 use crate::world::stability::wait_until_stable;
 use crate::world::wires::has_router;
@@ -140,7 +140,7 @@ pub fn create_run(
 ) -> Result<(RunDirectory, RunInfo), RunError> {
     check::check_test(target, settings)?;
     let info = describe(target, settings);
-    workload.prepare().map_err(RunError::Target)?;
+    workload.prepare().map_err(|why| RunError::Target(TargetError::Other(why)))?;
 
     let name = format!("{}.{}", info.target.name, info.workload);
     let directory = RunDirectory::create(&settings.results, &name, &time_stamp(), settings.seed())?;
@@ -479,7 +479,7 @@ fn recording(path: &Path) -> impl Fn(std::io::Error) -> RunError + use<> {
 fn check_programs(world: &World<'_>, workload: &dyn Workload) -> Result<(), RunError> {
     world.check_target()?;
     match workload.failure() {
-        Some(why) => Err(RunError::Target(why)),
+        Some(why) => Err(RunError::Target(TargetError::Protocol(why))),
         None => Ok(()),
     }
 }

@@ -16,7 +16,7 @@ use ordalia_store::record::{Reported, TargetSettings};
 use crate::placement::{HostsPlan, LaunchSpec, Site, Upload};
 use crate::target::{
     Async, Backing, Client, KeptConnection, Layout, NodePlace, NodeReport, OwnTransport, Setup, Target,
-    TargetInfo, Transport, Wiring,
+    TargetError, TargetInfo, Transport, Wiring,
 };
 
 /// A target whose nodes this executable runs as `ordalia node TARGET …`.
@@ -216,7 +216,7 @@ impl Target for BuiltIn {
         }
     }
 
-    fn status(&self, address: SocketAddr, timeout: Duration) -> Async<'_, Result<NodeReport, String>> {
+    fn status(&self, address: SocketAddr, timeout: Duration) -> Async<'_, Result<NodeReport, TargetError>> {
         Box::pin(async move { self.poll_status(&mut KeptConnection::default(), address, timeout).await })
     }
 
@@ -225,14 +225,14 @@ impl Target for BuiltIn {
         kept: &'a mut KeptConnection,
         address: SocketAddr,
         timeout: Duration,
-    ) -> Async<'a, Result<NodeReport, String>> {
+    ) -> Async<'a, Result<NodeReport, TargetError>> {
         Box::pin(async move {
             let mut report = request_status(kept, address, timeout).await;
             // A kept connection may lead to an earlier process of the node.
             if matches!(report, Err(ClientError::Closed | ClientError::Io(_))) {
                 report = request_status(kept, address, timeout).await;
             }
-            report.map_err(|error| error.to_string())
+            report.map_err(TargetError::other)
         })
     }
 
@@ -282,9 +282,12 @@ impl Caller {
 }
 
 impl Client for Caller {
-    fn inspect(&self, timeout: Duration) -> Async<'static, Result<Option<ordalia_node::Inspection>, String>> {
+    fn inspect(
+        &self,
+        timeout: Duration,
+    ) -> Async<'static, Result<Option<ordalia_node::Inspection>, TargetError>> {
         let address = self.address;
-        Box::pin(async move { client::inspect(address, timeout).await.map_err(|error| error.to_string()) })
+        Box::pin(async move { client::inspect(address, timeout).await.map_err(TargetError::other) })
     }
     fn call<'a>(&'a mut self, request: &'a Body, timeout: Duration) -> Async<'a, Reply> {
         Box::pin(async move {

@@ -18,6 +18,7 @@
 pub(crate) mod builtin;
 mod canonical;
 mod client_kind;
+mod error;
 mod future;
 mod info;
 mod optional;
@@ -33,6 +34,7 @@ use std::time::Duration;
 
 pub use canonical::canonical;
 pub use client_kind::ClientKind;
+pub use error::TargetError;
 pub use future::Async;
 pub use info::{DataInfo, TargetInfo, Timing};
 pub use optional::{Administrator, CustomFaults, Inspector, Layout, Probes, Proof, Setup, Shape};
@@ -172,7 +174,7 @@ pub trait Target: Send + Sync {
     fn launch_spec(&self, place: &NodePlace) -> LaunchSpec;
 
     /// Requests the status of a node. The error is a text for the user.
-    fn status(&self, address: SocketAddr, timeout: Duration) -> Async<'_, Result<NodeReport, String>>;
+    fn status(&self, address: SocketAddr, timeout: Duration) -> Async<'_, Result<NodeReport, TargetError>>;
 
     /// Like [`status`](Self::status), for frequent polls. It may use the connection that an earlier poll of this node has left in
     /// `kept`, and leave one there. The node may have restarted since.
@@ -181,7 +183,7 @@ pub trait Target: Send + Sync {
         _kept: &'a mut KeptConnection,
         address: SocketAddr,
         timeout: Duration,
-    ) -> Async<'a, Result<NodeReport, String>> {
+    ) -> Async<'a, Result<NodeReport, TargetError>> {
         self.status(address, timeout)
     }
 
@@ -246,7 +248,10 @@ pub trait Client: Send {
 
     /// Requests the state machine and the log length of the node. `None` if it does not show them. The error is a text
     /// for the user.
-    fn inspect(&self, timeout: Duration) -> Async<'static, Result<Option<ordalia_node::Inspection>, String>> {
+    fn inspect(
+        &self,
+        timeout: Duration,
+    ) -> Async<'static, Result<Option<ordalia_node::Inspection>, TargetError>> {
         let _ = timeout;
         Box::pin(async { Ok(None) })
     }

@@ -9,7 +9,7 @@ use ordalia_node::{ExternalService, Group, NodeId};
 use ordalia_store::record::{Finding, StateHash, Traffic};
 
 use crate::placement::{LaunchSpec, Pipes, Placement};
-use crate::target::{Async, ClientKind, Companion, NodePlace};
+use crate::target::{Async, ClientKind, Companion, NodePlace, TargetError};
 
 /// The structure of a cluster whose nodes are not all equal.
 pub trait Layout: Sync {
@@ -47,7 +47,7 @@ pub trait Setup: Sync {
     }
 
     /// Builds the target's programs. The machine's network can still be reached at that time.
-    fn build<'a>(&'a self, _run_directory: &'a Path) -> Async<'a, Result<(), String>> {
+    fn build<'a>(&'a self, _run_directory: &'a Path) -> Async<'a, Result<(), TargetError>> {
         Box::pin(async { Ok(()) })
     }
 
@@ -71,7 +71,7 @@ pub trait Setup: Sync {
     }
 
     /// Removes what earlier runs have left. No node runs yet.
-    fn reset(&self) -> Async<'_, Result<(), String>> {
+    fn reset(&self) -> Async<'_, Result<(), TargetError>> {
         Box::pin(async { Ok(()) })
     }
 
@@ -80,7 +80,7 @@ pub trait Setup: Sync {
     fn attach(&self, _node: NodeId, _pipes: Pipes) {}
 
     /// Joins the nodes to a cluster, when all of them are ready for the first time.
-    fn set_up(&self) -> Async<'_, Result<(), String>> {
+    fn set_up(&self) -> Async<'_, Result<(), TargetError>> {
         Box::pin(async { Ok(()) })
     }
 }
@@ -88,10 +88,10 @@ pub trait Setup: Sync {
 /// Tests of whether the nodes work, for a target whose status does not show that.
 pub trait Probes: Sync {
     /// Checks that a node has finished its start. The error says what was seen instead.
-    fn ready(&self, node: NodeId) -> Async<'_, Result<(), String>>;
+    fn ready(&self, node: NodeId) -> Async<'_, Result<(), TargetError>>;
 
     /// Checks that the whole cluster works. The error says what was seen instead.
-    fn health(&self) -> Async<'_, Result<(), String>>;
+    fn health(&self) -> Async<'_, Result<(), TargetError>>;
 
     /// Whether any node has a `healthy` probe, in addition to its readiness.
     fn has_health_probe(&self) -> bool;
@@ -103,10 +103,10 @@ pub trait Probes: Sync {
     fn is_hanging(&self, node: NodeId) -> Async<'_, bool>;
 
     /// The version that a node says it runs. `None` if the target cannot ask for it.
-    fn version(&self, node: NodeId) -> Async<'_, Option<Result<String, String>>>;
+    fn version(&self, node: NodeId) -> Async<'_, Option<Result<String, TargetError>>>;
 
     /// The hash of a node's replica. `None` if the target cannot ask this node for it.
-    fn state(&self, node: NodeId) -> Async<'_, Option<Result<StateHash, String>>>;
+    fn state(&self, node: NodeId) -> Async<'_, Option<Result<StateHash, TargetError>>>;
 
     /// Waits until a node fires one of the target's [own triggers](crate::target::TargetInfo::own_triggers), and returns it.
     fn wait_for_trigger<'a>(&'a self, name: &'a str) -> Async<'a, NodeId>;
@@ -118,13 +118,13 @@ pub trait Probes: Sync {
 /// A node that was removed is killed. It joins again with an empty data directory, and with [`NodePlace::joined`].
 pub trait Administrator: Sync {
     /// Removes a node.
-    fn remove(&self, node: NodeId, via: NodeId) -> Async<'_, Result<(), String>>;
+    fn remove(&self, node: NodeId, via: NodeId) -> Async<'_, Result<(), TargetError>>;
 
     /// Adds a node.
-    fn add(&self, node: NodeId, via: NodeId) -> Async<'_, Result<(), String>>;
+    fn add(&self, node: NodeId, via: NodeId) -> Async<'_, Result<(), TargetError>>;
 
     /// Whether `via` lists the node as a member. It may not know of the latest change yet.
-    fn is_member(&self, node: NodeId, via: NodeId) -> Async<'_, Result<bool, String>>;
+    fn is_member(&self, node: NodeId, via: NodeId) -> Async<'_, Result<bool, TargetError>>;
 
     /// Whether a node must run when it is added. Otherwise it is started afterwards.
     fn starts_first(&self) -> bool;
@@ -133,16 +133,16 @@ pub trait Administrator: Sync {
 /// The faults that a target defines, by their names. Each call must end within a few seconds. Errors are shown to the user.
 pub trait CustomFaults: Sync {
     /// Starts a fault for one node.
-    fn start<'a>(&'a self, name: &'a str, node: NodeId) -> Async<'a, Result<(), String>>;
+    fn start<'a>(&'a self, name: &'a str, node: NodeId) -> Async<'a, Result<(), TargetError>>;
 
     /// What the fault leaves behind after its start.
     fn shape(&self, name: &str) -> Shape;
 
     /// Stops a fault, if it has a command for that.
-    fn stop<'a>(&'a self, name: &'a str, node: NodeId) -> Async<'a, Result<(), String>>;
+    fn stop<'a>(&'a self, name: &'a str, node: NodeId) -> Async<'a, Result<(), TargetError>>;
 
     /// Looks for the effect of a fault. Fails if the node does not answer in time.
-    fn prove<'a>(&'a self, name: &'a str, node: NodeId) -> Async<'a, Result<Proof, String>>;
+    fn prove<'a>(&'a self, name: &'a str, node: NodeId) -> Async<'a, Result<Proof, TargetError>>;
 }
 
 /// What the start of a custom fault causes.

@@ -2,11 +2,11 @@
 
 use std::fmt::Debug;
 
-use ordalia_node::{Body, Declaration, ErrorCode};
+use ordalia_node::{Body, Declaration, ErrorCode, SizeError};
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::Fingerprint;
 
-use crate::target::Target;
+use crate::target::{Target, TargetError};
 
 /// The description of an external system. The simulator cannot run it.
 pub trait System: Debug + Send + Sync {
@@ -26,13 +26,13 @@ pub trait System: Debug + Send + Sync {
     ///
     /// # Errors
     /// Fails if the system cannot have this size. The error says what is expected.
-    fn check_size(&self, nodes: u16) -> Result<(), String>;
+    fn check_size(&self, nodes: u16) -> Result<(), SizeError>;
 
     /// The target for one run, with the options and the hosts of a plan.
     ///
     /// # Errors
     /// Fails if they are not possible, and says why.
-    fn target(&self, plan: &TestPlan) -> Result<Box<dyn Target>, String>;
+    fn target(&self, plan: &TestPlan) -> Result<Box<dyn Target>, TargetError>;
 
     /// Adds the programs and files that the system uses with the options of a plan. By default its version is unknown, so no
     /// stored results are reused.

@@ -1,7 +1,7 @@
 //! What may help if the nodes run, but do not form a cluster before the first fault.
 
 use super::World;
-use crate::target::Transport;
+use crate::target::{TargetError, Transport};
 use crate::{NotReady, RunError};
 
 /// A proxy has another address than its node. Nodes that know each other by address then take a peer for a stranger.
@@ -16,7 +16,7 @@ impl World<'_> {
     pub(super) fn with_supervisor_hint(&self, error: RunError) -> RunError {
         let has_exited = matches!(error, RunError::NotReady { why: NotReady::Exited(_), .. });
         if has_exited && self.is_supervised && self.is_external() {
-            return RunError::Target(format!("{error}\n{SUPERVISOR}"));
+            return RunError::Target(TargetError::caused(format!("{error}\n{SUPERVISOR}"), error));
         }
         error
     }

@@ -103,7 +103,7 @@ pub(super) async fn problems(world: &World<'_>) -> (Vec<String>, Vec<NodeId>) {
     if !world.is_settled().await {
         problems.push("the nodes do not agree on a leader".to_owned());
     }
-    problems.extend(world.health().await.err());
+    problems.extend(world.health().await.err().map(|why| why.to_string()));
     (problems, absent)
 }
 

@@ -34,7 +34,7 @@ use tokio::time::sleep;
 use crate::blame::stopped::Stopped;
 use crate::network::Network;
 use crate::placement::{Amendment, LaunchSpec, Order, Placement, PlacementError, StartEvidence};
-use crate::target::{ClientKind, Companion, KeptConnection, NodePlace, Target, TargetInfo};
+use crate::target::{ClientKind, Companion, KeptConnection, NodePlace, Target, TargetError, TargetInfo};
 use crate::world::damages::Damages;
 use crate::world::deaths::Deaths;
 use crate::world::disks::DiskCounts;
@@ -284,7 +284,8 @@ impl<'t> World<'t> {
             && !self.dies_soon(node).await
             && self.placement.pid(node).is_some()
         {
-            let why = format!("the faults of its links cannot be renewed: {error}");
+            let why =
+                TargetError::caused(format!("the faults of its links cannot be renewed: {error}"), error);
             self.client_error.get_or_init(|| format!("{node}: {why}"));
             return Err(PlacementError::Failed { place: node.to_string(), why });
         }
@@ -314,7 +315,7 @@ impl<'t> World<'t> {
                 }
             }
             if limit.reached(self).is_some() {
-                let why = self.describe_unhealthy(&why);
+                let why = TargetError::Unavailable(self.describe_unhealthy(&why.to_string()));
                 return Err(self.explain(RunError::Target(why)).await);
             }
             sleep(POLL_INTERVAL * 5).await;
@@ -323,7 +324,7 @@ impl<'t> World<'t> {
     }
 
     /// Checks that the probes of the whole cluster pass, if the target has any.
-    pub(crate) async fn health(&self) -> Result<(), String> {
+    pub(crate) async fn health(&self) -> Result<(), TargetError> {
         let Some(probes) = self.target.probes() else { return Ok(()) };
         probes.health().await
     }
@@ -356,7 +357,7 @@ impl<'t> World<'t> {
         self.placement.failure().map_or(Ok(()), Err)?;
         self.check_clocks()?;
         let error = self.target.inspector().protocol_error().or_else(|| self.client_error.get().cloned());
-        error.map_or(Ok(()), |why| Err(RunError::Target(why)))
+        error.map_or(Ok(()), |why| Err(RunError::Target(TargetError::Protocol(why))))
     }
 
     /// Whether the nodes agree on a leader. Those of a target with probes need not name one: its health shows that it has one.
@@ -406,6 +407,7 @@ impl<'t> World<'t> {
                 None => {}
             }
             if let Some(limit) = limit.reached(self) {
+                let last_seen = last_seen.to_string();
                 return Err(self.not_ready(node, NotReady::TimedOut { limit, last_seen }).await);
             }
             sleep(POLL_INTERVAL).await;
@@ -447,15 +449,17 @@ impl<'t> World<'t> {
     }
 
     /// Checks that the latest process of the node responds. The error says why not.
-    pub(crate) async fn is_ready(&self, node: NodeId) -> Result<(), String> {
-        let Some(pid) = self.placement.pid(node) else { return Err("it is down".to_owned()) };
+    pub(crate) async fn is_ready(&self, node: NodeId) -> Result<(), TargetError> {
+        let Some(pid) = self.placement.pid(node) else {
+            return Err(TargetError::Unavailable("it is down".to_owned()));
+        };
         if let Some(probes) = self.target.probes() {
             return probes.ready(node).await;
         }
         match self.target.status(self.addresses[&node], STATUS_TIMEOUT).await?.pid {
-            Some(other) if i64::from(other) != i64::from(pid) => {
-                Err(format!("process {other} answers at its address, expected process {pid}"))
-            }
+            Some(other) if i64::from(other) != i64::from(pid) => Err(TargetError::Unavailable(format!(
+                "process {other} answers at its address, expected process {pid}"
+            ))),
             _ => Ok(()),
         }
     }

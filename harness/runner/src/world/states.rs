@@ -26,7 +26,8 @@ impl World<'_> {
         let mut states = Vec::new();
         loop {
             let answers = join_all(self.nodes.iter().map(|node| probes.state(*node))).await;
-            let now = Vec::from_iter(answers.into_iter().flatten());
+            let answers = answers.into_iter().flatten();
+            let now = Vec::from_iter(answers.map(|answer| answer.map_err(|why| why.to_string())));
             for state in now.iter().filter(|answer| before.contains(*answer)).flatten() {
                 if !states.contains(state) {
                     states.push(state.clone());

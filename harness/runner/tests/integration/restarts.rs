@@ -12,7 +12,7 @@ use ordalia_history::verdict::Checker;
 use ordalia_nemesis::{FaultKind, Kill, Schedule, Targets, TimedFault};
 use ordalia_node::{Body, NodeId, Status};
 use ordalia_runner::placement::LaunchSpec;
-use ordalia_runner::target::{Async, Client, NodePlace, NodeReport, Target, TargetInfo};
+use ordalia_runner::target::{Async, Client, NodePlace, NodeReport, Target, TargetError, TargetInfo};
 use ordalia_runner::{Silent, TestSettings, run_test};
 use ordalia_store::plan::{Concurrency, Mode, Rate, TestPlan};
 use ordalia_store::record::{FaultRecord, TargetSettings, read_json_lines};
@@ -50,9 +50,12 @@ impl Target for Slow {
         }
     }
 
-    fn status(&self, address: SocketAddr, _: Duration) -> Async<'_, Result<NodeReport, String>> {
+    fn status(&self, address: SocketAddr, _: Duration) -> Async<'_, Result<NodeReport, TargetError>> {
         let text = fs::read_to_string(self.file(address)).unwrap_or_default();
-        let pid = text.trim().parse::<u32>().map_err(|_| "it has not come up yet".to_owned());
+        let pid = text
+            .trim()
+            .parse::<u32>()
+            .map_err(|_| TargetError::Unavailable("it has not come up yet".to_owned()));
         let report = pid.map(|pid| NodeReport { pid: Some(pid), fsyncs: None, status: Status::default() });
         Box::pin(async move { report })
     }

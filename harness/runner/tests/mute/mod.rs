@@ -11,7 +11,7 @@ use ordalia_node::{
     Body, Effects, Env, Input, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError, Status, Topology,
 };
 use ordalia_runner::placement::LaunchSpec;
-use ordalia_runner::target::{Async, Client, NodePlace, NodeReport, Target, TargetInfo, Wiring};
+use ordalia_runner::target::{Async, Client, NodePlace, NodeReport, Target, TargetError, TargetInfo, Wiring};
 use ordalia_runner::{BuiltIn, TestSettings};
 use ordalia_store::record::{RunInfo, TargetSettings, read_json};
 
@@ -59,7 +59,7 @@ impl Target for Foreign {
         self.0.launch_spec(&NodePlace { peers: [].into(), ..place.clone() })
     }
 
-    fn status(&self, address: SocketAddr, timeout: Duration) -> Async<'_, Result<NodeReport, String>> {
+    fn status(&self, address: SocketAddr, timeout: Duration) -> Async<'_, Result<NodeReport, TargetError>> {
         self.0.status(address, timeout)
     }
 

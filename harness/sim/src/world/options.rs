@@ -13,18 +13,22 @@ use crate::panics::guarded;
 ///
 /// # Errors
 /// Fails with the node's message if it refuses its configuration. Other failures are left to the test, which records them.
-pub fn check_options<N: Node>(target: TargetSettings, nodes: u16) -> Result<(), String> {
+pub fn check_options<N: Node>(target: TargetSettings, nodes: u16) -> Result<(), StartError> {
     check_program_options(program::<N>(), target, nodes)
 }
 
-fn check_program_options(program: &dyn Program, target: TargetSettings, nodes: u16) -> Result<(), String> {
+fn check_program_options(
+    program: &dyn Program,
+    target: TargetSettings,
+    nodes: u16,
+) -> Result<(), StartError> {
     let settings = SimSettings { target, ..SimSettings::under(Schedule::empty(nodes)) };
     let node_ids = NodeId::all(nodes);
     node_ids.iter().try_for_each(|id| {
         let config = super::config(*id, &node_ids, &settings, Some(API_URL));
         match guarded(|| program.start(&config, &Recovered::default(), &mut Env::new(0), &mut Effects::new()))
         {
-            Ok(Err(StartError::Config(why))) => Err(why),
+            Ok(Err(error @ StartError::Config(_))) => Err(error),
             _ => Ok(()),
         }
     })

@@ -2,14 +2,16 @@
 
 use bytesize::ByteSize;
 
+use super::ValueError;
+
 /// Parses a number of bytes such as `512MB` or `2GiB`.
 ///
 /// # Errors
 /// Fails if the text has another format, or if the number is 0. The error says what is expected.
-pub fn parse(text: &str) -> Result<u64, String> {
+pub fn parse(text: &str) -> Result<u64, ValueError> {
     let size: Option<ByteSize> = text.parse().ok();
     let bytes = size.map(|size| size.as_u64()).filter(|bytes| *bytes > 0);
-    bytes.ok_or_else(|| format!("expected bytes such as 512MB or 2GiB, found {text:?}"))
+    bytes.ok_or_else(|| ValueError::Invalid(format!("expected bytes such as 512MB or 2GiB, found {text:?}")))
 }
 
 #[cfg(test)]

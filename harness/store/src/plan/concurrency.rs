@@ -3,6 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
+use super::ValueError;
 use crate::plan::text::as_text;
 
 /// A number of clients: in total, or per node. In files it is a text such as `8` or `2n`.
@@ -40,9 +41,9 @@ impl fmt::Display for Concurrency {
 }
 
 impl FromStr for Concurrency {
-    type Err = String;
+    type Err = ValueError;
 
-    fn from_str(text: &str) -> Result<Self, String> {
+    fn from_str(text: &str) -> Result<Self, ValueError> {
         let (digits, per_node) = match text.strip_suffix('n') {
             Some("") => ("1", true),
             Some(digits) => (digits, true),
@@ -51,11 +52,11 @@ impl FromStr for Concurrency {
         match digits.parse() {
             Ok(number @ 1..=Self::MAX_PER_NODE) if per_node => Ok(Concurrency::PerNode(number)),
             Ok(number @ 1..=Self::MAX) if !per_node => Ok(Concurrency::Total(number)),
-            _ => Err(format!(
+            _ => Err(ValueError::Invalid(format!(
                 "expected 1 to {} clients, or 1n to {}n for that many clients per node, found {text:?}",
                 Self::MAX,
                 Self::MAX_PER_NODE
-            )),
+            ))),
         }
     }
 }

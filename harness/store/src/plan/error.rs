@@ -28,3 +28,18 @@ impl fmt::Display for PlanError {
         f.write_str(&self.why)
     }
 }
+
+/// Why the value of a setting, flag or key is invalid. Each message states what was expected.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum ValueError {
+    /// The text cannot be parsed as a value of the expected type.
+    #[error("{0}")]
+    Invalid(String),
+    /// The value was parsed, but is outside the permitted range.
+    #[error("{0}")]
+    OutOfRange(String),
+    /// The value is not one of the known alternatives.
+    #[error("{0}")]
+    Unknown(String),
+}

@@ -43,7 +43,7 @@ mod values;
 
 pub use command::Command;
 pub use concurrency::Concurrency;
-pub use error::PlanError;
+pub use error::{PlanError, ValueError};
 pub use mode::Mode;
 pub use profiles::{Load, PROFILES, QUICK_TURNS, SIMULATED_SHARES, SLOW_TURNS, TestProfile};
 pub use rate::Rate;

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
+use super::ValueError;
 use crate::plan::text::as_text;
 
 /// Operations per second over all clients. `None` means as many as possible, and 0 no load at all. In files it is a
@@ -11,13 +12,15 @@ use crate::plan::text::as_text;
 pub struct Rate(pub Option<f64>);
 
 impl FromStr for Rate {
-    type Err = String;
+    type Err = ValueError;
 
-    fn from_str(text: &str) -> Result<Self, String> {
+    fn from_str(text: &str) -> Result<Self, ValueError> {
         match text.parse::<f64>() {
             _ if text == "max" => Ok(Rate(None)),
             Ok(rate) if (0.0..=1e7).contains(&rate) => Ok(Rate(Some(rate.abs()))),
-            _ => Err(format!("expected operations per second from 0 to 10000000, or max, found {text:?}")),
+            _ => Err(ValueError::Invalid(format!(
+                "expected operations per second from 0 to 10000000, or max, found {text:?}"
+            ))),
         }
     }
 }

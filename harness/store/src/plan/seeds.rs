@@ -5,6 +5,8 @@ use std::ops::Range;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use super::ValueError;
+
 /// A sorted set of seeds. It is stored as ranges, so that a sweep without an end needs no memory.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Seeds(Vec<Range<u64>>);
@@ -14,21 +16,30 @@ impl Seeds {
     ///
     /// # Errors
     /// Fails if the text has another format, or if the range is empty. The error says what is expected.
-    pub fn parse_range(text: &str) -> Result<Range<u64>, String> {
-        let expected = || format!("expected a half-open range of seeds such as 0..1000, found {text:?}");
+    pub fn parse_range(text: &str) -> Result<Range<u64>, ValueError> {
+        let expected = || {
+            ValueError::Invalid(format!(
+                "expected a half-open range of seeds such as 0..1000, found {text:?}"
+            ))
+        };
         let (start, end) = text.split_once("..").ok_or_else(expected)?;
         let start: u64 = start.trim().parse().map_err(|_| expected())?;
         if end.trim().is_empty() {
-            return Err(format!("{}; only `sim` and campaigns accept a range without an end", expected()));
+            return Err(ValueError::Invalid(format!(
+                "{}; only `sim` and campaigns accept a range without an end",
+                expected()
+            )));
         }
         let end: u64 = end.trim().parse().map_err(|_| expected())?;
         match start.cmp(&end) {
             Ordering::Less => Ok(start..end),
-            Ordering::Equal => Err(format!(
+            Ordering::Equal => Err(ValueError::Invalid(format!(
                 "the range {text} is empty, because its end is excluded; did you mean {start}..{}?",
                 end.saturating_add(1)
-            )),
-            Ordering::Greater => Err(format!("the range {text} is reversed; did you mean {end}..{start}?")),
+            ))),
+            Ordering::Greater => Err(ValueError::Invalid(format!(
+                "the range {text} is reversed; did you mean {end}..{start}?"
+            ))),
         }
     }
 
@@ -37,7 +48,7 @@ impl Seeds {
     ///
     /// # Errors
     /// Fails like [`Seeds::parse_range`].
-    pub fn parse_open_range(text: &str) -> Result<Range<u64>, String> {
+    pub fn parse_open_range(text: &str) -> Result<Range<u64>, ValueError> {
         match text.trim().strip_suffix("..").and_then(|start| start.trim().parse().ok()) {
             Some(start) if start < u64::MAX => Ok(start..u64::MAX),
             _ => Self::parse_range(text),
@@ -162,10 +173,13 @@ mod tests {
     #[test]
     fn ranges_are_half_open_and_not_empty() {
         assert_eq!(Seeds::parse_range("3..5"), Ok(3..5));
-        assert!(Seeds::parse_range("5..5").unwrap_err().contains("did you mean 5..6?"));
-        assert!(Seeds::parse_range("9..2").unwrap_err().contains("did you mean 2..9?"));
+        assert!(Seeds::parse_range("5..5").unwrap_err().to_string().contains("did you mean 5..6?"));
+        assert!(Seeds::parse_range("9..2").unwrap_err().to_string().contains("did you mean 2..9?"));
         for wrong in ["", "5", "a..b", "1..", "-1..4", "1..=4"] {
-            assert!(Seeds::parse_range(wrong).unwrap_err().contains("half-open range"), "{wrong}");
+            assert!(
+                Seeds::parse_range(wrong).unwrap_err().to_string().contains("half-open range"),
+                "{wrong}"
+            );
         }
     }
 

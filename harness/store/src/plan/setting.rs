@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::{Concurrency, Mode, Rate, SETTINGS, TestPlan, span, unknown};
+use super::{Concurrency, Mode, Rate, SETTINGS, TestPlan, ValueError, span, unknown};
 
 /// A setting of a test. [`SETTINGS`] lists all of them.
 #[derive(Clone, Copy, Debug)]
@@ -12,7 +12,7 @@ pub struct Setting {
     pub spec: Spec,
     pub(super) documentation: &'static str,
     pub(super) read: fn(&TestPlan) -> Option<String>,
-    pub(super) write: fn(&mut TestPlan, &str) -> Result<(), String>,
+    pub(super) write: fn(&mut TestPlan, &str) -> Result<(), ValueError>,
     pub(super) copy: fn(&mut TestPlan, &TestPlan),
 }
 
@@ -27,9 +27,10 @@ impl Setting {
     ///
     /// # Errors
     /// Fails if there is no such setting. The message suggests the nearest name.
-    pub fn require(name: &str) -> Result<&'static Self, String> {
+    pub fn require(name: &str) -> Result<&'static Self, ValueError> {
         let names = SETTINGS.iter().map(|setting| setting.spec.name);
-        Self::find(name).ok_or_else(|| unknown("setting", &name.replace('_', "-"), names))
+        Self::find(name)
+            .ok_or_else(|| ValueError::Unknown(unknown("setting", &name.replace('_', "-"), names)))
     }
 
     /// The help text, as one line without a final period.
@@ -46,7 +47,7 @@ impl Setting {
     ///
     /// # Errors
     /// Fails if the setting cannot have this value. The message says what was expected, and does not name the setting.
-    pub fn set(&self, plan: &mut TestPlan, text: &str) -> Result<(), String> {
+    pub fn set(&self, plan: &mut TestPlan, text: &str) -> Result<(), ValueError> {
         (self.write)(plan, text)
     }
 
@@ -208,7 +209,7 @@ mod tests {
 
     #[test]
     fn an_unknown_name_gets_the_nearest_one() {
-        let error = Setting::require("client_timout").unwrap_err();
+        let error = Setting::require("client_timout").unwrap_err().to_string();
         assert!(error.contains("did you mean \"client-timeout\"?"), "{error}");
     }
 

@@ -5,6 +5,8 @@ use std::time::Duration;
 use jiff::SpanRelativeTo;
 use jiff::fmt::friendly::{Designator, FractionalUnit, Spacing, SpanParser, SpanPrinter};
 
+use super::ValueError;
+
 /// The longest accepted duration. A value above one year is probably a mistake.
 const LONGEST: Duration = Duration::from_secs(366 * 24 * 3600);
 
@@ -13,29 +15,35 @@ const LONGEST: Duration = Duration::from_secs(366 * 24 * 3600);
 /// # Errors
 /// Fails if the text has another format, or if the duration is shorter than 1 ms or longer than a year. The error says what
 /// is expected.
-pub fn parse(text: &str) -> Result<Duration, String> {
+pub fn parse(text: &str) -> Result<Duration, ValueError> {
     let span = SpanParser::new().parse_unsigned_duration(text);
-    span.map_err(|_| format!("expected a duration such as 500ms, 20s, 5m or 1h, found {text:?}"))
-        .and_then(|span| possible(span, text))
+    span.map_err(|_| {
+        ValueError::Invalid(format!("expected a duration such as 500ms, 20s, 5m or 1h, found {text:?}"))
+    })
+    .and_then(|span| possible(span, text))
 }
 
 /// Parses an age: a duration like [`parse`], or one with days such as `30d`.
 ///
 /// # Errors
 /// Fails if the text is neither a duration nor a number of days, or is out of range. The error says what is expected.
-pub fn parse_age(text: &str) -> Result<Duration, String> {
+pub fn parse_age(text: &str) -> Result<Duration, ValueError> {
     let span = SpanParser::new().parse_span(text).ok();
     let span = span.and_then(|span| span.to_duration(SpanRelativeTo::days_are_24_hours()).ok());
     let span = span.and_then(|span| Duration::try_from(span).ok());
-    span.ok_or_else(|| format!("expected an age such as 12h or 30d, found {text:?}"))
+    span.ok_or_else(|| ValueError::Invalid(format!("expected an age such as 12h or 30d, found {text:?}")))
         .and_then(|span| possible(span, text))
 }
 
-fn possible(span: Duration, text: &str) -> Result<Duration, String> {
+fn possible(span: Duration, text: &str) -> Result<Duration, ValueError> {
     let whole = Duration::from_millis(in_ms(span));
     match whole {
-        Duration::ZERO => Err(format!("expected a duration of at least 1ms, found {text:?}")),
-        _ if whole > LONGEST => Err(format!("expected a duration of at most a year, found {text:?}")),
+        Duration::ZERO => {
+            Err(ValueError::OutOfRange(format!("expected a duration of at least 1ms, found {text:?}")))
+        }
+        _ if whole > LONGEST => {
+            Err(ValueError::OutOfRange(format!("expected a duration of at most a year, found {text:?}")))
+        }
         _ => Ok(whole),
     }
 }

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use super::ValueError;
 use crate::plan::TestPlan;
 
 /// The flags after a target's name that are not options of the target.
@@ -14,12 +15,13 @@ impl TestPlan {
     ///
     /// # Errors
     /// Fails if the text has another format. The error says what is expected.
-    pub fn with_target(&self, text: &str) -> Result<Self, String> {
-        let words = shlex::split(text).ok_or_else(|| format!("a quote is not closed in {text:?}"))?;
+    pub fn with_target(&self, text: &str) -> Result<Self, ValueError> {
+        let words = shlex::split(text)
+            .ok_or_else(|| ValueError::Invalid(format!("a quote is not closed in {text:?}")))?;
         let mut words = words.into_iter();
         let example = "expected a target such as \"NAME --option VALUE\"";
         let target = words.next().filter(|word| !word.starts_with('-') && !word.is_empty());
-        let target = target.ok_or_else(|| format!("{example}, found {text:?}"))?;
+        let target = target.ok_or_else(|| ValueError::Invalid(format!("{example}, found {text:?}")))?;
         let mut plan = Self {
             target,
             options: [].into(),
@@ -31,20 +33,25 @@ impl TestPlan {
         while let Some(word) = words.next() {
             let flag = word.strip_prefix("--").filter(|flag| !flag.is_empty());
             let flag = flag.ok_or_else(|| {
-                format!("expected an option such as --reads after the target's name, found {word:?}")
+                ValueError::Invalid(format!(
+                    "expected an option such as --reads after the target's name, found {word:?}"
+                ))
             })?;
             let (name, value) = match flag.split_once('=') {
                 Some((name, value)) => (name, Some(value.to_owned())),
                 None => (flag, words.next()),
             };
-            plan.take(name, value.ok_or_else(|| format!("expected a value after --{name}"))?)?;
+            plan.take(
+                name,
+                value.ok_or_else(|| ValueError::Invalid(format!("expected a value after --{name}")))?,
+            )?;
         }
         plan.bugs.sort();
         plan.bugs.dedup();
         Ok(plan)
     }
 
-    fn take(&mut self, name: &str, value: String) -> Result<(), String> {
+    fn take(&mut self, name: &str, value: String) -> Result<(), ValueError> {
         let previous = match name {
             BUG => {
                 self.bugs.push(value);
@@ -57,7 +64,7 @@ impl TestPlan {
             }
             _ => self.options.insert(name.to_owned(), value).map(|_| ()),
         };
-        previous.map_or(Ok(()), |()| Err(format!("--{name} is given twice")))
+        previous.map_or(Ok(()), |()| Err(ValueError::Invalid(format!("--{name} is given twice"))))
     }
 
     /// Whether the name of a target is the path of a file that describes it.
@@ -110,7 +117,7 @@ mod tests {
 
     #[test]
     fn errors_say_what_is_wrong() {
-        let refused = |text: &str| TestPlan::default().with_target(text).unwrap_err();
+        let refused = |text: &str| TestPlan::default().with_target(text).unwrap_err().to_string();
         assert!(
             refused(" ").contains("expected a target") && refused("--reads x").contains("expected a target")
         );

@@ -33,7 +33,7 @@ impl TestPlan {
     /// # Errors
     /// Fails if there is no such setting, or if it cannot have this value.
     pub fn set(&mut self, name: &str, text: &str) -> Result<(), PlanError> {
-        let setting = Setting::require(name).map_err(PlanError::together)?;
+        let setting = Setting::require(name).map_err(|why| PlanError::together(why.to_string()))?;
         let name = setting.spec.name;
         setting.set(self, text).map_err(|why| PlanError::new(name, format!("{name}: {why}")))
     }

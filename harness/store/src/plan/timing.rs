@@ -4,7 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
-use super::span;
+use super::{ValueError, span};
 
 /// Whether a system goes on without its leader, or without any one node. In files it is a duration, or `none`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -26,13 +26,15 @@ impl Failover {
 }
 
 impl FromStr for Failover {
-    type Err = String;
+    type Err = ValueError;
 
-    fn from_str(text: &str) -> Result<Self, String> {
+    fn from_str(text: &str) -> Result<Self, ValueError> {
         if text == "none" {
             return Ok(Self::Never);
         }
-        span::parse(text).map(Self::After).map_err(|why| format!("{why}; a system without failover has none"))
+        span::parse(text)
+            .map(Self::After)
+            .map_err(|why| ValueError::Invalid(format!("{why}; a system without failover has none")))
     }
 }
 
@@ -46,7 +48,7 @@ impl fmt::Display for Failover {
 }
 
 /// Parses a comma-separated list of durations.
-pub(super) fn durations(text: &str) -> Result<Vec<Duration>, String> {
+pub(super) fn durations(text: &str) -> Result<Vec<Duration>, ValueError> {
     text.split(',').map(|item| span::parse(item.trim())).collect()
 }
 
@@ -56,6 +58,6 @@ mod tests {
 
     #[test]
     fn a_wrong_failover_time_is_refused_with_the_word_for_no_failover() {
-        assert!("never".parse::<Failover>().unwrap_err().ends_with("has none"));
+        assert!("never".parse::<Failover>().unwrap_err().to_string().ends_with("has none"));
     }
 }

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use super::bytes;
+use super::{ValueError, bytes};
 
 /// One length, such as `100`, or a range with both of its ends, such as `16..2KB`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -15,18 +15,18 @@ pub struct ValueSize {
 }
 
 impl FromStr for ValueSize {
-    type Err = String;
+    type Err = ValueError;
 
-    fn from_str(text: &str) -> Result<Self, String> {
+    fn from_str(text: &str) -> Result<Self, ValueError> {
         let Some((min, max)) = text.split_once("..") else {
             return Ok(Self { min: None, max: bytes::parse(text)? });
         };
         let min = bytes::parse(min)?;
         let max = bytes::parse(max)?;
         if min > max {
-            return Err(format!(
+            return Err(ValueError::Invalid(format!(
                 "expected a range with the smaller size first, such as 16..2KB, found {text:?}"
-            ));
+            )));
         }
         Ok(Self { min: Some(min), max })
     }
@@ -46,9 +46,9 @@ impl fmt::Display for ValueSize {
 pub struct Preload(pub u64);
 
 impl FromStr for Preload {
-    type Err = String;
+    type Err = ValueError;
 
-    fn from_str(text: &str) -> Result<Self, String> {
+    fn from_str(text: &str) -> Result<Self, ValueError> {
         if text == "none" { Ok(Self(0)) } else { bytes::parse(text).map(Self) }
     }
 }

@@ -7,7 +7,7 @@ use ordalia_history::verdict::{Budget, Finding};
 use ordalia_node::{Assertions, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::plan::{TestPlan, span};
+use crate::plan::{TestPlan, ValueError, span};
 use crate::record::{ConfinedPath, Ending, NodeLog, RecordError, Reported, Retry, StateHash, read_json};
 use ordalia_history::numbers::bounded;
 
@@ -381,10 +381,14 @@ impl From<RunFormat> for u64 {
 }
 
 impl TryFrom<u64> for RunFormat {
-    type Error = String;
+    type Error = ValueError;
 
-    fn try_from(number: u64) -> Result<Self, String> {
-        if number == Self::CURRENT { Ok(Self) } else { Err(format!("unknown format {number}")) }
+    fn try_from(number: u64) -> Result<Self, ValueError> {
+        if number == Self::CURRENT {
+            Ok(Self)
+        } else {
+            Err(ValueError::Unknown(format!("unknown format {number}")))
+        }
     }
 }
 

@@ -80,7 +80,7 @@ fn check(level: Level, file: &Path) -> Result<(), Box<dyn Error>> {
             Streamed::MicroOps(event, steps) => builder.push_micro_ops(event, steps),
             Streamed::Txn(txn) => builder.push_session(txn),
         }
-        .map_err(|error| error.to_string())
+        .map_err(Into::into)
     })?;
     let history = builder.finish();
     let read = begun.elapsed();

@@ -37,7 +37,7 @@ use data_node::DataNode;
 use name_node::NameNode;
 use ordalia_node::{
     Assumptions, Claim, CrashLimit, Crashes, Effects, Env, FaultModel, Group, Input, Invariant, Key, Node,
-    NodeConfig, NodeId, NodeInfo, OptionInfo, Purpose, Recovered, StartError, Status,
+    NodeConfig, NodeId, NodeInfo, OptionInfo, Purpose, Recovered, SizeError, StartError, Status,
 };
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 use serde::{Deserialize, Serialize};
@@ -181,9 +181,9 @@ impl Node for BlockStore {
         vec![Group { takes_clients: true, ..data }, name]
     }
 
-    fn check_size(nodes: u16, options: &BTreeMap<String, String>) -> Result<(), String> {
+    fn check_size(nodes: u16, options: &BTreeMap<String, String>) -> Result<(), SizeError> {
         ordalia_node::at_least(
-            replicas(options).map_err(|error| error.to_string())? + 1,
+            replicas(options)? + 1,
             nodes,
             "the name node, and a data node for each of --replicas",
         )

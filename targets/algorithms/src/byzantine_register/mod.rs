@@ -26,7 +26,7 @@ use std::time::Duration;
 use ordalia_node::byzantine::{Behaviour, Strategy};
 use ordalia_node::{
     Assumptions, ByzantineNodes, Claim, Effects, Env, ErrorCode, FaultModel, Group, Input, Key, Node,
-    NodeConfig, NodeId, NodeInfo, OptionInfo, Recovered, StartError, Status, Ticket, Value,
+    NodeConfig, NodeId, NodeInfo, OptionInfo, Recovered, SizeError, StartError, Status, Ticket, Value,
 };
 use ordalia_vocabulary::kv::{Guarantee, KvAnswer, KvRequest, Qualified};
 use rand::RngExt;
@@ -221,9 +221,9 @@ impl Node for ByzantineRegister {
         Group::all_leaderless(nodes)
     }
 
-    fn check_size(nodes: u16, options: &BTreeMap<String, String>) -> Result<(), String> {
+    fn check_size(nodes: u16, options: &BTreeMap<String, String>) -> Result<(), SizeError> {
         ordalia_node::at_least(
-            3 * tolerated(options).map_err(|error| error.to_string())? + 1,
+            3 * tolerated(options)? + 1,
             nodes,
             "tolerating f Byzantine servers needs 3f+1 servers",
         )

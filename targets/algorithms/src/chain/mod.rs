@@ -36,8 +36,8 @@ pub use ledger::{Block, Id, Payment};
 use ledger::{GENESIS, Ledger};
 use ordalia_node::{
     Assumptions, Claim, CrashLimit, Crashes, Effects, Env, FaultModel, Group, Input, Invariant, Node,
-    NodeConfig, NodeEvent, NodeEventKind, NodeId, NodeInfo, OptionInfo, Purpose, Recovered, StartError,
-    Status, Theory,
+    NodeConfig, NodeEvent, NodeEventKind, NodeId, NodeInfo, OptionInfo, Purpose, Recovered, SizeError,
+    StartError, Status, Theory,
 };
 use ordalia_vocabulary::ledger::{LedgerAnswer, LedgerRequest, REORGANISE};
 use rand::RngExt;
@@ -229,7 +229,7 @@ impl Node for Chain {
         Group::all_leaderless(nodes)
     }
 
-    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), String> {
+    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), SizeError> {
         ordalia_node::at_least(3, nodes, "no node may have half of the power")
     }
 

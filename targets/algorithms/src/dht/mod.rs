@@ -31,7 +31,8 @@ use std::time::Duration;
 use circle::Circle;
 use ordalia_node::{
     Assumptions, Claim, CrashLimit, Crashes, Effects, Env, FaultModel, Group, Input, Invariant, Node,
-    NodeConfig, NodeId, NodeInfo, OptionInfo, Purpose, Recovered, StartError, Status, Theory, Time,
+    NodeConfig, NodeId, NodeInfo, OptionInfo, Purpose, Recovered, SizeError, StartError, Status, Theory,
+    Time,
 };
 use ordalia_vocabulary::lookup::{Located, LookupRequest, REPAIR_MS};
 pub use replication::Replication;
@@ -124,7 +125,7 @@ impl Node for Dht {
         env: &mut Env,
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
-        Self::check_size(config.nodes.len() as u16, &config.options).map_err(StartError::Config)?;
+        Self::check_size(config.nodes.len() as u16, &config.options)?;
         let id = config.id;
         let circle = Circle::new(&config.nodes);
         let replicas = replicas(&config.options)?.into();
@@ -172,8 +173,8 @@ impl Node for Dht {
         Group::all_leaderless(nodes)
     }
 
-    fn check_size(nodes: u16, options: &BTreeMap<String, String>) -> Result<(), String> {
-        let replicas = replicas(options).map_err(|error| error.to_string())?;
+    fn check_size(nodes: u16, options: &BTreeMap<String, String>) -> Result<(), SizeError> {
+        let replicas = replicas(options)?;
         ordalia_node::at_least(replicas + 1, nodes, "there must be one more than --replicas")
     }
 

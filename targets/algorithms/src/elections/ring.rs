@@ -39,7 +39,7 @@ use std::time::Duration;
 
 use ordalia_node::{
     Assumptions, Claim, Cluster, Effects, Env, FaultModel, Input, Invariant, InvariantInfo, Node, NodeConfig,
-    NodeId, NodeInfo, OptionInfo, Purpose, Recovered, StartError, Status, Theory,
+    NodeId, NodeInfo, OptionInfo, Purpose, Recovered, SizeError, StartError, Status, Theory,
 };
 use ordalia_vocabulary::leader::{LeaderAnswer, LeaderRequest};
 use serde::{Deserialize, Serialize};
@@ -195,9 +195,9 @@ impl Node for Ring {
         status.with("successor", self.others.get(self.skipped).unwrap_or(&self.id).to_string())
     }
 
-    fn check_size(nodes: u16, options: &BTreeMap<String, String>) -> Result<(), String> {
+    fn check_size(nodes: u16, options: &BTreeMap<String, String>) -> Result<(), SizeError> {
         ordalia_node::at_least(2, nodes, "one node is not a ring")?;
-        order(NodeId::all(nodes), options).map(drop).map_err(|error| error.to_string())
+        order(NodeId::all(nodes), options).map(drop).map_err(SizeError::Options)
     }
 
     fn sizes() -> &'static [u16] {

@@ -26,7 +26,7 @@ use std::time::Duration;
 
 use ordalia_node::{
     Assumptions, Claim, Effects, Env, ErrorCode, FaultModel, Group, Input, Invariant, Node, NodeConfig,
-    NodeId, NodeInfo, OptionInfo, Purpose, Recovered, StartError, Status, Theory, Time, Timing,
+    NodeId, NodeInfo, OptionInfo, Purpose, Recovered, SizeError, StartError, Status, Theory, Time, Timing,
 };
 use ordalia_vocabulary::detection::{DetectionRequest, NODES, Trusted};
 use phi::Arrivals;
@@ -205,7 +205,7 @@ impl Node for FailureDetector {
         Group::all_leaderless(nodes)
     }
 
-    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), String> {
+    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), SizeError> {
         ordalia_node::at_least(2, nodes, "a node monitors the others")
     }
 

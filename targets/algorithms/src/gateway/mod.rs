@@ -28,7 +28,7 @@ use balancer::BALANCE;
 pub use bugs::{Bug, Bugs, INFO};
 use ordalia_node::{
     Claim, Effects, Env, FaultModel, Group, Input, Invariant, Key, Node, NodeConfig, NodeId, NodeInfo,
-    Purpose, Recovered, StartError, Status, Theory, Trigger,
+    Purpose, Recovered, SizeError, StartError, Status, Theory, Trigger,
 };
 use ordalia_vocabulary::kv::{KvRequest, Qualified};
 use replica::Replica;
@@ -110,7 +110,7 @@ impl Node for Gateway {
         env: &mut Env,
         out: &mut Out,
     ) -> Result<Self, StartError> {
-        Self::check_size(config.nodes.len() as u16, &config.options).map_err(StartError::Config)?;
+        Self::check_size(config.nodes.len() as u16, &config.options)?;
         out.set_timer(Timer::Tick, TICK);
         let (replicas, gateways) = config.nodes.split_at(config.nodes.len() - usize::from(GATEWAYS));
         Ok(Self(match gateways.contains(&config.id) {
@@ -139,7 +139,7 @@ impl Node for Gateway {
         vec![Group { elects: true, ..replicas }, Group { takes_clients: true, ..gateways }]
     }
 
-    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), String> {
+    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), SizeError> {
         ordalia_node::at_least(3 + GATEWAYS, nodes, "three replicas and two gateways")
     }
 

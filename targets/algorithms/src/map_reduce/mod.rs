@@ -25,7 +25,7 @@ use std::time::Duration;
 use master::Master;
 use ordalia_node::{
     Claim, Effects, Env, Group, Input, Node, NodeConfig, NodeId, NodeInfo, OptionInfo, Purpose, Recovered,
-    StartError, Status,
+    SizeError, StartError, Status,
 };
 use ordalia_vocabulary::word_count::{CountWords, Counts};
 use serde::{Deserialize, Serialize};
@@ -145,7 +145,7 @@ impl Node for MapReduce {
         vec![workers, Group { takes_clients: true, ..master }]
     }
 
-    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), String> {
+    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), SizeError> {
         ordalia_node::at_least(2, nodes, "a master and a worker")
     }
 

@@ -41,7 +41,7 @@ use log::{Checkpoints, Slot};
 use ordalia_node::byzantine::Behaviour;
 use ordalia_node::{
     Assumptions, ByzantineNodes, Claim, Effects, Env, FaultModel, Input, Invariant, Node, NodeConfig, NodeId,
-    NodeInfo, OptionInfo, Purpose, Recovered, StartError, Status, Theory, Trigger,
+    NodeInfo, OptionInfo, Purpose, Recovered, SizeError, StartError, Status, Theory, Trigger,
 };
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 pub use retransmission::Progress;
@@ -169,7 +169,7 @@ impl Node for Pbft {
         _: &mut Env,
         out: &mut Out,
     ) -> Result<Self, StartError> {
-        Self::check_size(config.nodes.len() as u16, &config.options).map_err(StartError::Config)?;
+        Self::check_size(config.nodes.len() as u16, &config.options)?;
         let machine = Machine::restore(disk.snapshot.as_deref())?;
         let mut node = Self {
             id: config.id,
@@ -226,7 +226,7 @@ impl Node for Pbft {
         self.false_messages(behaviour, message)
     }
 
-    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), String> {
+    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), SizeError> {
         ordalia_node::at_least(4, nodes, "tolerating f Byzantine replicas needs 3f+1 replicas")
     }
 

@@ -32,7 +32,7 @@ use std::time::Duration;
 
 use ordalia_node::{
     Claim, Effects, Env, ErrorCode, FaultModel, Group, Input, Invariant, Node, NodeConfig, NodeId, NodeInfo,
-    OptionInfo, Purpose, Recovered, StartError, Status, Theory,
+    OptionInfo, Purpose, Recovered, SizeError, StartError, Status, Theory,
 };
 use ordalia_vocabulary::kv::{KvRequest, Qualified};
 use replica::Replica;
@@ -163,7 +163,7 @@ impl Node for PrimaryBackup {
         env: &mut Env,
         out: &mut Out,
     ) -> Result<Self, StartError> {
-        Self::check_size(config.nodes.len() as u16, &config.options).map_err(StartError::Config)?;
+        Self::check_size(config.nodes.len() as u16, &config.options)?;
         out.set_timer(Tick, Duration::ZERO);
         Ok(Self(match config.nodes[config.nodes.len() - 1] {
             service if service == config.id => Role::Service(ViewService::start(config, disk, env.now())),
@@ -197,7 +197,7 @@ impl Node for PrimaryBackup {
         vec![Group { takes_clients: true, elects: true, ..replicas }, service]
     }
 
-    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), String> {
+    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), SizeError> {
         ordalia_node::at_least(3, nodes, "a primary, a backup and the view service")
     }
 

@@ -97,7 +97,7 @@ impl SessionTracker {
     }
 
     /// Checks that the tracker fits its tree, for the invariants.
-    pub fn audit(&self, tree: &Tree, is_leader: bool) -> Result<(), String> {
+    pub(crate) fn audit(&self, tree: &Tree, is_leader: bool) -> Result<(), String> {
         let proposed = self.proposed.keys();
         let closing = tree.closing();
         if !proposed.clone().eq(closing) || !is_leader && !closing.is_empty() {

@@ -194,7 +194,7 @@ impl Specification {
     ///
     /// # Errors
     /// Fails at the first difference, which the error describes.
-    pub fn compare(&self, tree: &Tree) -> Result<(), String> {
+    pub(crate) fn compare(&self, tree: &Tree) -> Result<(), String> {
         let watched =
             |session: &Session| session.watches.iter().map(|(path, ..)| path).collect::<BTreeSet<_>>().len();
         same("the zxid", &tree.zxid(), &self.zxid)?;

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use ordalia_node::Value;
+use ordalia_node::{BoxError, Value};
 use ordalia_vocabulary::coordination::{CoordinationAnswer, Stat, WatchMode};
 
 use super::{View, WatchedNode};
@@ -33,7 +33,7 @@ pub enum ConfigurationOutcome {
 /// Left out: intermediate values may be skipped, and clients do not switch at the same time.
 pub struct Configuration<T> {
     node: WatchedNode,
-    parse: fn(&Value) -> Result<T, String>,
+    parse: fn(&Value) -> Result<T, BoxError>,
     in_force: Option<(T, Stat)>,
     /// The stat of the last value that was read, so that each value is reported once.
     read: Option<Stat>,
@@ -43,7 +43,7 @@ impl<T> Configuration<T> {
     /// Starts to follow the node with this path.
     pub fn new(
         path: impl Into<String>,
-        parse: fn(&Value) -> Result<T, String>,
+        parse: fn(&Value) -> Result<T, BoxError>,
         session: &mut Session,
     ) -> Self {
         let node = WatchedNode::new(path, View::Data, WatchMode::Persistent, session);
@@ -80,7 +80,7 @@ impl<T> Configuration<T> {
                 self.in_force = Some((parsed, stat));
                 ConfigurationOutcome::InForce(stat)
             }
-            Err(text) => ConfigurationOutcome::Malformed { stat, value, text },
+            Err(error) => ConfigurationOutcome::Malformed { stat, value, text: error.to_string() },
         })
     }
 }

@@ -3,7 +3,7 @@
 use ordalia_coordination::client::{CallId, Session, SessionEvent};
 use ordalia_coordination::recipes::{Configuration, ConfigurationOutcome, Counter, CounterOutcome};
 use ordalia_coordination::tree::command::View;
-use ordalia_node::{Time, Value};
+use ordalia_node::{BoxError, Time, Value};
 use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest};
 use serde_json::json;
 
@@ -81,8 +81,8 @@ struct Follower {
     expected: u64,
 }
 
-fn parse(value: &Value) -> Result<u64, String> {
-    value.as_u64().ok_or_else(|| format!("expected a whole number, found {value}"))
+fn parse(value: &Value) -> Result<u64, BoxError> {
+    value.as_u64().ok_or_else(|| format!("expected a whole number, found {value}").into())
 }
 
 impl Follower {

@@ -2,7 +2,7 @@
 
 use ordalia_coordination::client::{Session, SessionEvent};
 use ordalia_coordination::recipes::{Configuration, ConfigurationOutcome};
-use ordalia_node::{NodeEvent, NodeEventKind, Value};
+use ordalia_node::{BoxError, NodeEvent, NodeEventKind, Value};
 use ordalia_vocabulary::coordination::Stat;
 use serde_json::json;
 
@@ -93,24 +93,24 @@ fn report(
     }
 }
 
-fn period(value: &Value) -> Result<u64, String> {
+fn period(value: &Value) -> Result<u64, BoxError> {
     value.as_u64().filter(|period| PERIODS_MS.contains(period)).ok_or_else(|| {
         let (min, max) = PERIODS_MS.into_inner();
-        format!("expected a whole number from {min} to {max}, found {value}")
+        format!("expected a whole number from {min} to {max}, found {value}").into()
     })
 }
 
 /// A planted defect: accepts every value, with a default for those that are not numbers.
 #[expect(clippy::unnecessary_wraps, reason = "it replaces a function that can fail")]
-fn any_period(value: &Value) -> Result<u64, String> {
+fn any_period(value: &Value) -> Result<u64, BoxError> {
     Ok(value.as_u64().or_else(|| value.as_str()?.parse().ok()).unwrap_or(1000).clamp(0, 60_000))
 }
 
-fn url(value: &Value) -> Result<String, String> {
+fn url(value: &Value) -> Result<String, BoxError> {
     let url = value.as_str().filter(|url| url.len() <= MAX_URL && url.bytes().all(|b| b.is_ascii_graphic()));
     match url {
         Some(url) if has_http_host(url) => Ok(url.to_owned()),
-        _ => Err(format!("expected an address such as http://host:8080/means, found {value}")),
+        _ => Err(format!("expected an address such as http://host:8080/means, found {value}").into()),
     }
 }
 
@@ -130,8 +130,8 @@ mod tests {
 
     #[test]
     fn periods_are_whole_numbers_within_bounds() {
-        assert_eq!(period(&json!(10)), Ok(10));
-        assert_eq!(period(&json!(60_000)), Ok(60_000));
+        assert_eq!(period(&json!(10)).unwrap(), 10);
+        assert_eq!(period(&json!(60_000)).unwrap(), 60_000);
         for wrong in [json!(9), json!(60_001), json!(-10), json!(10.5), json!("500"), Value::Null, json!([])]
         {
             assert!(period(&wrong).is_err(), "{wrong}");
@@ -141,7 +141,7 @@ mod tests {
     #[test]
     fn addresses_are_http() {
         for right in ["http://api", "http://api/means", "http://10.0.0.1:8080/means?x=1", "http://h"] {
-            assert_eq!(url(&json!(right)), Ok(right.to_owned()));
+            assert_eq!(url(&json!(right)).unwrap(), right);
         }
         for wrong in
             ["", "http://", "http:///means", "ftp://h", "http://h:0/", "http://h:x", "http://a b", "h"]

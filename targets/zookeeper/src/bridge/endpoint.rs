@@ -9,6 +9,7 @@ use ordalia_coordination::Message;
 use ordalia_node::wire::{ReplyBody, RequestBody, StatusBody};
 use ordalia_node::{Body, ErrorCode, NodeId, Refusal, Value};
 use ordalia_runner::placement::Listeners;
+use ordalia_runner::target::TargetError;
 use ordalia_vocabulary::coordination::CoordinationRequest;
 use serde::Deserialize;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
@@ -152,7 +153,7 @@ impl Endpoint {
     /// Sends the status of the server to a client.
     async fn send_status(&self, client: &ClientRoute) {
         let answer = timeout(STATUS_TIMEOUT, report(self.server)).await;
-        let status = answer.unwrap_or_else(|_| Err("no answer".to_owned()));
+        let status = answer.unwrap_or_else(|_| Err(TargetError::Unavailable("no answer".to_owned())));
         match (status, self.listeners.process(self.server)) {
             (Ok(status), Some(pid)) => {
                 let body =
@@ -160,7 +161,8 @@ impl Endpoint {
                 client.write(self.me, body);
             }
             (status, _) => {
-                let text = status.err().unwrap_or_else(|| "no process listens".to_owned());
+                let text =
+                    status.err().map_or_else(|| "no process listens".to_owned(), |why| why.to_string());
                 let refusal = Refusal::new(ErrorCode::TemporarilyUnavailable, text);
                 client.write(self.me, ReplyBody::new(client.msg_id, Err(refusal)));
             }

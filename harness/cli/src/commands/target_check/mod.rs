@@ -21,7 +21,7 @@ use ordalia_history::verdict::Verdict;
 use ordalia_history::verdict::text::{many, shorten};
 use ordalia_node::{Body, NodeId, NodeInfo, Status};
 use ordalia_runner::placement::Site;
-use ordalia_runner::target::{Client, ClientKind, Sample, Samples, Target};
+use ordalia_runner::target::{Client, ClientKind, Sample, Samples, Target, TargetError};
 use ordalia_runner::{Live, RunError};
 use ordalia_store::plan::{Mode, TestPlan};
 use ordalia_store::record::{RunDirectory, StateHash};
@@ -141,7 +141,7 @@ impl Check<'_> {
     async fn run(mut self, samples: &Samples) -> Result<Vec<Option<Verdict>>, RunError> {
         for (node, address) in self.live.nodes() {
             let status = self.target.status(address, TIMEOUT).await;
-            let role = status.map_or_else(|why| why, |report| role_of(&report.status));
+            let role = status.map_or_else(|why| why.to_string(), |report| role_of(&report.status));
             line("", format!("{node} at {address}: {role}"));
         }
         triggers::watch_during(self.target, self.try_all(samples)).await?;
@@ -150,7 +150,7 @@ impl Check<'_> {
         if let Some(why) = self.target.inspector().protocol_error()
             && self.problems.is_empty()
         {
-            return Err(RunError::Target(why));
+            return Err(RunError::Target(TargetError::Protocol(why)));
         }
         Ok(self.problems)
     }
@@ -317,7 +317,7 @@ impl Check<'_> {
             if let Some(why) = inspector.protocol_error()
                 && problem != Problem::Denied
             {
-                return Err(RunError::Target(why));
+                return Err(RunError::Target(TargetError::Protocol(why)));
             }
             self.report(&what, &problem.advice(sample, &inspector.client_kind(node)), problem.verdict());
             if !matches!(problem, Problem::Unexpected | Problem::Unreadable) {

@@ -18,7 +18,7 @@ use ordalia_generator::{
 use ordalia_history::verdict::{Checker, only_reads, operation_kind};
 use ordalia_history::{EventType, nanos};
 use ordalia_node::{Body, NodeId};
-use ordalia_runner::target::{Client, Target};
+use ordalia_runner::target::{Client, Target, TargetError};
 use ordalia_store::record::Programs;
 use tokio::time::sleep;
 
@@ -85,7 +85,7 @@ impl Operations {
         let settings = WorkloadSettings { rate: Some(RATE), ..test.settings().workload() };
         let programs = test.target().info().programs;
         let workload = catalog.find_workload(&name)?.with_programs(&programs, &settings);
-        workload.prepare().map_err(Failure::usage)?;
+        workload.prepare().map_err(|why| Failure::usage(why.to_string()))?;
         let rare = if name == Programs::WORKLOAD { programs.rare } else { BTreeSet::new() };
         Ok(Self { name, workload, threads: settings.threads, rare })
     }
@@ -101,7 +101,7 @@ impl Operations {
         addresses: BTreeMap<NodeId, SocketAddr>,
         timeout: Duration,
         patience: Duration,
-    ) -> Result<Tried, String> {
+    ) -> Result<Tried, TargetError> {
         let workload = self.workload.as_ref();
         let mut load = Load {
             operations: self,
@@ -197,7 +197,7 @@ impl<'a> Load<'a> {
         &mut self,
         generator: Box<dyn Generator + 'a>,
         is_enough: fn(&Self) -> bool,
-    ) -> Result<(), String> {
+    ) -> Result<(), TargetError> {
         let mut calls = FuturesUnordered::new();
         self.progressed = Instant::now();
         let start_ns = self.now_ns();
@@ -205,7 +205,7 @@ impl<'a> Load<'a> {
         loop {
             let failure = self.operations.workload.failure();
             if let Some(why) = failure.or_else(|| self.target.inspector().protocol_error()) {
-                return Err(why);
+                return Err(TargetError::Protocol(why));
             }
             if is_enough(self) || self.progressed.elapsed() >= self.patience {
                 self.interpreter.finish();

@@ -14,7 +14,7 @@ use std::time::Duration;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use ordalia_generator::Reply;
 use ordalia_node::{Body, ErrorCode, Key, Refusal, Status, Value};
-use ordalia_runner::target::Async;
+use ordalia_runner::target::{Async, TargetError};
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 use ordalia_vocabulary::lease::LeaseRequest;
 use ordalia_vocabulary::lock::LockRequest;
@@ -74,7 +74,7 @@ pub(crate) async fn status(
     kept: &mut Option<Etcd>,
     member: &Member,
     within: Duration,
-) -> Result<Status, String> {
+) -> Result<Status, TargetError> {
     let request = async {
         let mut connection = match still_open(kept.take()).await {
             Some(connection) => connection,
@@ -85,7 +85,7 @@ pub(crate) async fn status(
         io::Result::Ok(status)
     };
     let status = timeout(within, request).await;
-    status.map_err(|_| format!("no answer within {within:?}"))?.map_err(|error| error.to_string())
+    status.map_err(|_| TargetError::Timeout(within))?.map_err(TargetError::Io)
 }
 
 impl Etcd {

@@ -26,6 +26,7 @@ use ordalia_history::verdict::details::CheckedModel;
 use ordalia_history::verdict::text::bytes;
 use ordalia_history::verdict::{EvidenceFile, examine_with_evidence};
 use ordalia_history::{Operation, Operations, Value};
+use ordalia_runner::target::TargetError;
 use ordalia_store::record::Program;
 use table::{OpId, StateId, Stop, Table};
 
@@ -53,7 +54,7 @@ struct Shared {
 struct Cached(Arc<Shared>);
 
 /// Checks that the program of a model starts.
-pub(super) fn try_to_start(program: &Program) -> Result<(), String> {
+pub(super) fn try_to_start(program: &Program) -> Result<(), TargetError> {
     Channel::start("model", program).map(drop)
 }
 
@@ -89,8 +90,8 @@ impl OwnModel {
         budget: &Budget,
         progress: &Arc<Progress>,
     ) -> Option<Examination> {
-        let table =
-            Table::start(&self.program, budget).map_err(|why| self.shared.stop.set(Stop::Failed(why)));
+        let table = Table::start(&self.program, budget)
+            .map_err(|why| self.shared.stop.set(Stop::Failed(why.to_string())));
         *lock(&self.shared.table) = Some(table.ok()?);
         self.shared.with(|table| table.load(operations))?;
         self.shared.with(prefetch::prefetch)?;

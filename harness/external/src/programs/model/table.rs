@@ -7,6 +7,7 @@ use std::sync::Arc;
 use foldhash::HashMap;
 use ordalia_checker::Budget;
 use ordalia_history::{Operation, Operations, Outcome, Value};
+use ordalia_runner::target::TargetError;
 use ordalia_store::record::Program;
 
 use crate::excerpt;
@@ -90,7 +91,7 @@ pub(super) struct Table {
 }
 
 impl Table {
-    pub fn start(program: &Program, budget: &Budget) -> Result<Self, String> {
+    pub fn start(program: &Program, budget: &Budget) -> Result<Self, TargetError> {
         let (channel, mut ready) = Channel::start("model", program)?;
         let init = ready.init.take();
         let mut table = Self {
@@ -263,7 +264,7 @@ impl Table {
             Answer::StepOk { results } => Some(results),
             _ => None,
         });
-        match results.map_err(Stop::Failed)? {
+        match results.map_err(|why| Stop::Failed(why.to_string()))? {
             results if results.iter().any(|result| matches!(result, Transition::Short(true))) => {
                 Err(self.fail("expected [true, state] for a legal step, found true alone"))
             }
@@ -360,7 +361,7 @@ impl Table {
     }
 
     fn fail(&mut self, why: &str) -> Stop {
-        Stop::Failed(self.channel.fail(why))
+        Stop::Failed(self.channel.fail(why).to_string())
     }
 }
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use ordalia_generator::{Op, Thread, WorkloadSettings};
 use ordalia_history::Value;
+use ordalia_runner::target::TargetError;
 
 use crate::lock;
 use crate::programs::channel::Channel;
@@ -24,7 +25,7 @@ pub(super) enum Step<T = Op> {
 }
 
 /// Sends the settings of the test. Returns whether each client has a script.
-pub(super) fn start(channel: &mut Channel, settings: &WorkloadSettings) -> Result<bool, String> {
+pub(super) fn start(channel: &mut Channel, settings: &WorkloadSettings) -> Result<bool, TargetError> {
     let WorkloadSettings { seed, threads: clients, nodes, shape, .. } = *settings;
     let request = Request::Start { seed, clients, nodes, keys: shape.keys };
     channel.ask(&request, ("start_ok", LIMIT), |answer| match answer {
@@ -34,7 +35,7 @@ pub(super) fn start(channel: &mut Channel, settings: &WorkloadSettings) -> Resul
 }
 
 /// Asks a workload without scripts for up to `count` operations. The result has at least one.
-pub(super) fn next(channel: &mut Channel, count: usize) -> Result<Vec<Op>, String> {
+pub(super) fn next(channel: &mut Channel, count: usize) -> Result<Vec<Op>, TargetError> {
     let invocations = channel.ask(&Request::Next { count }, ("next_ok", LIMIT), |answer| match answer {
         Answer::NextOk { operations } => Some(operations),
         _ => None,
@@ -51,7 +52,7 @@ pub(super) fn resume(
     channel: &mut Channel,
     client: Thread,
     completion: Option<&Completed>,
-) -> Result<Step, String> {
+) -> Result<Step, TargetError> {
     let request = Request::Resume { client, completion };
     let step = channel.ask(&request, ("resume_ok", LIMIT), |answer| match answer {
         Answer::ResumeOk { operation } => Some(Step::Invoke(operation)),
@@ -65,7 +66,7 @@ pub(super) fn resume(
 }
 
 /// Asks for the operations that follow the heal. `keys` are those that the load has used.
-pub(super) fn final_operations(channel: &mut Channel, keys: &[Value]) -> Result<Vec<Op>, String> {
+pub(super) fn final_operations(channel: &mut Channel, keys: &[Value]) -> Result<Vec<Op>, TargetError> {
     let invocations = channel.ask(&Request::Final { keys }, ("final_ok", LIMIT), |answer| match answer {
         Answer::FinalOk { operations } => Some(operations),
         _ => None,
@@ -73,7 +74,7 @@ pub(super) fn final_operations(channel: &mut Channel, keys: &[Value]) -> Result<
     ops(channel, invocations)
 }
 
-fn ops(channel: &mut Channel, invocations: Vec<Invocation>) -> Result<Vec<Op>, String> {
+fn ops(channel: &mut Channel, invocations: Vec<Invocation>) -> Result<Vec<Op>, TargetError> {
     invocations.into_iter().map(op).collect::<Result<_, _>>().map_err(|why| channel.fail(&why))
 }
 

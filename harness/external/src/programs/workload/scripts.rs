@@ -7,6 +7,7 @@ use std::sync::mpsc::Receiver;
 
 use ordalia_generator::{Context, Generator, Next, Op, Thread, WorkloadSettings, generators};
 use ordalia_history::{Event, Process, Value};
+use ordalia_runner::target::TargetError;
 
 use super::requests::{self, Step};
 use super::worker::{POLL_NS, Worker};
@@ -53,7 +54,7 @@ pub(super) struct Scripts {
 
 impl Scripts {
     /// Waits for the first step of each script, and then hands the program to a worker. Fails if the program does.
-    pub fn start(mut channel: Channel, clients: usize) -> Result<(Self, Worker), String> {
+    pub fn start(mut channel: Channel, clients: usize) -> Result<(Self, Worker), TargetError> {
         let mut states = Vec::new();
         for client in 0..clients {
             let step = requests::resume(&mut channel, client, None)?;

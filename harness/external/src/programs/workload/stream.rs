@@ -5,6 +5,7 @@ use std::sync::mpsc::Receiver;
 use std::time::{Duration, Instant};
 
 use ordalia_generator::{Context, Generator, Next, Op, Thread};
+use ordalia_runner::target::TargetError;
 
 use super::requests;
 use super::worker::{POLL_NS, Worker};
@@ -28,7 +29,7 @@ pub(super) struct Stream {
 
 impl Stream {
     /// Waits for the first operations, and then hands the program to a worker. Fails if the program does.
-    pub fn start(mut channel: Channel) -> Result<(Self, Worker), String> {
+    pub fn start(mut channel: Channel) -> Result<(Self, Worker), TargetError> {
         let ahead = VecDeque::from(requests::next(&mut channel, BATCH)?);
         let worker = Worker::start(channel)?;
         Ok((Self { worker: worker.clone(), ahead, fetching: None, turn: 0 }, worker))
@@ -48,7 +49,7 @@ impl Stream {
     }
 }
 
-fn fetch(channel: &mut Channel) -> Result<Vec<Op>, String> {
+fn fetch(channel: &mut Channel) -> Result<Vec<Op>, TargetError> {
     let begun = Instant::now();
     let mut operations = requests::next(channel, BATCH)?;
     while operations.len() < BATCH && begun.elapsed() < FETCH_TIME {

@@ -6,12 +6,14 @@
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::sync::{Arc, OnceLock};
 
+use ordalia_runner::target::TargetError;
+
 use crate::programs::channel::Channel;
 
 /// How long the load waits before it looks again for an answer of the program, in nanoseconds.
 pub(super) const POLL_NS: u64 = 1_000_000;
 
-type Job = Box<dyn FnOnce(&mut Channel) -> Result<(), String> + Send>;
+type Job = Box<dyn FnOnce(&mut Channel) -> Result<(), TargetError> + Send>;
 
 /// A program that gets its questions in the order in which they were submitted. It is ended after the last clone is dropped.
 #[derive(Clone)]
@@ -22,27 +24,27 @@ pub(super) struct Worker {
 
 impl Worker {
     /// Starts the thread. The error says why that is not possible.
-    pub fn start(mut channel: Channel) -> Result<Self, String> {
+    pub fn start(mut channel: Channel) -> Result<Self, TargetError> {
         let (jobs, submitted) = mpsc::channel::<Job>();
         let failure = Arc::<OnceLock<String>>::default();
         let shared_failure = Arc::clone(&failure);
         let work = move || {
             for job in submitted {
                 if let Err(why) = job(&mut channel) {
-                    shared_failure.get_or_init(|| why);
+                    shared_failure.get_or_init(|| why.to_string());
                     return;
                 }
             }
         };
         let thread = std::thread::Builder::new().spawn(work);
-        thread.map_err(|error| format!("a thread cannot be started: {error}"))?;
+        thread.map_err(|error| TargetError::caused(format!("a thread cannot be started: {error}"), error))?;
         Ok(Self { jobs, failure })
     }
 
     /// Lets the thread call `ask`, and returns at once. The receiver gets the answer, unless the program fails.
     pub fn submit<T: Send + 'static>(
         &self,
-        ask: impl FnOnce(&mut Channel) -> Result<T, String> + Send + 'static,
+        ask: impl FnOnce(&mut Channel) -> Result<T, TargetError> + Send + 'static,
     ) -> Receiver<T> {
         let (sender, receiver) = mpsc::channel();
         let job: Job = Box::new(move |channel: &mut Channel| {

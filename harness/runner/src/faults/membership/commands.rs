@@ -13,7 +13,7 @@ use crate::RunError;
 use crate::faults::patience::Patience;
 use crate::faults::processes::Processes;
 use crate::placement::{LaunchSpec, Order};
-use crate::target::{Administrator, NodePlace};
+use crate::target::{Administrator, NodePlace, TargetError};
 use crate::world::World;
 use crate::world::holds::ADMINISTRATOR;
 
@@ -25,7 +25,9 @@ pub(in crate::faults) async fn check_members(world: &World<'_>) -> Result<(), Ru
     let mut patience = Patience::new(world.info.timing.start, &|| false);
     for (&node, &via) in nodes.iter().zip(nodes.iter().cycle().skip(1)) {
         let listed = patience.retry(async |_| demand(administrator, node, &[via], true).await).await;
-        listed.map_err(|why| RunError::Target(format!("[membership]: before the first fault, {why}")))?;
+        listed.map_err(|why| {
+            RunError::Target(TargetError::caused(format!("[membership]: before the first fault, {why}"), why))
+        })?;
     }
     Ok(())
 }
@@ -36,12 +38,12 @@ async fn demand(
     node: NodeId,
     members: &[NodeId],
     is: bool,
-) -> Result<(), String> {
+) -> Result<(), TargetError> {
     let ask = async |via: NodeId| match administrator.is_member(node, via).await {
         Ok(found) if found == is => Ok(()),
-        Ok(true) => Err(format!("{via} still lists {node} as a member")),
-        Ok(false) => Err(format!("{via} does not list {node} as a member")),
-        Err(why) => Err(format!("{via} does not list its members: {why}")),
+        Ok(true) => Err(TargetError::Command(format!("{via} still lists {node} as a member"))),
+        Ok(false) => Err(TargetError::Command(format!("{via} does not list {node} as a member"))),
+        Err(why) => Err(TargetError::caused(format!("{via} does not list its members: {why}"), why)),
     };
     join_all(members.iter().map(|via| ask(*via))).await.into_iter().collect()
 }
@@ -73,7 +75,7 @@ impl<'a> Commands<'a> {
     /// Removes a node, and keeps it down. `members` are those that stay. Many programs end when they learn of their removal.
     ///
     /// Fails if the removal is not confirmed in time. If no removal has worked before, that also ends the run.
-    pub(super) async fn remove(&mut self, node: NodeId, members: &[NodeId]) -> Result<(), String> {
+    pub(super) async fn remove(&mut self, node: NodeId, members: &[NodeId]) -> Result<(), TargetError> {
         let world = self.processes.world;
         let administrator = self.administrator;
         // If the node has died already, record that now, because the excuse would hide it. While it is excused, the node may
@@ -82,29 +84,38 @@ impl<'a> Commands<'a> {
         world.holds.excuse(ADMINISTRATOR, &[node]);
         let removed =
             self.change(node, members, false, async |via| administrator.remove(node, via).await).await;
-        removed.map_err(|why| self.failure(self.has_removed, format!("{node} cannot be removed: {why}")))?;
+        removed.map_err(|why| {
+            self.failure(
+                self.has_removed,
+                TargetError::caused(format!("{node} cannot be removed: {why}"), why),
+            )
+        })?;
         self.has_removed = true;
         self.processes.kill(ADMINISTRATOR, &[node]).await;
         Ok(())
     }
 
     /// Lets a node that was removed join these members, as a new machine would.
-    pub(super) async fn add(&mut self, node: NodeId, members: &[NodeId]) -> Result<(), String> {
+    pub(super) async fn add(&mut self, node: NodeId, members: &[NodeId]) -> Result<(), TargetError> {
         let joined = self.join(node, members).await;
-        joined.map_err(|why| self.failure(self.has_added, format!("{node} cannot be added: {why}")))?;
+        joined.map_err(|why| {
+            self.failure(self.has_added, TargetError::caused(format!("{node} cannot be added: {why}"), why))
+        })?;
         self.has_added = true;
         self.processes.world.holds.end_excuse(ADMINISTRATOR, &[node]);
         Ok(())
     }
 
-    async fn join(&mut self, node: NodeId, members: &[NodeId]) -> Result<(), String> {
+    async fn join(&mut self, node: NodeId, members: &[NodeId]) -> Result<(), TargetError> {
         let world = self.processes.world;
         let administrator = self.administrator;
         self.patience.retry(async |_| demand(administrator, node, members, false).await).await?;
         let mut joined = [members, &[node]].concat();
         joined.sort_unstable();
         world.set_place(NodePlace { joined: Some(joined), ..world.place(node) });
-        clear_data(world, node).await.map_err(|error| format!("its data cannot be removed: {error}"))?;
+        clear_data(world, node)
+            .await
+            .map_err(|error| TargetError::caused(format!("its data cannot be removed: {error}"), error))?;
         let add = async |via| {
             if administrator.starts_first() {
                 keep_running(world, node).await?;
@@ -116,7 +127,11 @@ impl<'a> Commands<'a> {
         let start = async |_| {
             keep_running(world, node).await?;
             demand(administrator, node, &[node], true).await?;
-            if world.dies_soon(node).await { Err(ended(world, node).await) } else { Ok(()) }
+            if world.dies_soon(node).await {
+                Err(TargetError::Unavailable(ended(world, node).await))
+            } else {
+                Ok(())
+            }
         };
         self.patience.retry(start).await?;
 
@@ -135,8 +150,8 @@ impl<'a> Commands<'a> {
         node: NodeId,
         members: &[NodeId],
         is_member: bool,
-        command: impl AsyncFn(NodeId) -> Result<(), String>,
-    ) -> Result<(), String> {
+        command: impl AsyncFn(NodeId) -> Result<(), TargetError>,
+    ) -> Result<(), TargetError> {
         let administrator = self.administrator;
         let has_succeeded = Cell::new(false);
         let attempt = async |number: usize| {
@@ -156,7 +171,7 @@ impl<'a> Commands<'a> {
     }
 
     /// Ends the run if such a change has never worked, because its command may be wrong.
-    fn failure(&self, has_worked: bool, why: String) -> String {
+    fn failure(&self, has_worked: bool, why: TargetError) -> TargetError {
         if !has_worked {
             let error =
                 format!("[membership]: no such change has worked, so its commands may be wrong; {why}");
@@ -167,7 +182,7 @@ impl<'a> Commands<'a> {
 }
 
 /// Starts a node that is joining, unless it runs or another fault keeps it down. Fails until it is ready.
-async fn keep_running(world: &World<'_>, node: NodeId) -> Result<(), String> {
+async fn keep_running(world: &World<'_>, node: NodeId) -> Result<(), TargetError> {
     let processes = Processes::new(world);
     let was_removed = world.holds.change(node, |hold| hold.killed_by.contains(&ADMINISTRATOR));
     let started = match was_removed {
@@ -175,7 +190,7 @@ async fn keep_running(world: &World<'_>, node: NodeId) -> Result<(), String> {
         false if world.has_died(node) => processes.restart_now(ADMINISTRATOR, &[node]).await,
         false => ordalia_nemesis::Outcome::default(),
     };
-    world.is_ready(node).await.map_err(|why| started.error.unwrap_or(why))
+    world.is_ready(node).await.map_err(|why| started.error.map_or(why, TargetError::Unavailable))
 }
 
 async fn ended(world: &World<'_>, node: NodeId) -> String {

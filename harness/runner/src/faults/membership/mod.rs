@@ -23,6 +23,7 @@ use tokio::time::sleep;
 
 use super::patience::Patience;
 use crate::lock;
+use crate::target::TargetError;
 use crate::world::{POLL_INTERVAL, World};
 
 /// The timeout of a request to a built-in node. It is short, so that the next change need not wait for a leader that is cut off.
@@ -106,12 +107,12 @@ impl<'a> Membership<'a> {
             }
             None => self.send_requests(patience).await,
         };
-        lock(&self.state).stuck = Some(why);
+        lock(&self.state).stuck = Some(why.to_string());
         std::future::pending().await
     }
 
     /// Removes and adds one node at a time. It adds first, so that the cluster is not smaller than it must be.
-    async fn run_commands(&self, mut commands: Commands<'_>) -> Result<Infallible, String> {
+    async fn run_commands(&self, mut commands: Commands<'_>) -> Result<Infallible, TargetError> {
         loop {
             let (number, wanted) = self.wait_for_change().await;
             let mut absent = lock(&self.state).absent.clone();
@@ -127,7 +128,7 @@ impl<'a> Membership<'a> {
     }
 
     /// Sends the wanted members to all nodes, because any may be the leader. The cluster itself makes the steps.
-    async fn send_requests(&self, mut patience: Patience<'_>) -> Result<Infallible, String> {
+    async fn send_requests(&self, mut patience: Patience<'_>) -> Result<Infallible, TargetError> {
         let mut latest = 0;
         loop {
             let (number, absent) = self.wait_for_change().await;
@@ -137,18 +138,25 @@ impl<'a> Membership<'a> {
             let request = Body::new(&Reconfigure { number, members: self.all_but(&absent) });
             match select_ok(self.nodes.iter().map(|via| Box::pin(self.send(&request, *via)))).await {
                 Ok(_) => self.confirm(Some(number), absent),
-                Err(why) => patience.bear(format!("the cluster does not change its members: {why}")).await?,
+                Err(why) => {
+                    patience
+                        .bear(TargetError::caused(
+                            format!("the cluster does not change its members: {why}"),
+                            why,
+                        ))
+                        .await?
+                }
             }
         }
     }
 
-    async fn send(&self, request: &Body, via: NodeId) -> Result<(), String> {
+    async fn send(&self, request: &Body, via: NodeId) -> Result<(), TargetError> {
         let mut client = self.world.target.client(via, self.world.addresses[&via], "administrator");
         match client.call(request, TIMEOUT).await {
             Reply::Answer(_) => Ok(()),
-            Reply::Refused(refusal) => Err(format!("{via}: {}", refusal.text)),
+            Reply::Refused(refusal) => Err(TargetError::Command(format!("{via}: {}", refusal.text))),
             Reply::NotSent(error) | Reply::Lost(error) => {
-                Err(format!("{via}: {}", error.text.unwrap_or(error.kind)))
+                Err(TargetError::Command(format!("{via}: {}", error.text.unwrap_or(error.kind))))
             }
         }
     }

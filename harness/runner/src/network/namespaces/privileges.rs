@@ -21,9 +21,9 @@ const SWITCHES: [(&str, &str, &str); 3] = [
 ///
 /// # Errors
 /// Fails if this machine does not allow network namespaces. The error says why, and how to change that.
-pub fn acquire() -> Result<(), String> {
-    static ACQUIRED: OnceLock<Result<(), String>> = OnceLock::new();
-    ACQUIRED.get_or_init(|| try_acquire().map_err(|error| error.to_string())).clone()
+pub fn acquire() -> Result<(), &'static io::Error> {
+    static ACQUIRED: OnceLock<io::Result<()>> = OnceLock::new();
+    ACQUIRED.get_or_init(try_acquire).as_ref().copied()
 }
 
 fn try_acquire() -> io::Result<()> {

@@ -6,6 +6,7 @@ use std::process::{Command, Stdio};
 
 use super::stderr::complaints;
 use crate::placement::installed_program;
+use crate::target::TargetError;
 
 /// The time limit of a command that only reads, in seconds.
 const QUERY_LIMIT: &str = "120";
@@ -48,7 +49,7 @@ impl Compose {
     ///
     /// # Errors
     /// Fails if there is none. The error says what to install.
-    pub fn find(choice: EngineChoice) -> Result<Self, String> {
+    pub fn find(choice: EngineChoice) -> Result<Self, TargetError> {
         let engine = find_engine(choice)?;
         let separate = format!("{engine}-compose");
         let command = if query(Path::new("/"), &[engine, "compose", "version"]).is_ok() {
@@ -56,7 +57,9 @@ impl Compose {
         } else if installed_program(&separate).is_some() {
             vec![separate]
         } else {
-            return Err(format!("there is no `{engine} compose`; install that, or {separate}"));
+            return Err(TargetError::NotInstalled(format!(
+                "there is no `{engine} compose`; install that, or {separate}"
+            )));
         };
         Ok(Self { engine, command })
     }
@@ -65,7 +68,7 @@ impl Compose {
     ///
     /// # Errors
     /// Fails if Compose refuses the files. The error has its last lines.
-    pub fn resolve(&self, files: &[PathBuf], profiles: &[String]) -> Result<ResolvedProject, String> {
+    pub fn resolve(&self, files: &[PathBuf], profiles: &[String]) -> Result<ResolvedProject, TargetError> {
         let directory = files.first().and_then(|file| file.parent()).unwrap_or(Path::new("/"));
         let mut with_files = self.command.clone();
         for file in files {
@@ -93,7 +96,7 @@ pub fn image_id(choice: EngineChoice, image: &str) -> Option<String> {
     query(Path::new("/"), &[engine, "image", "inspect", "--format", "{{.Id}}", "--", image]).ok()
 }
 
-fn find_engine(choice: EngineChoice) -> Result<&'static str, String> {
+fn find_engine(choice: EngineChoice) -> Result<&'static str, TargetError> {
     let candidates: &[&str] = match choice {
         EngineChoice::Auto => &["docker", "podman"],
         EngineChoice::Docker => &["docker"],
@@ -110,14 +113,19 @@ fn find_engine(choice: EngineChoice) -> Result<&'static str, String> {
             Err(why) => problems += &format!("\n  {why}"),
         }
     }
-    Err(format!("no container engine answers; start Docker, or install Podman{problems}"))
+    Err(TargetError::NotInstalled(format!(
+        "no container engine answers; start Docker, or install Podman{problems}"
+    )))
 }
 
 /// The `podman-compose` of Debian 12 has no command `config`. But whenever it has several files, it prints the result of merging
 /// them, with the values of the variables. So it gets one more file, which is empty.
-fn merged_by_podman_compose(directory: &Path, mut words: Vec<String>) -> Result<ResolvedProject, String> {
-    let mut empty = tempfile::NamedTempFile::new().map_err(|error| error.to_string())?;
-    empty.write_all(b"{}").map_err(|error| error.to_string())?;
+fn merged_by_podman_compose(
+    directory: &Path,
+    mut words: Vec<String>,
+) -> Result<ResolvedProject, TargetError> {
+    let mut empty = tempfile::NamedTempFile::new()?;
+    empty.write_all(b"{}")?;
     words.extend([
         "-f".to_owned(),
         empty.path().display().to_string(),
@@ -126,7 +134,11 @@ fn merged_by_podman_compose(directory: &Path, mut words: Vec<String>) -> Result<
     ]);
     let output = query(directory, &words)?;
 
-    let missing = || "this podman-compose cannot print the resolved project; install a newer one".to_owned();
+    let missing = || {
+        TargetError::NotInstalled(
+            "this podman-compose cannot print the resolved project; install a newer one".to_owned(),
+        )
+    };
     let (_, rest) = output.split_once(MERGED).ok_or_else(missing)?;
     let mut documents = serde_json::Deserializer::from_str(rest).into_iter::<serde_json::Value>();
     let document = documents.next().and_then(Result::ok).ok_or_else(missing)?;
@@ -134,14 +146,16 @@ fn merged_by_podman_compose(directory: &Path, mut words: Vec<String>) -> Result<
 }
 
 /// Runs a command that changes nothing, and returns its standard output.
-fn query(directory: &Path, words: &[impl AsRef<str>]) -> Result<String, String> {
+fn query(directory: &Path, words: &[impl AsRef<str>]) -> Result<String, TargetError> {
     let words = Vec::from_iter(words.iter().map(AsRef::as_ref));
     let mut command = Command::new("timeout");
     command.args(["-s", "KILL", QUERY_LIMIT]).args(&words).current_dir(directory).stdin(Stdio::null());
-    let output = command.output().map_err(|error| format!("`{}` cannot be run: {error}", words.join(" ")))?;
+    let output = command.output().map_err(|error| {
+        TargetError::caused(format!("`{}` cannot be run: {error}", words.join(" ")), error)
+    })?;
     if !output.status.success() {
         let errors = complaints(&String::from_utf8_lossy(&output.stderr));
-        return Err(format!("`{}` has failed{errors}", words.join(" ")));
+        return Err(TargetError::Command(format!("`{}` has failed{errors}", words.join(" "))));
     }
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }

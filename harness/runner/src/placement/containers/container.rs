@@ -19,6 +19,7 @@ use crate::placement::process::elapsed_us;
 use crate::placement::{
     Exit, LaunchSpec, Local, PauseEvidence, Placement, PlacementError, StartEvidence, StopEvidence,
 };
+use crate::target::TargetError;
 
 /// How long the engine may take to report the end of a container that it has killed.
 const END_LIMIT: Duration = Duration::from_secs(30);
@@ -75,7 +76,7 @@ impl Container {
         format!("service {}", self.service)
     }
 
-    fn failed(&self, why: String) -> PlacementError {
+    fn failed(&self, why: TargetError) -> PlacementError {
         PlacementError::Failed { place: self.place(), why }
     }
 
@@ -158,7 +159,7 @@ impl Container {
         let exit = self
             .wait_for_end()
             .await
-            .ok_or_else(|| self.failed(format!("it still runs after {END_LIMIT:?}")))?;
+            .ok_or_else(|| self.failed(TargetError::Command(format!("it still runs after {END_LIMIT:?}"))))?;
         let forced = exit.signal.as_deref() == Some(Signal::SIGKILL.as_str());
         Ok(StopEvidence { node: self.node, pid, exit, forced, took_us: elapsed_us(begun) })
     }
@@ -175,7 +176,9 @@ impl Container {
             }
             *is_paused = wanted;
             if self.state().await?.paused != wanted {
-                return Err(self.unless_ended(self.failed(format!("`{command}` has had no effect"))).await);
+                return Err(self
+                    .unless_ended(self.failed(TargetError::Command(format!("`{command}` has had no effect"))))
+                    .await);
             }
         }
         let states = thread_states(pid);
@@ -237,7 +240,7 @@ impl Container {
     /// The engine does not say any more whether the container runs.
     pub(super) fn failure(&self) -> Option<PlacementError> {
         let end = lock(&self.latest).as_ref()?.end.borrow().clone();
-        end?.err().map(|why| self.failed(why))
+        end?.err().map(|why| self.failed(TargetError::Command(why)))
     }
 }
 

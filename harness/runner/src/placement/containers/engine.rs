@@ -16,6 +16,7 @@ use super::stderr::complaints;
 use super::{Compose, Project};
 use crate::placement::PlacementError;
 use crate::placement::janitor::{self, Janitor, quoted};
+use crate::target::TargetError;
 
 /// The time limit of a command for one container.
 const LIMIT: Duration = Duration::from_secs(120);
@@ -76,24 +77,21 @@ pub(super) struct Engine {
 
 impl Engine {
     /// Creates and starts the containers, and waits for their jobs. The error says what went wrong, and what may help.
-    pub(super) async fn up(project: &Project, logs: PathBuf) -> Result<Self, String> {
+    pub(super) async fn up(project: &Project, logs: PathBuf) -> Result<Self, TargetError> {
         project.subnet.check_unused()?;
         let choice = project.settings.engine;
-        let found =
-            spawn_blocking(move || Compose::find(choice)).await.map_err(|error| error.to_string())??;
+        let found = spawn_blocking(move || Compose::find(choice)).await.map_err(TargetError::other)??;
         // It is beside the user's file, so that relative paths mean the same. It is in no run, because it may have secrets.
         let file = project.settings.directory().join(format!(".{}.json", project.name));
         let mut compose = found.command;
         compose.extend(["-p", &project.name, "-f", &file.to_string_lossy()].map(str::to_owned));
-        let janitor = Janitor::start(project.settings.directory()).map_err(|error| error.to_string())?;
+        let janitor = Janitor::start(project.settings.directory()).map_err(TargetError::other)?;
         let engine = Self { program: found.engine, project: project.name.clone(), compose, logs, janitor };
 
-        engine
-            .janitor
-            .set(&engine.removal(&file, &project.copies.directory))
-            .map_err(|error| error.to_string())?;
-        write_private(&file, &project.document.to_string())
-            .map_err(|error| format!("a changed copy of it must be written beside it: {error}"))?;
+        engine.janitor.set(&engine.removal(&file, &project.copies.directory)).map_err(TargetError::other)?;
+        write_private(&file, &project.document.to_string()).map_err(|error| {
+            TargetError::caused(format!("a changed copy of it must be written beside it: {error}"), error)
+        })?;
         engine.copy_mounts(project).await?;
         engine.run(&["network", "create", "--subnet", &project.subnet.to_string(), &project.name]).await?;
         let created = engine.run_compose(&["up", "--no-start", "--build"]).await?;
@@ -101,23 +99,23 @@ impl Engine {
         let started = Startup::new(&engine, project).run().await;
         engine.save_logs(project).await;
         started?;
-        std::fs::remove_file(file).map_err(|error| error.to_string())?;
+        std::fs::remove_file(file).map_err(TargetError::other)?;
         Ok(engine)
     }
 
-    async fn run_compose(&self, args: &[&str]) -> Result<Output, String> {
+    async fn run_compose(&self, args: &[&str]) -> Result<Output, TargetError> {
         let mut words = self.compose.clone();
         words.extend(args.iter().map(|arg| (*arg).to_owned()));
-        self.output(&words, COMPOSE_LIMIT).await.map_err(|error| error.to_string())
+        self.output(&words, COMPOSE_LIMIT).await.map_err(TargetError::other)
     }
 
     /// Makes the private copies of the writable bind mounts.
-    async fn copy_mounts(&self, project: &Project) -> Result<(), String> {
+    async fn copy_mounts(&self, project: &Project) -> Result<(), TargetError> {
         let copies = &project.copies;
         if copies.originals.is_empty() {
             return Ok(());
         }
-        let failed = |error| format!("{}: {error}", copies.directory.display());
+        let failed = |error| TargetError::caused(format!("{}: {error}", copies.directory.display()), error);
         DirBuilder::new().mode(0o700).create(&copies.directory).map_err(failed)?;
         for original in &copies.originals {
             let Some(copy) = copies.copy_of(original) else { continue };
@@ -128,16 +126,20 @@ impl Engine {
             }
             let original = original.to_string_lossy();
             let remedy = "mount it read-only, or use a named volume";
-            let refused =
-                |why| format!("a service can write to {original}, which cannot be copied; {remedy}: {why}");
+            let refused = |why| {
+                TargetError::caused(
+                    format!("a service can write to {original}, which cannot be copied; {remedy}: {why}"),
+                    why,
+                )
+            };
             let usage = self.demand(&["du", "-sk", &original]).await.map_err(refused)?;
             let kib: u64 = usage.split_whitespace().next().and_then(|kib| kib.parse().ok()).unwrap_or(0);
             if kib > MAX_COPY_KIB {
-                return Err(refused(format!(
+                return Err(refused(TargetError::Config(format!(
                     "expected at most {} GiB, found {} GiB",
                     MAX_COPY_KIB >> 20,
                     kib >> 20
-                )));
+                ))));
             }
             self.demand(&["cp", "-a", "--reflink=auto", &original, &copy.to_string_lossy()])
                 .await
@@ -169,13 +171,13 @@ impl Engine {
 
     /// Not every Compose can give a container a fixed address, but every engine can. Some end with status 0 whatever happens,
     /// so this also finds the containers that are missing.
-    async fn pin_addresses(&self, project: &Project, stderr: &str) -> Result<(), String> {
+    async fn pin_addresses(&self, project: &Project, stderr: &str) -> Result<(), TargetError> {
         for (service, planned) in &project.services {
             let container = project.container(service);
             if self.state(&container).await.is_err() {
-                return Err(format!(
+                return Err(TargetError::Command(format!(
                     "the service {service} cannot be created; does its image exist?{stderr}"
-                ));
+                )));
             }
             let Some(attachment) = &planned.attachment else { continue };
             let address = attachment.address.to_string();
@@ -194,12 +196,12 @@ impl Engine {
     }
 
     /// Lets Compose start these services, and checks that it has done so.
-    pub(super) async fn start(&self, project: &Project, services: &[&str]) -> Result<(), String> {
+    pub(super) async fn start(&self, project: &Project, services: &[&str]) -> Result<(), TargetError> {
         let stderr = self.run_compose(&[&["start"], services].concat()).await?.stderr;
         for &service in services {
             let state = self.state(&project.container(service)).await?;
             if state.status == "created" {
-                return Err(format!("the service {service} cannot be started{stderr}"));
+                return Err(TargetError::Command(format!("the service {service} cannot be started{stderr}")));
             }
             // The network has its gateway only while a container runs.
             if project.address(service).is_some()
@@ -208,7 +210,9 @@ impl Engine {
             {
                 let remedy =
                     "that needs an engine that runs as root on this machine, and in no virtual machine";
-                return Err(format!("clients cannot reach the addresses of the containers; {remedy}"));
+                return Err(TargetError::Command(format!(
+                    "clients cannot reach the addresses of the containers; {remedy}"
+                )));
             }
         }
         Ok(())
@@ -255,28 +259,37 @@ exit 1"#
             copies.display()
         );
         if !self.janitor.finish() {
-            return Err(PlacementError::Failed { place: self.program.to_owned(), why });
+            return Err(PlacementError::Failed {
+                place: self.program.to_owned(),
+                why: TargetError::Command(why),
+            });
         }
         Ok(())
     }
 
-    pub(super) async fn state(&self, container: &str) -> Result<State, String> {
+    pub(super) async fn state(&self, container: &str) -> Result<State, TargetError> {
         let text = self.run(&["container", "inspect", "--format", "{{json .State}}", container]).await?;
-        serde_json::from_str(&text)
-            .map_err(|error| format!("expected the state of a container from {}: {error}", self.program))
+        serde_json::from_str(&text).map_err(|error| {
+            TargetError::caused(
+                format!("expected the state of a container from {}: {error}", self.program),
+                error,
+            )
+        })
     }
 
     /// Runs the engine with these arguments, and returns its output.
-    pub(super) async fn run(&self, args: &[&str]) -> Result<String, String> {
+    pub(super) async fn run(&self, args: &[&str]) -> Result<String, TargetError> {
         self.demand(&[&[self.program], args].concat()).await
     }
 
-    async fn demand(&self, words: &[&str]) -> Result<String, String> {
+    async fn demand(&self, words: &[&str]) -> Result<String, TargetError> {
         let owned = Vec::from_iter(words.iter().map(|word| (*word).to_owned()));
         match self.output(&owned, LIMIT).await {
             Ok(Output { is_success: true, text, .. }) => Ok(text),
-            Ok(Output { stderr, .. }) => Err(format!("`{}` has failed{stderr}", words.join(" "))),
-            Err(error) => Err(format!("{}: {error}", words[0])),
+            Ok(Output { stderr, .. }) => {
+                Err(TargetError::Command(format!("`{}` has failed{stderr}", words.join(" "))))
+            }
+            Err(error) => Err(TargetError::caused(format!("{}: {error}", words[0]), error)),
         }
     }
 

@@ -44,7 +44,7 @@ use super::{
 };
 use crate::network::Network;
 use crate::network::filter::{Filter, FilterNetwork, FilterProcess, Lifetime};
-use crate::target::{Async, Ports};
+use crate::target::{Async, Ports, TargetError};
 
 /// The [`Placement`] of the first nodes in containers. Any others are children of the controller. Dropping it removes the
 /// containers.
@@ -97,14 +97,14 @@ impl Containers {
                     "the service {name} has ended during the test, so it may be a job that has changed the data; \
                      add `jobs: [{name}]` beside `nodes` to wait for it, or `jobs: []` if it is harmless"
                 );
-                return Err(unusable(&self.project, why));
+                return Err(unusable(&self.project, TargetError::Config(why)));
             }
         }
         Ok(())
     }
 }
 
-fn unusable(project: &Project, why: String) -> PlacementError {
+fn unusable(project: &Project, why: TargetError) -> PlacementError {
     PlacementError::Unusable { place: project.settings.file.display().to_string(), why }
 }
 

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value};
 
+use crate::target::TargetError;
+
 /// The most replicas of one service. The network of a run has about 250 addresses.
 const MAX_REPLICAS: u64 = 99;
 
@@ -11,7 +13,7 @@ const MAX_REPLICAS: u64 = 99;
 ///
 /// # Errors
 /// Fails if the number of replicas is not a number from 0 to 99.
-pub fn replica_names(name: &str, service: &Value) -> Result<Vec<String>, String> {
+pub fn replica_names(name: &str, service: &Value) -> Result<Vec<String>, TargetError> {
     let Some(written) = service.pointer("/deploy/replicas").or(service.get("scale")) else {
         return Ok(vec![name.to_owned()]);
     };
@@ -20,12 +22,16 @@ pub fn replica_names(name: &str, service: &Value) -> Result<Vec<String>, String>
     match count {
         Some(1) => Ok(vec![name.to_owned()]),
         Some(count @ 0..=MAX_REPLICAS) => Ok((1..=count).map(|number| format!("{name}-{number}")).collect()),
-        _ => Err(format!("expected 0 to {MAX_REPLICAS} replicas of the service {name}, found {written}")),
+        _ => Err(TargetError::Config(format!(
+            "expected 0 to {MAX_REPLICAS} replicas of the service {name}, found {written}"
+        ))),
     }
 }
 
 /// Replaces each service by its replicas. Returns their names by the name of the service.
-pub(super) fn expand(services: &mut Map<String, Value>) -> Result<BTreeMap<String, Vec<String>>, String> {
+pub(super) fn expand(
+    services: &mut Map<String, Value>,
+) -> Result<BTreeMap<String, Vec<String>>, TargetError> {
     let mut replicas = BTreeMap::new();
     for (name, mut service) in std::mem::take(services) {
         let names = replica_names(&name, &service)?;
@@ -37,9 +43,9 @@ pub(super) fn expand(services: &mut Map<String, Value>) -> Result<BTreeMap<Strin
         }
         for replica in &names {
             if services.insert(replica.clone(), service.clone()).is_some() {
-                return Err(format!(
+                return Err(TargetError::Config(format!(
                     "{replica} is the name of a service and of a replica; rename that service"
-                ));
+                )));
             }
         }
         replicas.insert(name, names);

@@ -13,6 +13,7 @@ use super::engine::{Engine, State};
 use super::roles::{Condition, Restart, Role};
 use crate::placement::log;
 use crate::placement::loopback::has_public_listener;
+use crate::target::TargetError;
 
 /// How long all services and jobs may take together.
 const START_LIMIT: Duration = Duration::from_secs(600);
@@ -39,7 +40,7 @@ impl<'a> Startup<'a> {
     }
 
     /// Returns when all services were started and all jobs have ended. The error names the service that has failed.
-    pub(super) async fn run(mut self) -> Result<(), String> {
+    pub(super) async fn run(mut self) -> Result<(), TargetError> {
         self.start_services().await?;
         let last_start = Instant::now();
         for (name, service) in &self.project.services {
@@ -59,7 +60,7 @@ impl<'a> Startup<'a> {
         Ok(())
     }
 
-    async fn start_services(&mut self) -> Result<(), String> {
+    async fn start_services(&mut self) -> Result<(), TargetError> {
         let project = self.project;
         while self.started.len() < project.services.len() {
             let mut wave = Vec::new();
@@ -82,15 +83,17 @@ impl<'a> Startup<'a> {
             } else if let Some(obstacle) = obstacle {
                 self.wait(&obstacle).await?;
             } else {
-                return Err("the services depend on each other in a cycle; remove an entry of `depends_on`"
-                    .to_owned());
+                return Err(TargetError::Config(
+                    "the services depend on each other in a cycle; remove an entry of `depends_on`"
+                        .to_owned(),
+                ));
             }
         }
         Ok(())
     }
 
     /// Says what a service still waits for, once all its dependencies were started.
-    async fn unmet_dependency(&self, name: &str) -> Result<Option<String>, String> {
+    async fn unmet_dependency(&self, name: &str) -> Result<Option<String>, TargetError> {
         for (other, condition) in &self.project.services[name].dependencies {
             let is_met = match condition {
                 Condition::Started => true,
@@ -104,12 +107,12 @@ impl<'a> Startup<'a> {
         Ok(None)
     }
 
-    async fn state(&self, name: &str) -> Result<State, String> {
+    async fn state(&self, name: &str) -> Result<State, TargetError> {
         self.engine.state(&self.project.container(name)).await
     }
 
     /// Returns true if a job has ended with status 0, and fails if it has ended otherwise for good.
-    async fn has_completed(&self, name: &str) -> Result<bool, String> {
+    async fn has_completed(&self, name: &str) -> Result<bool, TargetError> {
         let state = self.state(name).await?;
         if state.is_alive() {
             return Ok(false);
@@ -124,7 +127,7 @@ impl<'a> Startup<'a> {
     }
 
     /// Returns true if a service that has ended with an error is about to be started again.
-    async fn will_restart(&self, name: &str) -> Result<bool, String> {
+    async fn will_restart(&self, name: &str) -> Result<bool, TargetError> {
         if self.project.services[name].restart == Restart::Never {
             return Ok(false);
         }
@@ -141,7 +144,7 @@ impl<'a> Startup<'a> {
     /// # Errors
     /// Fails if the service has ended and has no restart policy, if it has no `healthcheck`, or if Docker reports it as
     /// unhealthy. Also fails if the state of its container cannot be read.
-    async fn is_healthy(&self, name: &str) -> Result<bool, String> {
+    async fn is_healthy(&self, name: &str) -> Result<bool, TargetError> {
         if self.engine.program == "podman" {
             // Podman relies on systemd timers to run health checks, and systemd may be absent, so run one here. The status of
             // the command is ignored, because the result is read from the container's state below.
@@ -157,7 +160,9 @@ impl<'a> Startup<'a> {
                 .await);
         }
         match state.health() {
-            "" => Err(format!("a service waits until {name} is healthy, but {name} has no `healthcheck`")),
+            "" => Err(TargetError::Unavailable(format!(
+                "a service waits until {name} is healthy, but {name} has no `healthcheck`"
+            ))),
             // With Podman, each poll runs a check regardless of `interval`. This can use up the `retries` while the service
             // is still starting, so "unhealthy" is not final there.
             "unhealthy" if self.engine.program != "podman" => {
@@ -168,9 +173,9 @@ impl<'a> Startup<'a> {
     }
 
     /// Lets some time pass. Nodes have lost their restart policy, so it is applied here until the watchdog takes over.
-    async fn wait(&self, obstacle: &str) -> Result<(), String> {
+    async fn wait(&self, obstacle: &str) -> Result<(), TargetError> {
         if self.begun.elapsed() > START_LIMIT {
-            return Err(format!("{obstacle} after {} s", START_LIMIT.as_secs()));
+            return Err(TargetError::Unavailable(format!("{obstacle} after {} s", START_LIMIT.as_secs())));
         }
         sleep(POLL_INTERVAL).await;
         for &name in &self.started {
@@ -193,12 +198,12 @@ impl<'a> Startup<'a> {
     }
 
     /// An error with the end of a service's log.
-    async fn failure(&self, name: &str, what: &str) -> String {
+    async fn failure(&self, name: &str, what: &str) -> TargetError {
         let file = self.engine.save_log(self.project, name).await;
         let mut text = format!("{what}; its log is {}", file.display());
         for line in log::tail(&file, SHOWN_LINES).unwrap_or_default() {
             text += &format!("\n    {line}");
         }
-        text
+        TargetError::Unavailable(text)
     }
 }

@@ -7,6 +7,8 @@ use std::{fmt, fs};
 
 use serde_json::{Map, Value};
 
+use crate::target::TargetError;
+
 /// A range of IPv4 addresses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Subnet {
@@ -16,7 +18,7 @@ pub(crate) struct Subnet {
 
 impl Subnet {
     /// A random private subnet to which this machine has no route of its own.
-    pub(super) fn unused() -> Result<Self, String> {
+    pub(super) fn unused() -> Result<Self, TargetError> {
         let routes = machine_routes();
         let random = |(first, count): (u32, u32)| Self {
             first: first + (rand::random_range(0..count) << 8),
@@ -26,21 +28,24 @@ impl Subnet {
             .into_iter()
             .flat_map(|range| [range; 20])
             .map(random);
-        candidates
-            .find(|subnet| !routes.iter().any(|route| route.overlaps(*subnet)))
-            .ok_or_else(|| "no private subnet is free; give a service an `ipv4_address`".to_owned())
+        candidates.find(|subnet| !routes.iter().any(|route| route.overlaps(*subnet))).ok_or_else(|| {
+            TargetError::Config("no private subnet is free; give a service an `ipv4_address`".to_owned())
+        })
     }
 
     /// The subnet of the file that has all these addresses.
-    pub(super) fn declared(networks: Option<&Value>, addresses: &BTreeSet<Ipv4Addr>) -> Result<Self, String> {
+    pub(super) fn declared(
+        networks: Option<&Value>,
+        addresses: &BTreeSet<Ipv4Addr>,
+    ) -> Result<Self, TargetError> {
         let networks = networks.and_then(Value::as_object).into_iter().flat_map(Map::values);
         let pools = networks.filter_map(|network| network.pointer("/ipam/config")?.as_array()).flatten();
         let mut subnets = pools.filter_map(|pool| pool["subnet"].as_str()?.parse::<Self>().ok());
         let has_all =
             |subnet: &Self| addresses.iter().all(|address| address.to_bits() & subnet.mask == subnet.first);
-        subnets
-            .find(has_all)
-            .ok_or_else(|| "expected one `subnet` in `networks` that has each `ipv4_address`".to_owned())
+        subnets.find(has_all).ok_or_else(|| {
+            TargetError::Config("expected one `subnet` in `networks` that has each `ipv4_address`".to_owned())
+        })
     }
 
     fn overlaps(self, other: Self) -> bool {
@@ -48,13 +53,13 @@ impl Subnet {
     }
 
     /// Fails if this machine has a route into the subnet already. Clients would then reach real servers instead of the containers.
-    pub(super) fn check_unused(self) -> Result<(), String> {
+    pub(super) fn check_unused(self) -> Result<(), TargetError> {
         match machine_routes().into_iter().find(|route| route.overlaps(self)) {
             None => Ok(()),
-            Some(route) => Err(format!(
+            Some(route) => Err(TargetError::Config(format!(
                 "the subnet {self} overlaps the network {route} of this machine; remove each `ipv4_address`, or take your own \
                  project down if that network belongs to it"
-            )),
+            ))),
         }
     }
 

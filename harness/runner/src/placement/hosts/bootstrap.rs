@@ -9,6 +9,7 @@ use tokio::time::timeout;
 
 use super::LEASE;
 use crate::placement::LaunchSpec;
+use crate::target::TargetError;
 
 /// The program is sent in blocks of so many bytes. Each must arrive within a lease, so a cut link leaves nothing either.
 const BLOCK: usize = 1 << 20;
@@ -71,16 +72,20 @@ pub(super) async fn send(
     input: &mut Sender,
     output: &mut BufReader<Receiver>,
     program: &[u8],
-) -> Result<(), String> {
+) -> Result<(), TargetError> {
     let unreachable = "ssh cannot log in, which must work without any question. It says:";
-    let system = timeout(3 * LEASE, line_after(GREETING, output)).await.ok().flatten().ok_or(unreachable)?;
+    let system = timeout(3 * LEASE, line_after(GREETING, output))
+        .await
+        .ok()
+        .flatten()
+        .ok_or_else(|| TargetError::Unavailable(unreachable.to_owned()))?;
     check_system(&system)?;
     for block in program.chunks(BLOCK) {
         match timeout(2 * LEASE, input.write_all(block)).await {
             Ok(Ok(())) => {}
             // `ssh` has ended. If the script ended first, it has said why.
             Ok(Err(_)) => break,
-            Err(_) => return Err(CUT.to_owned()),
+            Err(_) => return Err(TargetError::Unavailable(CUT.to_owned())),
         }
     }
 
@@ -88,11 +93,10 @@ pub(super) async fn send(
     let status = timeout(4 * LEASE, line_after(COPIED, output)).await.ok().flatten();
     match status.as_deref() {
         Some("0") => Ok(()),
-        None | Some(TIMED_OUT) => Err(CUT.to_owned()),
-        Some(_) => {
-            Err("this program cannot be copied; $TMPDIR there, or else /var/tmp, needs room for it"
-                .to_owned())
-        }
+        None | Some(TIMED_OUT) => Err(TargetError::Unavailable(CUT.to_owned())),
+        Some(_) => Err(TargetError::Unavailable(
+            "this program cannot be copied; $TMPDIR there, or else /var/tmp, needs room for it".to_owned(),
+        )),
     }
 }
 
@@ -106,13 +110,13 @@ async fn line_after(start: &str, output: &mut BufReader<Receiver>) -> Option<Str
     }
 }
 
-fn check_system(found: &str) -> Result<(), String> {
+fn check_system(found: &str) -> Result<(), TargetError> {
     let own = format!("Linux {}", std::env::consts::ARCH);
     match found == own {
         true => Ok(()),
-        false => Err(format!(
+        false => Err(TargetError::Config(format!(
             "it is {found}, but this program is for {own}; run Ordalia on a machine like the hosts"
-        )),
+        ))),
     }
 }
 
@@ -144,7 +148,7 @@ mod tests {
         assert!(output.ends_with("started as agent\nits input") && left == 0, "{output}");
         let (output, left) = run(&program[..BLOCK + 1]);
         assert!(!output.contains("started") && left == 0, "{output}");
-        assert_eq!(check_system(output.trim().strip_prefix(GREETING).unwrap()), Ok(()));
+        check_system(output.trim().strip_prefix(GREETING).unwrap()).unwrap();
         assert!(check_system("Linux sparc64").is_err());
     }
 
@@ -158,7 +162,7 @@ mod tests {
     }
 
     /// The result of sending two blocks to the script, which runs after these commands of the shell.
-    async fn sent_after(commands: &str) -> Result<(), String> {
+    async fn sent_after(commands: &str) -> Result<(), TargetError> {
         let directory = tempfile::tempdir().unwrap();
         let (mut input, stdin) = tokio::net::unix::pipe::pipe().unwrap();
         let (stdout, output) = tokio::net::unix::pipe::pipe().unwrap();
@@ -179,8 +183,10 @@ mod tests {
 
     #[tokio::test]
     async fn a_cut_during_the_copy_is_not_taken_for_a_full_disk() {
-        assert_eq!(sent_after("").await, Ok(()));
-        assert_eq!(sent_after("head -c 1000 |").await, Err(CUT.to_owned()));
-        assert!(sent_after("trap '' XFSZ; ulimit -f 1;").await.unwrap_err().contains("needs room"));
+        sent_after("").await.unwrap();
+        assert_eq!(sent_after("head -c 1000 |").await.unwrap_err().to_string(), CUT);
+        assert!(
+            sent_after("trap '' XFSZ; ulimit -f 1;").await.unwrap_err().to_string().contains("needs room")
+        );
     }
 }

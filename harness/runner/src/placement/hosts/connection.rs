@@ -23,7 +23,7 @@ use super::{LEASE, bootstrap};
 use crate::lock;
 use crate::network::filter::{self, Filter};
 use crate::placement::{Local, Placement, PlacementError, log_tail};
-use crate::target::Async;
+use crate::target::{Async, TargetError};
 
 /// The time between two requests for the logs. They also renew the lease, and bring the state of the node.
 const PERIOD: Duration = Duration::from_millis(50);
@@ -88,7 +88,8 @@ impl Connection {
             pipes.ok_or(PlacementError::Controller(io::ErrorKind::BrokenPipe.into()))?;
         let mut output = BufReader::new(output);
         if let Err(why) = bootstrap::send(&mut input, &mut output, program).await {
-            return Err(PlacementError::Unusable { place: shared.place(), why: why + &shared.last_words() });
+            let why = TargetError::caused(format!("{why}{}", shared.last_words()), why);
+            return Err(PlacementError::Unusable { place: shared.place(), why });
         }
         let mut tasks = JoinSet::new();
         tasks.spawn(write(input, called));
@@ -107,7 +108,7 @@ impl Connection {
         self.shared.place()
     }
 
-    pub(super) fn unusable(&self, why: String) -> PlacementError {
+    pub(super) fn unusable(&self, why: TargetError) -> PlacementError {
         PlacementError::Unusable { place: self.place(), why }
     }
 
@@ -199,9 +200,13 @@ impl Shared {
         }) {
             Ok(value) => Ok(value),
             Err(Refusal::NotRunning(exit)) => Err(PlacementError::NotRunning { node: self.node, exit }),
-            Err(Refusal::Unusable(why)) => Err(PlacementError::Unusable { place, why }),
+            Err(Refusal::Unusable(why)) => {
+                Err(PlacementError::Unusable { place, why: TargetError::Unavailable(why) })
+            }
             Err(Refusal::Failed(_)) if self.end.borrow().is_some() => Err(self.lost()),
-            Err(Refusal::Failed(why)) => Err(PlacementError::Failed { place, why }),
+            Err(Refusal::Failed(why)) => {
+                Err(PlacementError::Failed { place, why: TargetError::Command(why) })
+            }
         }
     }
 
@@ -248,7 +253,9 @@ impl Shared {
                     "it needs a C library as new as the one here, and $TMPDIR or /var/tmp without `noexec`";
                 return PlacementError::Unusable {
                     place,
-                    why: format!("this program does not run there; {remedy}{last_words}"),
+                    why: TargetError::Unavailable(format!(
+                        "this program does not run there; {remedy}{last_words}"
+                    )),
                 };
             }
             Some(End::Silent) => format!("no answer for {LEASE:?}"),
@@ -257,7 +264,9 @@ impl Shared {
         };
         PlacementError::Failed {
             place,
-            why: format!("{why}; its agent ends the node and heals all faults by itself{last_words}"),
+            why: TargetError::Unavailable(format!(
+                "{why}; its agent ends the node and heals all faults by itself{last_words}"
+            )),
         }
     }
 

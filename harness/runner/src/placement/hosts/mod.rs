@@ -50,7 +50,7 @@ use super::{
 };
 use crate::network::Network;
 use crate::network::filter::{Filter, FilterNetwork, Lifetime};
-use crate::target::{Async, Ports};
+use crate::target::{Async, Ports, TargetError};
 
 /// How long an agent goes on without a message from the controller, and the controller without one from the agent.
 pub const LEASE: Duration = Duration::from_secs(10);
@@ -172,10 +172,10 @@ async fn check_reachable(
     let _open = timeout(LEASE / 2, TcpStream::connect(address)).await;
     match connection.call(Request::Reached).await? {
         true => Ok(()),
-        false => Err(connection.unusable(format!(
+        false => Err(connection.unusable(TargetError::Unavailable(format!(
             "clients on this machine do not reach it at {address}; open that port, run Ordalia in the network of the hosts, or \
              name another address of it: HOST=ADDRESS"
-        ))),
+        )))),
     }
 }
 
@@ -183,7 +183,10 @@ async fn check_installed(connection: &Connection, plan: &HostsPlan) -> Result<()
     for name in &plan.requires {
         if connection.call::<Report>(Request::Order(Order::Find(name.into()))).await? == Report::Done {
             let remedy = plan.install.as_ref().map(|command| format!("; install it there with: {command}"));
-            return Err(connection.unusable(format!("there is no {name}{}", remedy.unwrap_or_default())));
+            return Err(connection.unusable(TargetError::NotInstalled(format!(
+                "there is no {name}{}",
+                remedy.unwrap_or_default()
+            ))));
         }
     }
     Ok(())

@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use super::connection::Connection;
 use super::protocol::{Bytes, CHUNK, Request};
 use crate::placement::PlacementError;
+use crate::target::TargetError;
 
 /// A file, or a directory with all its files, that each host gets. Links are followed.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -22,7 +23,10 @@ pub(super) async fn send(connection: &Connection, uploads: &[Upload]) -> Result<
     let mut rest = uploads.to_vec();
     while let Some(upload) = rest.pop() {
         let unreadable = |error: io::Error| {
-            connection.unusable(format!("{} cannot be uploaded: {error}", upload.source.display()))
+            connection.unusable(TargetError::caused(
+                format!("{} cannot be uploaded: {error}", upload.source.display()),
+                error,
+            ))
         };
         let metadata = fs::metadata(&upload.source).map_err(unreadable)?;
         if metadata.is_dir() {

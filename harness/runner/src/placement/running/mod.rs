@@ -31,7 +31,7 @@ use super::{
 };
 use crate::lock;
 use crate::network::Network;
-use crate::target::{Async, Ports};
+use crate::target::{Async, Ports, TargetError};
 
 /// The time limit of each command. A `start` is only given up after it.
 const LIMIT: Duration = Duration::from_secs(120);
@@ -181,8 +181,12 @@ impl RunningSystem {
         patience: Duration,
     ) -> Result<Self, PlacementError> {
         let check = async |RunningNode { name, address, .. }: &RunningNode| {
-            let why =
-                |error| format!("it accepts no connection ({error}); the system must run before the test");
+            let why = |error| {
+                TargetError::caused(
+                    format!("it accepts no connection ({error}); the system must run before the test"),
+                    error,
+                )
+            };
             connect(*address)
                 .await
                 .map_err(|error| PlacementError::Unusable { place: name.clone(), why: why(error) })
@@ -272,8 +276,7 @@ impl RunningSystem {
 
     async fn start_node(&self, node: NodeId, log_file: &Path) -> Result<StartEvidence, PlacementError> {
         let RunningNode { name, address, stop_and_start } = self.shell.node(node)?;
-        let failed =
-            |error: io::Error| PlacementError::Failed { place: name.clone(), why: error.to_string() };
+        let failed = |error: io::Error| PlacementError::Failed { place: name.clone(), why: error.into() };
         let mut starts = self.turns[&node].lock().await;
         if let Some((stop, start)) = stop_and_start
             && self.shell.is_stopped(node)
@@ -295,26 +298,30 @@ impl RunningSystem {
 
     async fn stop_node(&self, node: NodeId) -> Result<StopEvidence, PlacementError> {
         let RunningNode { name, address, stop_and_start } = self.shell.node(node)?;
-        let failed = |why: String| PlacementError::Failed { place: name.clone(), why };
-        let (stop, _) =
-            stop_and_start.as_ref().ok_or_else(|| failed("there is no command `stop`".to_owned()))?;
+        let failed = |why: TargetError| PlacementError::Failed { place: name.clone(), why };
+        let (stop, _) = stop_and_start
+            .as_ref()
+            .ok_or_else(|| failed(TargetError::Config("there is no command `stop`".to_owned())))?;
         let _turn = self.turns[&node].lock().await;
         let begun = Instant::now();
         let serving = self.serving().await;
         if !serving.contains(&node) {
             return Err(PlacementError::NotRunning { node, exit: Some(stopped()) });
         }
-        self.shell.note(|undone| undone.stopped.insert(node)).map_err(|error| failed(error.to_string()))?;
-        self.shell.demand(node, stop).await.map_err(|error| failed(error.to_string()))?;
+        self.shell.note(|undone| undone.stopped.insert(node)).map_err(|error| failed(error.into()))?;
+        self.shell.demand(node, stop).await.map_err(|error| failed(error.into()))?;
         let is_closed = self.becomes(*address, false).await;
         let others = serving.iter().copied().filter(|other| *other != node);
         lock(&self.bystanders).insert(node, others.collect());
-        self.check_bystanders(serving, stop).await.map_err(|error| failed(error.to_string()))?;
+        self.check_bystanders(serving, stop).await.map_err(|error| failed(error.into()))?;
         match is_closed {
             true => {
                 Ok(StopEvidence { node, pid: 0, exit: stopped(), forced: false, took_us: elapsed_us(begun) })
             }
-            false => Err(failed(format!("it still accepts connections after `{}`", quoted(stop)))),
+            false => Err(failed(TargetError::Command(format!(
+                "it still accepts connections after `{}`",
+                quoted(stop)
+            )))),
         }
     }
 }
@@ -353,7 +360,7 @@ impl Placement for RunningSystem {
     }
 
     fn pause(&self, node: NodeId) -> Async<'_, Result<PauseEvidence, PlacementError>> {
-        let why = "a system that is already running cannot be paused".to_owned();
+        let why = TargetError::Config("a system that is already running cannot be paused".to_owned());
         Box::pin(std::future::ready(Err(PlacementError::Failed { place: node.to_string(), why })))
     }
 
@@ -374,14 +381,14 @@ impl Placement for RunningSystem {
             if is_undone {
                 Ok(())
             } else {
-                Err(PlacementError::Failed { place: "[running]".to_owned(), why })
+                Err(PlacementError::Failed { place: "[running]".to_owned(), why: TargetError::Command(why) })
             }
         })
     }
 
     fn failure(&self) -> Option<PlacementError> {
         let why = self.doubt.get()?.clone();
-        Some(PlacementError::Unusable { place: "[running]".to_owned(), why })
+        Some(PlacementError::Unusable { place: "[running]".to_owned(), why: TargetError::Command(why) })
     }
 
     fn pid(&self, node: NodeId) -> Option<i32> {

@@ -12,7 +12,7 @@ use ordalia_node::byzantine::ORDER_VARIABLE;
 use ordalia_runner::placement::{
     Exit, LaunchSpec, Local, PauseEvidence, Pipes, Placement, PlacementError, StartEvidence, StopEvidence,
 };
-use ordalia_runner::target::{Async, Client, NodePlace, NodeReport, Ports, Target, TargetInfo};
+use ordalia_runner::target::{Async, Client, NodePlace, NodeReport, Ports, Target, TargetError, TargetInfo};
 use ordalia_runner::{Silent, run_test};
 use tokio::sync::watch;
 
@@ -104,7 +104,7 @@ impl Target for Elsewhere {
         self.0.launch_spec(place)
     }
 
-    fn status(&self, address: SocketAddr, timeout: Duration) -> Async<'_, Result<NodeReport, String>> {
+    fn status(&self, address: SocketAddr, timeout: Duration) -> Async<'_, Result<NodeReport, TargetError>> {
         self.0.status(address, timeout)
     }
 

@@ -32,7 +32,7 @@ use std::time::Duration;
 
 use ordalia_node::{
     Assumptions, Claim, Crashes, Effects, Env, FaultModel, Group, Input, Invariant, Links, Node, NodeConfig,
-    NodeId, NodeInfo, OptionInfo, Purpose, Recovered, StartError, Status, Value,
+    NodeId, NodeInfo, OptionInfo, Purpose, Recovered, SizeError, StartError, Status, Value,
 };
 use ordalia_vocabulary::replicated::{Addition, ReplicaAnswer, ReplicaRequest};
 use serde::{Deserialize, Serialize};
@@ -191,7 +191,7 @@ impl Node for CausalBroadcast {
         Group::all_leaderless(nodes)
     }
 
-    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), String> {
+    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), SizeError> {
         ordalia_node::at_least(2, nodes, "a broadcast goes to other nodes")
     }
 

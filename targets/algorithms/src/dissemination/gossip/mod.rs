@@ -30,7 +30,7 @@ use crdt::Replica;
 pub use crdt::Update;
 use ordalia_node::{
     Assumptions, Claim, Cluster, Crashes, Effects, Env, FaultModel, Group, Input, Invariant, InvariantInfo,
-    Node, NodeConfig, NodeId, NodeInfo, OptionInfo, Recovered, StartError, Status, Theory,
+    Node, NodeConfig, NodeId, NodeInfo, OptionInfo, Recovered, SizeError, StartError, Status, Theory,
 };
 use ordalia_vocabulary::replicated::{Addition, ReplicaAnswer, ReplicaRequest};
 use rand::RngExt;
@@ -180,7 +180,7 @@ impl Node for Gossip {
         Group::all_leaderless(nodes)
     }
 
-    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), String> {
+    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), SizeError> {
         ordalia_node::at_least(2, nodes, "a node gossips with another one")
     }
 

@@ -35,8 +35,8 @@ use std::time::Duration;
 pub use deadlock::Probe;
 use ordalia_node::{
     Assumptions, Claim, Cluster, Crashes, Effects, Env, ErrorCode, FaultModel, Group, Input, Invariant,
-    InvariantInfo, Key, Links, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError, Status, Theory,
-    Ticket,
+    InvariantInfo, Key, Links, Node, NodeConfig, NodeId, NodeInfo, Recovered, SizeError, StartError, Status,
+    Theory, Ticket,
 };
 use ordalia_vocabulary::lock::{LockAnswer, LockRequest};
 use serde::{Deserialize, Serialize};
@@ -201,7 +201,7 @@ impl Node for RicartAgrawala {
         Group::all_leaderless(nodes)
     }
 
-    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), String> {
+    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), SizeError> {
         ordalia_node::at_least(2, nodes, "a node asks the others for permission")
     }
 

@@ -50,7 +50,7 @@ impl<'a> Store<'a> {
     ///
     /// # Errors
     /// Fails if the response would be another one. The error is the end of a sentence about the request.
-    pub fn replay(
+    pub(crate) fn replay(
         &mut self,
         request: &'a Request,
         response: &TxnResponse,

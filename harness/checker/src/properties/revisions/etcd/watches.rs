@@ -43,7 +43,7 @@ pub(super) struct Watch {
 impl Watch {
     /// # Errors
     /// Fails if the request or a response is malformed. The message names the member.
-    pub fn read(operation: &Operation) -> Result<Self, String> {
+    pub(crate) fn read(operation: &Operation) -> Result<Self, String> {
         let request: WatchRequest = member(&operation.input, "Watch")?;
         let responses: Option<Vec<WatchResponse>> = member(&operation.output, "Responses")?;
 

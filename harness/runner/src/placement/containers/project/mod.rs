@@ -17,6 +17,7 @@ use super::mounts::{Mount, PrivateCopies};
 use super::roles::{self, Condition, Restart, Role};
 use super::subnet::Subnet;
 use super::{EngineChoice, replicas};
+use crate::target::TargetError;
 
 /// A service that is a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -86,7 +87,7 @@ impl Project {
     ///
     /// # Errors
     /// Fails if a node or a job is no service, or if a node cannot have faults. The error says what is expected.
-    pub fn new(settings: ProjectSettings, document: &Value) -> Result<Self, String> {
+    pub fn new(settings: ProjectSettings, document: &Value) -> Result<Self, TargetError> {
         let mut definitions = read_services(document)?;
         let replicas = replicas::expand(&mut definitions)?;
         for node in &settings.nodes {
@@ -259,19 +260,22 @@ impl ProjectSettings {
     }
 }
 
-fn read_services(document: &Value) -> Result<Map<String, Value>, String> {
-    let services = document["services"].as_object().ok_or("expected a Compose file with `services`")?;
+fn read_services(document: &Value) -> Result<Map<String, Value>, TargetError> {
+    let services = document["services"]
+        .as_object()
+        .ok_or_else(|| TargetError::Config("expected a Compose file with `services`".to_owned()))?;
     let mut names_other_files = document.get("include").is_some();
     for (name, service) in services {
         if !service.is_object() {
-            return Err(format!("expected the keys of the service {name}"));
+            return Err(TargetError::Config(format!("expected the keys of the service {name}")));
         }
         names_other_files |= service.pointer("/extends/file").is_some();
     }
     if names_other_files {
-        return Err("this Compose program does not resolve `include` and `extends`, so the ports and volumes of other files \
+        return Err(TargetError::Config(
+            "this Compose program does not resolve `include` and `extends`, so the ports and volumes of other files \
                     cannot be kept apart from yours; use Docker Compose, or copy those services into this file"
-            .to_owned());
+            .to_owned()));
     }
     Ok(services.clone())
 }
@@ -286,28 +290,28 @@ fn check_node(
     node: &NodeService,
     definitions: &Map<String, Value>,
     replicas: &BTreeMap<String, Vec<String>>,
-) -> Result<(), String> {
+) -> Result<(), TargetError> {
     let name = &node.service;
     let Some(service) = definitions.get(name) else {
-        return Err(match replicas.get(name) {
+        return Err(TargetError::Config(match replicas.get(name) {
             Some(names) => format!(
                 "the service {name} has {} replicas; list them as nodes: {}",
                 names.len(),
                 names.join(", ")
             ),
             None => unknown("service", name, definitions.keys().map(String::as_str)),
-        });
+        }));
     };
     if let Some(inner) = node.port.and_then(|port| behind_published(service, port)) {
-        return Err(format!(
+        return Err(TargetError::Config(format!(
             "expected the port inside of the service {name}, which is {inner}, found the published one"
-        ));
+        )));
     }
     if service.get("network_mode").is_some() {
-        return Err(format!(
+        return Err(TargetError::Config(format!(
             "the node {name} has a `network_mode`, but it needs a network of its own; remove that key from all nodes, \
              and address other services by name instead of localhost"
-        ));
+        )));
     }
     Ok(())
 }
@@ -330,15 +334,15 @@ fn networks(service: &Value) -> impl Iterator<Item = &Value> {
 }
 
 /// The address that the file gives to a service. It is kept, because commands in the file may name it too.
-fn fixed_address(service: &Value) -> Result<Option<Ipv4Addr>, String> {
+fn fixed_address(service: &Value) -> Result<Option<Ipv4Addr>, TargetError> {
     let Some(written) = networks(service).find_map(|network| network.get("ipv4_address")) else {
         return Ok(None);
     };
     let address = written.as_str().and_then(|text| text.parse().ok());
-    address.map(Some).ok_or(format!("expected an IPv4 address, found {written}"))
+    address.map(Some).ok_or_else(|| TargetError::Config(format!("expected an IPv4 address, found {written}")))
 }
 
-fn fixed_addresses(definitions: &Map<String, Value>) -> Result<BTreeSet<Ipv4Addr>, String> {
+fn fixed_addresses(definitions: &Map<String, Value>) -> Result<BTreeSet<Ipv4Addr>, TargetError> {
     let mut addresses = BTreeSet::new();
     for service in definitions.values() {
         addresses.extend(fixed_address(service)?);
@@ -346,7 +350,7 @@ fn fixed_addresses(definitions: &Map<String, Value>) -> Result<BTreeSet<Ipv4Addr
     Ok(addresses)
 }
 
-fn choose_subnet(definitions: &Map<String, Value>, document: &Value) -> Result<Subnet, String> {
+fn choose_subnet(definitions: &Map<String, Value>, document: &Value) -> Result<Subnet, TargetError> {
     let fixed = fixed_addresses(definitions)?;
     if fixed.is_empty() { Subnet::unused() } else { Subnet::declared(document.get("networks"), &fixed) }
 }
@@ -368,7 +372,7 @@ fn plan_services(
     definitions: &Map<String, Value>,
     replicas: &BTreeMap<String, Vec<String>>,
     subnet: Subnet,
-) -> Result<BTreeMap<String, Service>, String> {
+) -> Result<BTreeMap<String, Service>, TargetError> {
     let taken = fixed_addresses(definitions)?;
     // The engine gives out addresses from below, to services that we do not know.
     let mut free = subnet.hosts().rev().filter(|address| !taken.contains(address));
@@ -379,7 +383,9 @@ fn plan_services(
             let mut attachment = None;
             if service.get("network_mode").is_none() {
                 let address = fixed_address(service)?.or_else(|| free.next());
-                let address = address.ok_or_else(|| format!("the subnet {subnet} has too few addresses"))?;
+                let address = address.ok_or_else(|| {
+                    TargetError::Config(format!("the subnet {subnet} has too few addresses"))
+                })?;
                 attachment = Some(Attachment { address, aliases: aliases(name, written_name, service) });
             }
             let mut dependencies = roles::dependencies(service, replicas);
@@ -398,7 +404,7 @@ fn find_jobs(
     settings: &ProjectSettings,
     definitions: &Map<String, Value>,
     services: &mut BTreeMap<String, Service>,
-) -> Result<(), String> {
+) -> Result<(), TargetError> {
     let mut jobs = BTreeSet::from_iter(settings.jobs.iter().flatten().cloned());
     let mut node_names = Vec::new();
     let mut needed = BTreeSet::new();
@@ -418,7 +424,7 @@ fn find_jobs(
     for job in &jobs {
         if !services.contains_key(job) || settings.is_node(job) {
             let others = services.keys().filter(|name| !settings.is_node(name));
-            return Err(unknown("job", job, others.map(String::as_str)));
+            return Err(TargetError::Config(unknown("job", job, others.map(String::as_str))));
         }
     }
     let node_names = Vec::from_iter(node_names.iter().map(String::as_str));

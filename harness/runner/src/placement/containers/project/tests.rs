@@ -7,7 +7,7 @@ fn settings(nodes: &[&str]) -> ProjectSettings {
     ProjectSettings { file: "/app/compose.yaml".into(), nodes, ..ProjectSettings::default() }
 }
 
-fn project(document: &Value) -> Result<Project, String> {
+fn project(document: &Value) -> Result<Project, TargetError> {
     Project::new(settings(&["db"]), document)
 }
 
@@ -57,7 +57,7 @@ fn fixed_addresses_are_kept() {
         ["db", "web"].map(|name| found.address(name).unwrap().to_string()),
         ["172.20.0.6", "172.20.0.5"]
     );
-    assert!(project(&json!({ "services": services })).unwrap_err().contains("`subnet`"));
+    assert!(project(&json!({ "services": services })).unwrap_err().to_string().contains("`subnet`"));
 }
 
 #[test]
@@ -81,7 +81,10 @@ fn a_node_must_be_one_container_with_a_network_of_its_own() {
         (json!({"db": {"extends": {"file": "base.yaml"}}}), "other files"),
         (json!({"db": {"ports": ["127.0.0.1:1:80/tcp"]}}), "which is 80"),
     ] {
-        assert!(project(&json!({ "services": services })).unwrap_err().contains(expected), "{services}");
+        assert!(
+            project(&json!({ "services": services })).unwrap_err().to_string().contains(expected),
+            "{services}"
+        );
     }
 }
 
@@ -142,5 +145,5 @@ fn listed_jobs_replace_the_guess() {
     let project = with("seed").unwrap();
     assert_eq!(with_role(&project, Role::Job), ["format", "seed"]);
     assert!(with_role(&project, Role::PossibleJob).is_empty());
-    assert!(with("sead").unwrap_err().contains("seed"));
+    assert!(with("sead").unwrap_err().to_string().contains("seed"));
 }
