@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use ordalia::Catalog;
 use ordalia::catalog::{Abilities, Simulator, TargetEntry};
 use ordalia::generator::Workload;
-use ordalia::node::{Topology, at_least};
+use ordalia::node::{SizeError, Topology, at_least};
 use ordalia_nemesis::{CutMode, FaultKind, Support, Unsynced, Variants};
 use ordalia_sim::{SimRun, SimSettings, Watch};
 
@@ -25,7 +25,7 @@ pub fn target<S: Service>() -> TargetEntry {
         run: |job, workload, fail| {
             let Job { settings, watch, .. } = job;
             sandbox::run(settings.seed, S::STEP_LIMIT, fail, || {
-                cluster::run::<S>(settings, workload(), *watch)
+                cluster::run::<S>(settings, workload(), *watch).map_err(|error| error.to_string())
             })
         },
     };
@@ -55,9 +55,11 @@ fn topology<S: Service>() -> Topology {
 /// Each step of turmoil visits each pair of hosts for each host.
 const MAX_NODES: u16 = 25;
 
-fn check_size<S: Service>(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), String> {
+fn check_size<S: Service>(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), SizeError> {
     if nodes > MAX_NODES {
-        return Err(format!("expected at most {MAX_NODES} nodes in turmoil, found {nodes}"));
+        return Err(SizeError::Unsupported(format!(
+            "expected at most {MAX_NODES} nodes in turmoil, found {nodes}"
+        )));
     }
     at_least(S::SIZES.iter().copied().min().unwrap_or(1), nodes, "Service::SIZES has no smaller cluster")
 }

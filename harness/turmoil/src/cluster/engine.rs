@@ -10,7 +10,7 @@ use ordalia_nemesis::{CutMode, Link, LinkChange};
 use ordalia_sim::SimRun;
 use ordalia_store::record::{HealInfo, RunInfo};
 
-use super::{Cluster, Result};
+use super::{Cluster, ClusterError, Result};
 
 /// The longest wait for the cluster before the load.
 const READY_LIMIT: Duration = Duration::from_secs(60);
@@ -30,9 +30,9 @@ impl Cluster<'_> {
         self.wait_until(READY_LIMIT, Self::is_ready)?;
         if !self.is_ready() {
             let problems = self.problems().join("; ");
-            return Err(format!(
+            return Err(ClusterError::Node(format!(
                 "the cluster was not ready after {READY_LIMIT:?} of virtual time, without any fault: {problems}"
-            ));
+            )));
         }
         self.log.run.load_start_ns = self.log.now_ns();
         self.log.has_load_begun = true;
@@ -56,7 +56,7 @@ impl Cluster<'_> {
 }
 
 impl<'a> Engine<'a> for Cluster<'a> {
-    type Error = String;
+    type Error = ClusterError;
 
     fn info(&mut self) -> &mut RunInfo {
         &mut self.log.run.info
@@ -127,7 +127,9 @@ impl<'a> Engine<'a> for Cluster<'a> {
     async fn close_history(&mut self) -> Result {
         let run = &mut self.log.run;
         let has_recovered = run.info.heal.as_ref().is_some_and(|heal| heal.problems.is_empty());
-        self.blame.check_client(!run.info.deaths.is_empty() || !has_recovered)?;
+        self.blame
+            .check_client(!run.info.deaths.is_empty() || !has_recovered)
+            .map_err(ClusterError::Client)?;
         run.links = self.network.totals();
         self.log.closed_at = Some((run.events.len(), run.status.len()));
         Ok(())

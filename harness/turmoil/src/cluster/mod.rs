@@ -32,7 +32,21 @@ use status::Statuses;
 use crate::{Service, sandbox, service};
 
 /// Why a run says nothing about the system.
-type Result<T = ()> = std::result::Result<T, String>;
+type Result<T = ()> = std::result::Result<T, ClusterError>;
+
+/// Why a simulation ended without a verdict.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ClusterError {
+    /// The service's nodes cannot run in the simulator, even without faults.
+    #[error("{0}")]
+    Node(String),
+    /// The service's client panicked, or never worked.
+    #[error("{0}")]
+    Client(String),
+    /// Turmoil could not advance the simulation.
+    #[error("turmoil failed: {0}")]
+    Turmoil(#[source] Box<dyn std::error::Error>),
+}
 
 /// Simulates one test. The caller has set up the [`sandbox`].
 pub(crate) fn run<S: Service>(
@@ -93,7 +107,7 @@ impl<'a> Cluster<'a> {
     /// Advances the virtual time by one tick.
     fn step(&mut self) -> Result {
         self.network.deliver(&self.sim, &mut self.log);
-        sandbox::step(&mut self.sim)?;
+        sandbox::step(&mut self.sim).map_err(ClusterError::Turmoil)?;
         self.log.run.effort.virtual_ns += nanos(TICK);
         self.log.run.effort.events += 1;
         self.notice_deaths()?;

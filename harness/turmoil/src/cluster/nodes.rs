@@ -5,7 +5,7 @@ use ordalia_sim::Happened;
 use ordalia_store::record::{Ending, NodeDeath};
 
 use super::host::Host;
-use super::{Cluster, Result};
+use super::{Cluster, ClusterError, Result};
 use crate::sandbox::{Panic, take_panics};
 
 impl Cluster<'_> {
@@ -46,9 +46,9 @@ impl Cluster<'_> {
         let ended =
             Vec::from_iter(self.hosts.iter().filter_map(|host| Some((host.id, host.shared.ending.take()?))));
         for (node, how) in ended {
-            let how = how.map_err(|why| format!("{node} {why}"))?;
+            let how = how.map_err(|why| ClusterError::Node(format!("{node} {why}")))?;
             if !self.log.has_load_begun {
-                return Err(format!("{node} ended before the test began: {how}"));
+                return Err(ClusterError::Node(format!("{node} ended before the test began: {how}")));
             }
             self.stop(node, false, &how.to_string());
             let death =
@@ -60,10 +60,14 @@ impl Cluster<'_> {
 
     fn blame_panic(&self, panic: Panic) -> Result {
         if panic.is_of_simulator() {
-            return Err(format!("the simulator cannot run this service: it {panic}"));
+            return Err(ClusterError::Node(format!("the simulator cannot run this service: it {panic}")));
         }
         let has_run = |host: &&Host| panic.runtime.is_some() && host.shared.runtime.get() == panic.runtime;
-        let host = self.hosts.iter().find(has_run).ok_or_else(|| format!("the client {panic}"))?;
+        let host = self
+            .hosts
+            .iter()
+            .find(has_run)
+            .ok_or_else(|| ClusterError::Client(format!("the client {panic}")))?;
         host.shared.ending.set(Some(Ok(Ending::Panic { location: panic.location, message: panic.message })));
         Ok(())
     }

@@ -67,13 +67,13 @@ pub(crate) fn run<T: Send>(
 }
 
 /// Takes one step of a simulation, and moves the clocks of the standard library on this thread with it.
-pub(crate) fn step(sim: &mut turmoil::Sim<'_>) -> Result<(), String> {
+pub(crate) fn step(sim: &mut turmoil::Sim<'_>) -> turmoil::Result {
     IS_STEPPING.set(true);
     let stepped = sim.step();
     IS_STEPPING.set(false);
     NOW.set(Some(sim.elapsed()));
     watchdog::feed();
-    stepped.map(drop).map_err(|why| format!("turmoil failed: {why}"))
+    stepped.map(drop)
 }
 
 /// The virtual time, if this thread simulates. Within a step it follows tokio's clock of the running host.
