@@ -16,6 +16,7 @@ mod deterministic;
 mod effects;
 mod elsewhere;
 mod end_to_end;
+mod errors;
 mod gate;
 mod grpc;
 mod impostors;
