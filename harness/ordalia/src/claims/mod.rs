@@ -117,7 +117,8 @@ impl Row {
             workload: self.claim.workload.map(str::to_owned),
             ..TestPlan::default()
         };
-        plan.with_target(&format!("{} {options}", self.target.info.name)).map_err(Error::usage)
+        plan.with_target(&format!("{} {options}", self.target.info.name))
+            .map_err(|why| Error::usage(why.to_string()))
     }
 
     /// The assumptions in words.
