@@ -6,55 +6,55 @@ use clap::Parser;
 
 use crate::benchmark::Half;
 
-/// Change targets in many small ways, and count the changes that the simulator finds.
+/// Mutate targets and count how many mutants the simulator detects.
 ///
-/// Call it in the directory of the workspace. Results are kept: call it again to continue.
+/// Run this from the workspace root. Results are saved, so running it again resumes an interrupted run.
 #[derive(Debug, Parser)]
 #[command(name = "ordalia-mutate")]
 pub struct Args {
-    /// Crates with a mutations.toml, or files and directories in them
+    /// Crates that contain a mutations.toml, or files and directories within them
     #[arg(required_unless_present = "benchmark", value_name = "PATH", value_parser = inside)]
     pub paths: Vec<PathBuf>,
-    /// Number of seeds of each sweep, after which a mutant has survived
+    /// Number of seeds per sweep that a mutant must pass to survive
     #[arg(long, default_value_t = 1000, value_parser = clap::value_parser!(u64).range(1..=10_000_000))]
     pub seeds: u64,
-    /// Number of mutants that are tested in parallel
+    /// Number of mutants to test in parallel
     #[arg(short, long, default_value_t = 2, value_parser = clap::value_parser!(u16).range(1..=256))]
     pub jobs: u16,
-    /// Test a random sample of this size, without the mutants that are known to be equivalent
+    /// Test a random sample of this size, excluding known equivalent mutants
     #[arg(long, value_name = "NUMBER")]
     pub sample: Option<usize>,
-    /// Seed of the sample
+    /// Random seed for the sample
     #[arg(long, default_value_t = 0)]
     pub seed: u64,
-    /// Test the survivors again, except for those that are known to be equivalent
+    /// Retest the survivors, excluding known equivalent mutants
     #[arg(long)]
     pub again: bool,
-    /// Average time that a seed may take, in seconds; a mutant that takes longer is killed
+    /// Maximum average time per seed, in seconds; a slower mutant counts as killed
     #[arg(long, value_name = "SECONDS", default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=3600))]
     pub seed_time: u64,
-    /// Fail if a smaller share of the mutants is killed, in percent
+    /// Fail if the percentage of killed mutants is below this value
     #[arg(long, value_name = "PERCENT", default_value_t = 0)]
     pub at_least: u8,
     /// Write the tables to this Markdown file
     #[arg(long, value_name = "FILE")]
     pub page: Option<PathBuf>,
-    /// Arguments of `ordalia sim` in place of the sweeps of mutations.toml, such as "TARGET --no-invariants"
+    /// Arguments to `ordalia sim` that replace the sweeps in mutations.toml, such as "TARGET --no-invariants"
     #[arg(long, value_name = "ARGUMENTS")]
     pub sweep: Vec<String>,
-    /// Measure the bugs of the benchmark instead of mutants of paths
+    /// Run the benchmark of handwritten bugs instead of generating mutants
     #[arg(long, conflicts_with_all = ["paths", "seeds", "sample", "seed", "again", "sweep"])]
     pub benchmark: bool,
     /// Measure only this half of the benchmark
     #[arg(long, requires = "benchmark")]
     pub half: Option<Half>,
-    /// Measure only this bug of the benchmark; can be repeated
+    /// Measure only this benchmark bug; can be repeated
     #[arg(long, value_name = "NAME", requires = "benchmark")]
     pub bug: Vec<String>,
-    /// Processor time of each sweep of the benchmark, in seconds
+    /// CPU time limit per benchmark sweep, in seconds
     #[arg(long, value_name = "SECONDS", default_value_t = 60, requires = "benchmark")]
     pub cpu_time: u64,
-    /// Directory for the changed copy, its build and the results
+    /// Directory for the mutated workspace, its build output and the results
     #[arg(long, value_name = "DIR", default_value = "target/mutate")]
     pub directory: PathBuf,
 }

@@ -16,7 +16,7 @@ use crate::workspace::{mirror, tag};
 /// The built program, from the directory of the build.
 const PROGRAM: &str = "target/release/ordalia";
 
-/// The built program, and the mutants that are left out of it.
+/// The compiled program and the mutants omitted from it.
 #[derive(Debug)]
 pub struct Built {
     /// The path of the built program.
@@ -38,7 +38,7 @@ pub fn build(directory: &Path, sources: &[&Source], mut unviable: BTreeSet<u32>)
         let before = unviable.len();
         unviable.extend(errors.iter().filter_map(|error| error.mutant(&written)));
         ensure!(unviable.len() > before, "the program does not compile:\n{}", rendered(&errors));
-        say(&format!("{} mutants do not compile and are left out", unviable.len() - before));
+        say(&format!("skipping {} mutants that do not compile", unviable.len() - before));
     }
 }
 

@@ -1,4 +1,4 @@
-//! Reads the crates to change, and numbers their mutants.
+//! Loads the crates to mutate and numbers their mutants.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -8,10 +8,10 @@ use anyhow::{Context, anyhow};
 use crate::find::{Edit, Mutant, find};
 use crate::plan::{FILE, Plan};
 
-/// A crate to change.
+/// A crate to mutate.
 #[derive(Debug)]
 pub struct Crate {
-    /// The directory of the crate, relative to that of the workspace.
+    /// The crate directory, relative to the workspace root.
     pub directory: PathBuf,
     /// The content of the crate's `mutations.toml`.
     pub plan: Plan,
@@ -22,34 +22,34 @@ pub struct Crate {
 /// A source file.
 #[derive(Debug)]
 pub struct Source {
-    /// The file, from the directory of the workspace.
+    /// The file path, relative to the workspace root.
     pub path: String,
     /// The content of the file.
     pub text: String,
     /// Whether the file is the root of the crate.
     pub is_root: bool,
-    /// What is changed, with the numbers of the mutants.
+    /// The edits, each with its mutant number.
     pub edits: Vec<(u32, Edit)>,
 }
 
 impl Crate {
-    /// The mutants of the crate, with their numbers.
+    /// Returns the crate's mutants with their numbers.
     pub fn mutants(&self) -> impl Iterator<Item = (u32, &Mutant)> {
         self.sources.iter().flat_map(|source| &source.edits).map(|(number, edit)| (*number, &edit.mutant))
     }
 
-    /// The sweeps that must find a mutant.
+    /// Returns the sweeps that are expected to kill a mutant.
     pub fn sweeps(&self, mutant: &Mutant) -> &[String] {
         let file = Path::new(&mutant.file);
         self.plan.sweeps(file.strip_prefix(&self.directory).unwrap_or(file))
     }
 }
 
-/// Reads the crates of these paths: directories with a plan, or anything within them. All paths begin in the directory of the
-/// workspace. Numbers begin at 1 and depend only on the sources and the order of the crates.
+/// Loads the crates that contain the given paths, which are relative to the workspace root. Mutant numbers
+/// start at 1 and depend only on the sources and the crate order.
 ///
 /// # Errors
-/// Fails if a path is in no crate with a plan, or if a file cannot be read.
+/// Fails if a path is not inside a crate with a plan, or if a file cannot be read.
 pub fn read(paths: &[PathBuf]) -> anyhow::Result<Vec<Crate>> {
     let mut crates: Vec<Crate> = Vec::new();
     let mut next = 1;

@@ -1,14 +1,14 @@
-//! Mutation tests of targets: changes them in many small ways, and counts the changes that the simulator finds.
-//! `harness/docs/design/mutations.md` says how to use it.
+//! Mutation testing for targets: generates mutants and counts how many the simulator detects.
+//! See `harness/tools/mutate/README.md` for usage.
 //!
-//! | module | does |
+//! | module | purpose |
 //! |---|---|
 //! | `find` | finds what can be changed in a source file |
 //! | `plan`, `crates` | read which files are changed, and the tests for them |
 //! | `schemata`, `workspace`, `compile` | write all mutants into a copy of the sources, and build it once |
 //! | `sweep`, `work` | test the mutants |
 //! | `results`, `page` | store the results, and write the page |
-//! | `benchmark` | measures bugs that were written by hand, with the same build and the same sweeps |
+//! | `benchmark` | measures handwritten bugs, with the same build and the same sweeps |
 //! | `progress` | prints messages |
 
 mod args;
@@ -63,7 +63,7 @@ fn run(args: &Args) -> anyhow::Result<bool> {
             .chain(&krate.plan.missed)
             .filter(|reason| !krate.mutants().any(|(_, mutant)| reason.covers(mutant)))
         {
-            say(&format!("{}: no mutant of {} is meant by: {}", plan::FILE, unused.file, unused.because));
+            say(&format!("{}: no mutant in {} matches this entry: {}", plan::FILE, unused.file, unused.because));
         }
     }
     let results = work::work(args, &crates)?;

@@ -1,4 +1,4 @@
-//! The page with the results: totals of each file, what found the mutants, and all survivors with their reasons.
+//! Renders the results page: per-file totals, what killed the mutants, and why each survivor survived.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -38,7 +38,7 @@ impl Totals {
         *count += 1;
     }
 
-    /// The share of the mutants that were found, in percent. Those that are equivalent do not count.
+    /// Returns the percentage of mutants killed, excluding equivalent mutants.
     pub fn percent(&self) -> f64 {
         100.0 * self.killed as f64 / (self.killed + self.survived).max(1) as f64
     }
@@ -47,7 +47,7 @@ impl Totals {
 /// The name of the first row of the table, before those of the files.
 const ALL: &str = "**all**";
 
-/// What is known of all mutants of some crates.
+/// A summary of the mutation results for a set of crates.
 #[derive(Debug, Default)]
 pub struct Summary<'a> {
     /// The totals of each file, and of all.
@@ -62,7 +62,7 @@ pub struct Summary<'a> {
 type Survivor<'a> = (&'a Mutant, u64, Option<&'a Reason>);
 
 impl<'a> Summary<'a> {
-    /// Sums up the results.
+    /// Summarizes the results.
     pub fn new(crates: &'a [Crate], results: &'a BTreeMap<Mutant, Outcome>) -> Self {
         let mut summary = Self { files: BTreeMap::from([(ALL, Totals::default())]), ..Self::default() };
         for krate in crates {
@@ -88,12 +88,12 @@ impl<'a> Summary<'a> {
         summary
     }
 
-    /// The totals of all files.
+    /// Returns the totals across all files.
     pub fn totals(&self) -> Totals {
         self.files[ALL]
     }
 
-    /// The page in Markdown.
+    /// Renders the page as Markdown.
     pub fn page(&self) -> String {
         let mut page = HEAD.to_owned();
         for (file, totals) in &self.files {
@@ -131,10 +131,10 @@ impl<'a> Summary<'a> {
 
 /// The beginning of the page.
 const HEAD: &str = "\
-# Mutation tests of the targets
+# Mutation testing: raw tables
 
-`ordalia-mutate` writes this page; [mutations](../design/mutations.md) says how. Each mutant changes one
-expression or statement of a target. It is killed if a run in the simulator is invalid with it and valid without it.
+[`ordalia-mutate`](../../harness/tools/mutate/README.md) generates this page. Each mutant changes one expression or
+statement in a target, and is killed if a simulated run is invalid with the change and valid without it.
 
 | file | killed | survived | score | equivalent | not compiled | not tested |
 |---|---:|---:|---:|---:|---:|---:|

@@ -1,5 +1,4 @@
-//! `mutations.toml`, in the directory of a crate: which files are changed, which tests must notice it, and which changes
-//! make no difference.
+//! A crate's `mutations.toml`, which lists the files to mutate, the sweeps to run and the equivalent mutants.
 
 use std::fs;
 use std::path::Path;
@@ -21,7 +20,7 @@ pub struct Plan {
     /// The mutants that change nothing that a test could or should notice.
     #[serde(default)]
     pub equivalent: Vec<Reason>,
-    /// The mutants that are wrong, and why no sweep notices it. They count against the score.
+    /// Incorrect mutants that no sweep detects, with explanations. They count against the score.
     #[serde(default)]
     pub missed: Vec<Reason>,
 }
@@ -36,11 +35,11 @@ struct Part {
     sweeps: Vec<String>,
 }
 
-/// Why some mutants survive. What is left out can be anything.
+/// Explains why a group of mutants survives. Omitted fields match anything.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Reason {
-    /// The file, from the directory of the crate.
+    /// The file path, relative to the crate directory.
     pub file: String,
     function: Option<String>,
     /// Expressions, each with its replacement.
@@ -60,21 +59,22 @@ impl Plan {
         toml::from_str(&text).with_context(|| path.display().to_string())
     }
 
-    /// The sweeps for a file, given from the directory of the crate; none if the file is not to be changed. The first
-    /// part that has the file counts.
+    /// Returns the sweeps for a crate-relative path, or none if the file is not mutated. The first matching
+    /// part wins.
     pub fn sweeps(&self, file: &Path) -> &[String] {
         let part = self.part.iter().find(|part| part.files.iter().any(|within| file.starts_with(within)));
         part.map_or(&[], |part| &part.sweeps)
     }
 
-    /// Why a mutant of this crate makes no difference, if that is known.
+    /// Returns the reason why a mutant is equivalent, if one is recorded.
     pub fn reason(&self, mutant: &Mutant) -> Option<&Reason> {
         self.equivalent.iter().find(|reason| reason.covers(mutant))
     }
 }
 
 impl Reason {
-    /// Whether this is about a mutant. An expression that ends with `…` is the beginning of one, as in the tables.
+    /// Returns whether this reason applies to a mutant. An expression ending in `…` matches as a prefix, as
+    /// in the tables.
     pub fn covers(&self, mutant: &Mutant) -> bool {
         let is = |expected: &str, found: &str| match expected.strip_suffix('…') {
             Some(beginning) => found.starts_with(beginning),

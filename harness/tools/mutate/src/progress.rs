@@ -2,7 +2,7 @@
 
 use std::io::{self, Write};
 
-/// Reports progress. If nobody can read it, it is dropped.
+/// Prints a progress message, ignoring write errors.
 pub fn say(text: &str) {
     let _ = writeln!(io::stderr().lock(), "{text}");
 }

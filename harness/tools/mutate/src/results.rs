@@ -1,4 +1,4 @@
-//! The results so far, one line of JSON for each mutant. They are kept, so a run that was interrupted continues.
+//! Stores results as one JSON line per mutant, so that an interrupted run can resume.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -10,12 +10,12 @@ use serde::{Deserialize, Serialize};
 
 use crate::find::Mutant;
 
-/// What showed that the program was changed.
+/// The failure that killed a mutant.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Finding {
     /// The arguments of the sweep.
     pub sweep: String,
-    /// The seed. Unknown if the program crashed or did not end.
+    /// The failing seed, or `None` if the program crashed or hung.
     pub seed: Option<u64>,
     /// The checker or invariant; or `crash`, or `time-out`.
     pub by: String,
@@ -31,7 +31,7 @@ pub enum Outcome {
     Killed(Finding),
     /// No sweep found the mutant.
     Survived {
-        /// The number of seeds of each sweep.
+        /// The number of seeds per sweep.
         seeds: u64,
     },
     /// The mutant does not compile.
@@ -48,8 +48,8 @@ struct Line {
     seconds: f64,
 }
 
-/// Reads the results in a file; none if there is no file. The last line of a mutant counts. A line that was cut off is
-/// skipped.
+/// Reads the results from a file, treating a missing file as empty. The last line for each mutant wins, and
+/// truncated lines are skipped.
 ///
 /// # Errors
 /// Fails if the file cannot be read.

@@ -9,7 +9,7 @@ use std::ops::Range;
 use crate::crates::Source;
 use crate::find::ACTIVE;
 
-/// The environment variable with the number of the active mutant. With 0 the program is unchanged.
+/// The environment variable that selects the active mutant by number, or 0 for none.
 pub const CHOICE: &str = "ORDALIA_MUTANT";
 
 /// Stands before the first line of a crate. The lints are not meant for generated code.
@@ -39,14 +39,14 @@ pub struct Schemata {
 }
 
 impl Schemata {
-    /// The innermost mutant at a byte of the text.
+    /// Returns the innermost mutant at a byte offset.
     pub fn mutant_at(&self, byte: usize) -> Option<u32> {
         let around = self.spans.iter().filter(|(_, span)| span.contains(&byte));
         around.min_by_key(|(_, span)| span.len()).map(|(number, _)| *number)
     }
 }
 
-/// Writes the mutants of a file into its text, except for those that are left out.
+/// Inserts a file's mutants into its source text, skipping any in `left_out`.
 pub fn schemata(source: &Source, left_out: &BTreeSet<u32>) -> Schemata {
     let edits: Vec<_> = source.edits.iter().filter(|(number, _)| !left_out.contains(number)).collect();
     let mut insertions = Vec::with_capacity(2 * edits.len());

@@ -1,4 +1,4 @@
-//! Looks for a seed that shows that the program was changed.
+//! Searches for a seed that kills a mutant.
 
 use std::fs::{self, File};
 use std::ops::Range;
@@ -45,12 +45,12 @@ struct Swept {
     failures: Vec<(u64, String, String)>,
 }
 
-/// A finding, and the processor time that its sweep has needed.
+/// A finding and the CPU time it took to find.
 #[derive(Debug)]
 pub struct Detection {
     /// The first invalid run.
     pub finding: Finding,
-    /// The time in user mode and in the kernel, from the start of the program.
+    /// The user and system time since the program started.
     pub cpu_time: Duration,
 }
 
@@ -63,19 +63,19 @@ enum Limit {
     CpuTime(Duration),
 }
 
-/// Runs sweeps in a directory of its own.
+/// Runs sweeps in a dedicated directory.
 #[derive(Debug)]
 pub struct Hunter<'a> {
     /// The program with all mutants.
     pub program: &'a Path,
-    /// The directory for what the program writes; it is emptied before each run.
+    /// The program's output directory, which is emptied before each run.
     pub directory: PathBuf,
-    /// The average time that a seed may take.
+    /// The maximum average time per seed.
     pub seed_time: Duration,
 }
 
 impl<'a> Hunter<'a> {
-    /// A hunter for the current thread of the pool.
+    /// Creates a sweep runner for the current pool thread.
     pub fn for_thread(program: &'a Path, args: &Args) -> Self {
         let thread = rayon::current_thread_index().unwrap_or_default();
         let directory = args.directory.join(format!("run-{thread}"));
@@ -99,18 +99,18 @@ impl<'a> Hunter<'a> {
             let errors = String::from_utf8_lossy(&output.stderr);
             match output.status.code() {
                 Some(VALID | UNKNOWN) => {}
-                Some(INVALID) => bail!("sim {sweep}: seed {seed} fails without a bug too: {why}"),
-                _ => bail!("sim {sweep}: the run of seed {seed} cannot be repeated: {errors}"),
+                Some(INVALID) => bail!("sim {sweep}: seed {seed} fails even without a bug: {why}"),
+                _ => bail!("sim {sweep}: cannot reproduce seed {seed}: {errors}"),
             }
         }
         Ok(detection)
     }
 
-    /// Runs the sweeps with one mutant, all with the first seeds, then all with the next ones. Ends at the first run
-    /// that is invalid, unless the unchanged program fails in it too.
+    /// Runs the sweeps against one mutant, interleaving them in batches of seeds. Stops at the first invalid
+    /// run, unless the unmodified program also fails that run.
     ///
     /// # Errors
-    /// Fails if the program cannot be started, or rejects the arguments of a sweep.
+    /// Fails if the program cannot be started or rejects a sweep's arguments.
     pub fn hunt(&self, mutant: u32, sweeps: &[String], seeds: u64) -> anyhow::Result<Option<Finding>> {
         for part in parts(seeds) {
             for sweep in sweeps {
@@ -178,7 +178,7 @@ impl<'a> Hunter<'a> {
                 let last = errors.lines().rfind(|line| !line.is_empty()).unwrap_or_default();
                 Some(finding(None, "crash", format!("{status}: {last}")))
             }
-            End::TimedOut => Some(finding(None, "time-out", format!("no end of the seeds {seeds:?}"))),
+            End::TimedOut => Some(finding(None, "time-out", format!("seeds {seeds:?} timed out"))),
             End::OutOfCpuTime => None,
         };
         Ok(found.map(|finding| Detection { finding, cpu_time }))
@@ -302,7 +302,7 @@ echo '{"failures":[]}'
         let hunter =
             Hunter { program: &program, directory: directory.path().join("run"), seed_time: Duration::ZERO };
         let error = hunter.detect(1, "store", Duration::from_secs(60)).unwrap_err();
-        assert!(error.to_string().contains("seed 3 fails without a bug"), "{error}");
+        assert!(error.to_string().contains("seed 3 fails even without a bug"), "{error}");
     }
 
     #[test]

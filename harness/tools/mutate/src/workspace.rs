@@ -10,7 +10,7 @@ const LEFT_OUT: [&str; 2] = ["target", "results"];
 /// A directory with this file can be made again (<https://bford.info/cachedir/>), so it is not copied either.
 const TAG: &str = "CACHEDIR.TAG";
 
-/// Marks a directory as one that can be made again.
+/// Marks a directory as a cache that can be regenerated.
 ///
 /// # Errors
 /// Fails if the directory cannot be created or written.
@@ -19,8 +19,8 @@ pub fn tag(directory: &Path) -> io::Result<()> {
     fs::write(directory.join(TAG), "Signature: 8a477f597d28d172789f06886806bc55\n")
 }
 
-/// Makes `copy` equal to the workspace, with other texts for some files. Files that are already equal are not written,
-/// so cargo builds only what has changed since the last time.
+/// Mirrors the workspace into `copy`, overriding the files in `texts`. Unchanged files are not rewritten, so
+/// Cargo can build incrementally.
 ///
 /// # Errors
 /// Fails if a file cannot be read or written.

@@ -1,7 +1,7 @@
-//! Measures how fast `ordalia check` decides histories, beside other checkers, and writes the tables of
-//! `harness/docs/appendix/checking.md`. That page says how to use it.
+//! Benchmarks `ordalia check` against other checkers and writes the tables in `results/measurements/checking.md`.
+//! See `harness/docs/appendix/checking.md` for usage.
 //!
-//! | module | does |
+//! | module | purpose |
 //! |---|---|
 //! | `histories` | generates the histories |
 //! | `usage` | runs one process, and measures its CPU time and peak memory |
@@ -20,10 +20,10 @@ use std::process::ExitCode;
 
 use clap::Parser;
 
-/// Measures how fast histories are checked
+/// Benchmark history checking
 #[derive(Debug, Parser)]
 enum Command {
-    /// Measure, and write the tables into the page; the status is 1 if Ordalia gives a wrong verdict
+    /// Run the benchmarks and update the tables; exits with status 1 if Ordalia reports an incorrect verdict
     Tables(tables::Args),
     /// Write a history of operations on objects, as JSON Lines
     Objects {
@@ -36,10 +36,10 @@ enum Command {
     Transactions {
         /// Number of transactions
         count: u64,
-        /// The file to write: list-append as .jsonl or .edn, or reads and writes in the format of Plume as .txt
+        /// The file to write: list-append as .jsonl or .edn, or reads and writes in Plume's format as .txt
         file: PathBuf,
     },
-    /// Run a program, and print what it has used
+    /// Run a program and print its resource usage
     #[command(hide = true)]
     Usage {
         seconds: u64,

@@ -1,4 +1,4 @@
-//! Ordalia and its peers: how each is called, and how its verdict is read.
+//! Invokes Ordalia and the other checkers, and parses their verdicts.
 
 use std::ffi::OsString;
 use std::fmt;
@@ -13,9 +13,9 @@ const SHORT: Duration = Duration::from_millis(50);
 /// What a history is checked for.
 #[derive(Clone, Copy, Debug)]
 pub enum Property<'a> {
-    /// Linearizability for the model of this name.
+    /// Linearizability with respect to the named model.
     Model(&'a str),
-    /// The isolation level of this name.
+    /// The named isolation level.
     Level(&'a str),
 }
 
@@ -43,9 +43,9 @@ pub enum Verdict {
     Valid,
     /// The history does not have the property.
     Invalid,
-    /// The program reached the limit of CPU time.
+    /// The program reached the CPU time limit.
     TimedOut,
-    /// The program gave up, or refused the history.
+    /// The program gave up or rejected the history.
     Undecided,
 }
 
@@ -56,27 +56,27 @@ pub struct Measurement {
     pub verdict: Verdict,
     /// User and system time of the whole process.
     pub cpu: Duration,
-    /// The largest resident set of the process.
+    /// The peak resident set size.
     pub peak_bytes: u64,
 }
 
 impl Program {
-    /// The program that is measured.
+    /// Returns the Ordalia binary under test.
     pub fn ordalia(path: &Path) -> Self {
         Self { name: "Ordalia", convention: Convention::Ordalia, path: Some(path.to_owned()) }
     }
 
-    /// Another build of Ordalia, named by `ORDALIA_BASELINE`.
+    /// Returns the Ordalia build specified by `ORDALIA_BASELINE`.
     pub fn baseline() -> Self {
         Self::peer("baseline", Convention::Ordalia, "ORDALIA_BASELINE")
     }
 
-    /// A driver of Porcupine, named by `ORDALIA_PORCUPINE`.
+    /// Returns the Porcupine wrapper specified by `ORDALIA_PORCUPINE`.
     pub fn porcupine() -> Self {
         Self::peer("Porcupine", Convention::Porcupine, "ORDALIA_PORCUPINE")
     }
 
-    /// AWDIT, named by `ORDALIA_AWDIT`.
+    /// Returns the AWDIT binary specified by `ORDALIA_AWDIT`.
     pub fn awdit() -> Self {
         Self::peer("AWDIT", Convention::Awdit, "ORDALIA_AWDIT")
     }
@@ -89,12 +89,13 @@ impl Program {
         }
     }
 
-    /// The name of the program's column.
+    /// Returns the program's column heading.
     pub fn name(&self) -> &'static str {
         self.name
     }
 
-    /// The name of the program with its version. The variable `ORDALIA_NAME_VERSION` overrides what it prints for `--version`.
+    /// Returns the program's name and version. The `ORDALIA_NAME_VERSION` variable overrides its `--version`
+    /// output.
     ///
     /// # Errors
     /// Fails if the program cannot be started.
@@ -106,7 +107,8 @@ impl Program {
         Ok(format!("{}: {version}", self.name))
     }
 
-    /// Checks a file within so many seconds of CPU time. `None` if the program is absent, or lacks the property.
+    /// Checks a file under a CPU time limit. Returns `None` if the program is not configured or does not
+    /// support the property.
     ///
     /// # Errors
     /// Fails if the program cannot be started.
@@ -153,7 +155,7 @@ impl Program {
 }
 
 impl Measurement {
-    /// Whether the program gave a verdict.
+    /// Returns whether the program reached a verdict.
     pub fn is_decided(&self) -> bool {
         matches!(self.verdict, Verdict::Valid | Verdict::Invalid)
     }

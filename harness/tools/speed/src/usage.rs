@@ -15,20 +15,20 @@ use nix::sys::time::TimeValLike;
 /// The most memory that a measured program may allocate, so that it cannot exhaust the machine.
 const MEMORY_LIMIT_BYTES: u64 = 12 << 30;
 
-/// What a process has used, and how it ended.
+/// A process's resource usage and exit status.
 #[derive(Clone, Debug)]
 pub struct Usage {
     /// User and system time of all its threads.
     pub cpu: Duration,
-    /// The largest resident set.
+    /// The peak resident set size.
     pub peak_bytes: u64,
-    /// The exit status; `None` if a signal ended the process, as at the limit of CPU time.
+    /// The exit status, or `None` if the process was killed by a signal, for example at the CPU time limit.
     pub status: Option<i32>,
     /// The standard output.
     pub output: String,
 }
 
-/// Runs a command for at most so many seconds of CPU time.
+/// Runs a command with a CPU time limit, in seconds.
 ///
 /// # Errors
 /// Fails if the command cannot be started.

@@ -1,4 +1,4 @@
-//! The bugs of the benchmark, as the files in its directory describe them.
+//! Loads the benchmark's bug definitions.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -8,11 +8,11 @@ use anyhow::{Context, ensure};
 use clap::ValueEnum;
 use serde::Deserialize;
 
-/// The two halves of the benchmark. A search is tuned on one, and judged by the other.
+/// A half of the benchmark. The search is tuned on one half and evaluated on the other.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, ValueEnum)]
 #[serde(rename_all = "kebab-case")]
 pub enum Half {
-    /// The bugs whose results may guide changes of the search
+    /// The bugs that may be used to tune the search
     Tuning,
     /// The bugs whose results are reported
     Reported,
@@ -24,22 +24,22 @@ pub enum Half {
 pub struct Bug {
     /// A name that is unique in the benchmark.
     pub name: String,
-    /// The name of its file, without the extension.
+    /// The name of the file that defines the bug, without the extension.
     #[serde(skip)]
     pub area: String,
-    /// The half to which it belongs.
+    /// The half of the benchmark that the bug belongs to.
     pub half: Half,
-    /// What is wrong.
+    /// A description of the bug.
     pub about: String,
-    /// The address of a public report or fix of the same mistake.
+    /// The URL of a public report or fix for the same mistake.
     pub model: Option<String>,
-    /// How it harms a client.
+    /// How the bug harms a client.
     pub harm: String,
-    /// The arguments of `ordalia sim` that know nothing of the bug: the target, with its own checks turned off.
+    /// The `ordalia sim` arguments for the blind sweep: the target, with its internal checks disabled.
     pub sweep: String,
-    /// The further arguments of a directed test, which shows the harm.
+    /// Additional arguments for the directed test, which demonstrates the harm.
     pub directed: String,
-    /// The changes of the sources. All of them are active together.
+    /// The source changes, which are all activated together.
     #[serde(rename = "change")]
     pub changes: Vec<Change>,
 }
@@ -48,11 +48,11 @@ pub struct Bug {
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Change {
-    /// The file, from the directory of the workspace.
+    /// The file path, relative to the workspace root.
     pub file: String,
-    /// The function at whose start the search for the expression begins.
+    /// The function at which to start searching for the expression.
     pub function: String,
-    /// The expression. Its first occurrence is replaced, and white space does not count.
+    /// The expression to replace. The first occurrence is used, ignoring whitespace.
     pub original: String,
     /// An expression of the same type.
     pub replacement: String,
@@ -86,7 +86,7 @@ pub fn read(directory: &Path) -> anyhow::Result<Vec<Bug>> {
         let file: BugFile = toml::from_str(&text).with_context(|| path.display().to_string())?;
         let area = path.file_stem().unwrap_or_default().to_string_lossy();
         for bug in file.bug {
-            ensure!(names.insert(bug.name.clone()), "{}: a second bug is named {}", path.display(), bug.name);
+            ensure!(names.insert(bug.name.clone()), "{}: duplicate bug name {}", path.display(), bug.name);
             bugs.push(Bug { area: area.to_string(), ..bug });
         }
     }

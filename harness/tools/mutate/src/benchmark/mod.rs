@@ -1,6 +1,6 @@
-//! The benchmark of detection: bugs that were written by hand, and the processor time until a client sees each.
+//! The detection benchmark, which measures the CPU time until a client observes each handwritten bug.
 //!
-//! The bugs are built as mutants, so one build has all of them, and the product has none.
+//! The bugs are compiled as mutants, so a single build contains all of them and the product contains none.
 
 mod bugs;
 mod patch;
@@ -25,7 +25,8 @@ use crate::sweep::Hunter;
 /// The directory of the bugs, from that of the workspace.
 const DIRECTORY: &str = "harness/tools/mutate/benchmark";
 
-/// Measures the chosen bugs, and reports the results. False if a directed test misses its bug, or if too few bugs are found.
+/// Measures the selected bugs and reports the results. Returns `false` if a directed test misses its bug or
+/// too few bugs are found.
 ///
 /// # Errors
 /// Fails if a bug cannot be read or built, or if the program cannot be started.
@@ -57,14 +58,14 @@ pub fn run(args: &Args) -> anyhow::Result<bool> {
     for Row { bug, directed, .. } in &rows {
         if directed.is_none() {
             say(&format!(
-                "the directed test of {} has found nothing. It should show this: {}",
+                "the directed test for {} found nothing; expected: {}",
                 bug.name, bug.harm
             ));
             are_all_harmful = false;
         }
     }
     let found = rows.iter().filter(|row| row.blind.is_some()).count();
-    say(&format!("blind sweeps have found {found} of {} bugs", rows.len()));
+    say(&format!("blind sweeps found {found} of {} bugs", rows.len()));
     Ok(are_all_harmful && 100 * found >= usize::from(args.at_least) * rows.len())
 }
 
@@ -73,7 +74,7 @@ fn choose<'a>(args: &Args, bugs: &'a [Bug]) -> anyhow::Result<Vec<(u32, &'a Bug)
     for name in &args.bug {
         ensure!(
             bugs.iter().any(|bug| bug.name == *name),
-            "--bug: expected a bug of {DIRECTORY}, found {name}"
+            "--bug: expected a bug defined in {DIRECTORY}, found {name}"
         );
     }
     let mut chosen = Vec::new();

@@ -1,4 +1,4 @@
-//! Turns the changes of the bugs into mutants. The bug at index `i` is the mutant `i + 1`.
+//! Converts the bugs into mutants. The bug at index `i` becomes mutant `i + 1`.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -12,17 +12,17 @@ use super::bugs::{Bug, Change};
 use crate::crates::Source;
 use crate::find::{ACTIVE, Edit, Mutant};
 
-/// The files that the bugs change, and the roots of their crates.
+/// Returns the files that the bugs modify, along with their crate roots.
 ///
 /// # Errors
-/// Fails if a file cannot be read, or no longer has the expression that a bug replaces.
+/// Fails if a file cannot be read or no longer contains the expression that a bug replaces.
 pub fn sources(workspace: &Path, bugs: &[Bug]) -> anyhow::Result<Vec<Source>> {
     let mut sources = BTreeMap::new();
     for (number, bug) in (1..).zip(bugs) {
         for change in &bug.changes {
             let (directory, _) = change.file.split_once("/src/").with_context(|| {
                 format!(
-                    "{}: expected a file in the directory src of a crate, found {}",
+                    "{}: expected a file in a crate's src directory, found {}",
                     bug.name, change.file
                 )
             })?;

@@ -5,19 +5,19 @@ use std::time::Duration;
 use super::bugs::{Bug, Half};
 use crate::sweep::Detection;
 
-/// What the sweeps with one bug have found.
+/// The sweep results for one bug.
 #[derive(Debug)]
 pub struct Row<'a> {
     /// The bug.
     pub bug: &'a Bug,
-    /// The finding of its directed test.
+    /// The directed test's finding.
     pub directed: Option<Detection>,
-    /// The finding of a sweep that knows nothing of it.
+    /// The blind sweep's finding.
     pub blind: Option<Detection>,
 }
 
 impl Row<'_> {
-    /// The row as one line for the terminal.
+    /// Formats the row as a single line for the terminal.
     pub fn line(&self) -> String {
         format!(
             "{}: directed {}, blind {}",
@@ -36,10 +36,10 @@ fn cell(detection: Option<&Detection>) -> String {
     }
 }
 
-/// A table for each half that has rows. `limit` is the processor time that each sweep had.
+/// Renders a table for each non-empty half. `limit` is the CPU time limit per sweep.
 pub fn tables(rows: &[Row<'_>], limit: Duration) -> String {
     let mut text = String::new();
-    for (half, title) in [(Half::Reported, "The reported half"), (Half::Tuning, "The half for tuning")] {
+    for (half, title) in [(Half::Reported, "The reported half"), (Half::Tuning, "The tuning half")] {
         let of_half = Vec::from_iter(rows.iter().filter(|row| row.bug.half == half));
         if of_half.is_empty() {
             continue;

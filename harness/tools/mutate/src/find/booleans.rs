@@ -1,4 +1,4 @@
-//! Changes of conditions and of other boolean expressions.
+//! Mutations of conditions and other boolean expressions.
 
 use syn::spanned::Spanned;
 use syn::visit::{self, Visit};

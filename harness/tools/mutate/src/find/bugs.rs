@@ -1,4 +1,5 @@
-//! Recognises conditions that depend on planted bugs. To change them would plant the bugs, which is tested elsewhere.
+//! Recognises conditions that guard planted bugs. Mutating them would enable those bugs, which are tested
+//! elsewhere.
 
 use syn::{BinOp, Expr, ExprBinary, ExprUnary, UnOp};
 

@@ -26,7 +26,7 @@ use syn::visit::Visit;
 /// One change at one source location, as it is reported.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Mutant {
-    /// The file, from the directory of the workspace.
+    /// The file path, relative to the workspace root.
     pub file: String,
     /// The line number, counted from 1.
     pub line: usize,
@@ -40,7 +40,7 @@ pub struct Mutant {
     pub replacement: String,
 }
 
-/// Stands for the condition that a mutant is active.
+/// A placeholder for the condition that tests whether a mutant is active.
 pub const ACTIVE: &str = "$ACTIVE";
 
 /// How a mutant is written into the source. The inserted texts have no line breaks, so all lines keep their numbers.
@@ -56,12 +56,12 @@ pub struct Edit {
     pub after: String,
 }
 
-/// What a source file contains.
+/// The edits and submodules found in a source file.
 #[derive(Debug, Default)]
 pub struct Found {
-    /// The edits of the file. Outer ones come before those within them.
+    /// The file's edits, with outer edits before nested ones.
     pub edits: Vec<Edit>,
-    /// The modules that are in files of their own.
+    /// The submodules defined in separate files.
     pub modules: Vec<String>,
 }
 

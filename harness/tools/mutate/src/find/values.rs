@@ -1,4 +1,4 @@
-//! Changes of statements, branches and numbers.
+//! Mutations of statements, branches and numbers.
 
 use std::mem;
 

@@ -12,7 +12,7 @@ use anyhow::{Context, bail};
 use clap::{Args, ValueEnum};
 use transactions::Format;
 
-/// The object that the clients share. Its name is that of its model in `ordalia check --model`.
+/// The kind of object that the clients share, named after its model in `ordalia check --model`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Kind {
     /// One register: read and write
@@ -21,9 +21,9 @@ pub enum Kind {
     CasRegister,
     /// One register with versions: read, write, and cas by version
     VersionedRegister,
-    /// The same, but it begins with the version 0, and has no blind writes
+    /// Like versioned-register, but starts at version 0 and has no blind writes
     VersionedKv,
-    /// The same as versioned-register, but the versions have gaps
+    /// Like versioned-register, but with gaps between versions
     RevisionRegister,
     /// Ten keys: get, put, cas and delete
     Kv,
@@ -47,28 +47,30 @@ pub enum Kind {
     FencedLock,
     /// One lease: acquire, renew and release
     Lease,
-    /// The leaders of terms: elect and leader
+    /// One leader per term: elect and leader
     Leader,
 }
 
 impl Kind {
-    /// The name of the model.
+    /// Returns the model name.
     pub fn model(self) -> String {
         self.to_possible_value().map(|value| value.get_name().to_owned()).unwrap_or_default()
     }
 
-    /// Whether the clients choose values, so that these can be few or unique.
+    /// Returns whether clients choose the values, which can then be either unique or sampled from a small
+    /// set.
     pub fn has_values(self) -> bool {
         !matches!(self, Self::Mutex | Self::FencedLock | Self::Lease | Self::Leader)
     }
 
-    /// Whether a single result can make a history illegal for certain. A crashed release explains any result of a mutex.
+    /// Returns whether a single result can make a history definitely invalid. For a mutex, a crashed release
+    /// can explain any result.
     pub fn has_stale_read(self) -> bool {
         self != Self::Mutex
     }
 }
 
-/// The settings of a history of operations on objects.
+/// Settings for generating a history of operations on objects.
 #[derive(Clone, Copy, Debug, Args)]
 pub struct Shape {
     /// The object that the clients share
@@ -82,13 +84,14 @@ pub struct Shape {
     /// Percentage of operations that crash; half of them take effect
     #[arg(long, default_value_t = 0, value_parser = clap::value_parser!(u32).range(..=100))]
     pub crashed: u32,
-    /// Number of different values [default: each value is written once]
+    /// Number of distinct values [default: each value is written once]
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
     pub values: Option<u64>,
-    /// Make the history illegal: one more client writes a value, and reads it long after it is gone
+    /// Make the history invalid: an extra client writes a value and reads it long after it was overwritten or
+    /// removed
     #[arg(long)]
     pub stale: bool,
-    /// Seed of the random numbers
+    /// Random seed
     #[arg(long, default_value_t = 1)]
     pub seed: u64,
 }
@@ -99,7 +102,7 @@ pub struct Shape {
 /// Fails if the file cannot be written.
 pub fn objects(shape: &Shape, path: &Path) -> anyhow::Result<()> {
     if shape.stale && !shape.kind.has_stale_read() {
-        bail!("--stale: a history of the model {} cannot have a stale read", shape.kind.model());
+        bail!("--stale: the {} model does not support stale reads", shape.kind.model());
     }
     write(path, |out| clients::run(shape, out))
 }

@@ -1,4 +1,4 @@
-//! The tables: their rows are measured, and written between markers in the page.
+//! Measures the tables and writes them between markers in the results page.
 
 mod corpus;
 mod generated;
@@ -19,43 +19,45 @@ const LARGE_SECONDS: u64 = 120;
 /// The name of a table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum Name {
-    /// Generated histories of each model, beside Porcupine
+    /// Generated histories for each model, compared with Porcupine
     Grid,
-    /// Recorded histories from the directory that ORDALIA_CORPUS names, beside Porcupine and the baseline
+    /// Recorded histories from the ORDALIA_CORPUS directory, compared with Porcupine and the baseline
     Corpus,
-    /// Millions of operations and transactions, beside the baseline and AWDIT
+    /// Millions of operations and transactions, compared with the baseline and AWDIT
     Large,
-    /// Weak isolation levels, beside AWDIT
+    /// Weak isolation levels, compared with AWDIT
     Weak,
 }
 
 /// The arguments of `tables`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Tables to measure; the others stay as they are
-    #[arg(default_values = ["grid", "corpus", "large", "weak"])]
+    /// Tables to measure; the others are left unchanged
+    #[arg(default_values = ["grid", "large", "weak"])]
     tables: Vec<Name>,
-    /// The program to measure
+    /// The `ordalia` binary to measure
     #[arg(long, value_name = "FILE", default_value = "target/release/ordalia")]
     ordalia: PathBuf,
-    /// The page with the tables
-    #[arg(long, value_name = "FILE", default_value = "harness/docs/appendix/checking.md")]
+    /// The Markdown file to update
+    #[arg(long, value_name = "FILE", default_value = "results/measurements/checking.md")]
     page: PathBuf,
-    /// CPU time for each check by Ordalia, except in the table `large`
+    /// CPU time limit per check for Ordalia, except in the `large` table
     #[arg(long, value_name = "SECONDS", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..))]
     limit: u64,
-    /// CPU time for each check by a peer, except in the table `large`
+    /// CPU time limit per check for the other checkers, except in the `large` table
     #[arg(long, value_name = "SECONDS", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..))]
     peer_limit: u64,
-    /// Seed of the generated histories of objects
+    /// Random seed for the generated object histories
     #[arg(long, default_value_t = 1)]
     seed: u64,
 }
 
-/// Measures the tables, and writes each into the page as soon as it is complete. False if Ordalia gave a wrong verdict.
+/// Measures the tables, writing each to the page as soon as it is complete. Returns `false` if Ordalia
+/// reported an incorrect verdict.
 ///
 /// # Errors
-/// Fails if a file cannot be read or written, if a program cannot be started, or if the page lacks the markers of a table.
+/// Fails if a file cannot be read or written, a program cannot be started, the page lacks a table's markers,
+/// or `corpus` is requested without `ORDALIA_CORPUS`.
 pub fn write(args: &Args) -> anyhow::Result<bool> {
     let page = args.page.display();
     let mut text = fs::read_to_string(&args.page).with_context(|| format!("cannot read {page}"))?;
@@ -64,7 +66,7 @@ pub fn write(args: &Args) -> anyhow::Result<bool> {
         let marker = format!("{name:?}").to_lowercase();
         let place = between(&text, &marker)
             .with_context(|| format!("expected the lines <!-- {marker} --> and <!-- end --> in {page}"))?;
-        let Some(table) = measure(*name, args)? else { continue };
+        let table = measure(*name, args)?;
         is_right &= table.is_right();
         text.replace_range(place, &table.markdown()?);
         fs::write(&args.page, &text).with_context(|| format!("cannot write {page}"))?;
@@ -72,27 +74,26 @@ pub fn write(args: &Args) -> anyhow::Result<bool> {
     Ok(is_right)
 }
 
-/// Measures the rows of a table. `None` if its histories are absent.
-fn measure(name: Name, args: &Args) -> anyhow::Result<Option<Table>> {
+/// Measures the rows of a table.
+fn measure(name: Name, args: &Args) -> anyhow::Result<Table> {
     let directory = tempfile::tempdir()?;
     let table = |peers, own, others| Table::new((Program::ordalia(&args.ordalia), own), peers, others);
     let short = |peers| table(peers, args.limit.max(args.peer_limit), args.peer_limit);
-    Ok(Some(match (name, std::env::var_os("ORDALIA_CORPUS")) {
-        (Name::Grid, _) => generated::grid(short(vec![Program::porcupine()]), args.seed, directory.path())?,
-        (Name::Corpus, Some(corpus)) => {
+    match name {
+        Name::Grid => generated::grid(short(vec![Program::porcupine()]), args.seed, directory.path()),
+        Name::Corpus => {
+            let corpus = std::env::var_os("ORDALIA_CORPUS").context(
+                "cannot measure `corpus`: set ORDALIA_CORPUS to a directory of recorded histories",
+            )?;
             let peers = vec![Program::porcupine(), Program::baseline()];
-            corpus::rows(short(peers), corpus.as_ref(), directory.path())?
+            corpus::rows(short(peers), corpus.as_ref(), directory.path())
         }
-        (Name::Corpus, None) => {
-            crate::say("ORDALIA_CORPUS is not set, so the table of the corpus stays as it is");
-            return Ok(None);
-        }
-        (Name::Weak, _) => generated::weak(short(vec![Program::awdit()]), directory.path())?,
-        (Name::Large, _) => {
+        Name::Weak => generated::weak(short(vec![Program::awdit()]), directory.path()),
+        Name::Large => {
             let table = table(vec![Program::baseline(), Program::awdit()], LARGE_SECONDS, LARGE_SECONDS);
-            generated::large(table, args.seed, directory.path())?
+            generated::large(table, args.seed, directory.path())
         }
-    }))
+    }
 }
 
 /// The part of a page between the marker of a table and the next end marker.
@@ -108,7 +109,7 @@ mod tests {
 
     #[test]
     fn the_page_has_a_place_for_each_table() {
-        let page = include_str!("../../../../docs/appendix/checking.md");
+        let page = include_str!("../../../../../results/measurements/checking.md");
         for marker in ["grid", "corpus", "large", "weak"] {
             assert!(!page[between(page, marker).unwrap()].contains("<!--"), "{marker}");
         }

@@ -1,4 +1,4 @@
-//! One table: Ordalia and some peers on the same histories, and what the rows amount to.
+//! A table that compares Ordalia with other checkers on the same histories, with summary statistics.
 
 use std::path::Path;
 use std::time::Duration;

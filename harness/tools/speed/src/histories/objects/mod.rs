@@ -1,4 +1,4 @@
-//! The objects that the clients share: what is asked of each, and what it answers.
+//! The objects that the clients share, with their requests and responses.
 
 mod buffer;
 mod counter;
