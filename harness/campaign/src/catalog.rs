@@ -1,18 +1,20 @@
-//! The interface to the targets, workloads and faults, on which this crate does not depend.
+//! An interface that lets this crate look up targets, workloads and faults without depending on them.
 
 use ordalia_store::plan::{PlanError, TestPlan};
 
 /// The available targets, workloads and faults.
 pub trait PlanCatalog {
-    /// The defaults of a target, with its workload. All settings are open if the target does not exist.
+    /// Returns a target's defaults, including its workload. All settings are unspecified if the target does
+    /// not exist.
     fn defaults(&self, target: &str) -> TestPlan;
 
-    /// Checks that the targets, workloads and faults of a plan exist and are possible together.
+    /// Checks that a plan's targets, workloads and faults exist and are compatible.
     ///
     /// # Errors
-    /// Fails if a name is unknown, or if the combination is not possible. The error says why.
+    /// Fails if a name is unknown or the combination is unsupported.
     fn check(&self, plan: &TestPlan) -> Result<(), PlanError>;
 
-    /// The names of all checkers that a cell with this plan may expect. The plan has passed [`check`](Self::check).
+    /// Returns the checkers that a cell with this plan may list in its expectation. The plan must have passed
+    /// [`check`](Self::check).
     fn checkers(&self, plan: &TestPlan) -> Vec<String>;
 }

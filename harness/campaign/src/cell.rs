@@ -11,34 +11,36 @@ use ordalia_store::plan::{Seeds, TestPlan};
 /// One cell of the matrix.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Cell {
-    /// A unique and readable name: `sim kv --reads lease · register · kill,partition · n3`. The same cell has the
-    /// same name in every campaign. Paths in the name are relative to the file of the campaign.
+    /// A unique, human-readable name, such as `sim kv --reads lease · register · kill,partition · n3`. A cell
+    /// has the same name in every campaign. Paths in the name are relative to the campaign file.
     pub name: String,
     /// The plan of the cell's tests, with their seeds.
     #[serde(flatten)]
     pub plan: TestPlan,
-    /// What the runs must show. Without an expectation, they must be valid.
+    /// The expected outcome. If absent, every run must be valid.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expect: Option<Expectation>,
 }
 
 impl Cell {
-    /// A cell whose runs must be valid.
+    /// Creates a cell whose runs must be valid.
     pub fn new(name: &str, plan: TestPlan) -> Self {
         Self { name: name.to_owned(), plan, expect: None }
     }
 
-    /// The seeds that are known before the campaign runs. Of a range without an end, that is only the first.
+    /// Returns the seeds known before the campaign runs. For an open-ended range, this is only the first
+    /// seed.
     pub fn planned_seeds(&self) -> Seeds {
         self.plan.seeds.open_start().map_or_else(|| self.plan.seeds.clone(), Seeds::from)
     }
 
-    /// The expectation of the cell, if it must find a violation.
+    /// Returns the cell's expectation if the cell must find a violation.
     pub fn expected_violation(&self) -> Option<&Expectation> {
         self.expect.as_ref().filter(|expectation| expectation.violation)
     }
 
-    /// True if a run whose checkers gave these verdicts has the violation that the cell expects, or else any violation.
+    /// Returns true if these checker verdicts include the expected violation, or any violation if the cell
+    /// has no such expectation.
     pub fn is_detected_by(&self, not_valid: &[CheckerVerdict]) -> bool {
         match self.expected_violation() {
             Some(expectation) => expectation.is_found_in(not_valid),

@@ -1,4 +1,5 @@
-//! The journal of a sweep, a search or a comparison. Unlike that of a campaign, it exists only while its batch is unfinished.
+//! The journal for a sweep, search or comparison. Unlike a campaign journal, it exists only until the batch
+//! finishes.
 
 use std::path::{Path, PathBuf};
 
@@ -6,10 +7,10 @@ use ordalia_store::record::{ConfinedPath, Fingerprint, Journal, RecordError, Res
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-/// The directory of all checkpoints, in a directory of results.
+/// The subdirectory of the results directory that holds checkpoints.
 pub const UNFINISHED: &str = "unfinished";
 
-/// The finished jobs of a batch, as lines of the type `T` in `unfinished/NAME.jsonl`.
+/// A batch's finished jobs, stored as lines of type `T` in `unfinished/NAME.jsonl`.
 #[derive(Debug)]
 pub struct Checkpoint<T> {
     results: PathBuf,
@@ -20,11 +21,13 @@ pub struct Checkpoint<T> {
 }
 
 impl<T: Serialize + DeserializeOwned> Checkpoint<T> {
-    /// Opens the checkpoint of a batch, and returns the lines that earlier processes wrote for this version of the system. With
-    /// `fresh`, these are dropped. `name` must differ between batches with different settings.
+    /// Opens a batch's checkpoint and returns the lines that earlier processes wrote for this version of the
+    /// system, or discards them if `fresh` is set. Batches with different settings must use a different
+    /// `name`.
     ///
     /// # Errors
-    /// Fails with [`RecordError::UnderWay`] if another process runs the batch, and otherwise if the file cannot be written.
+    /// Fails if the file cannot be written, or with [`RecordError::UnderWay`] if another process is running
+    /// the batch.
     pub fn open(
         results: &Path,
         name: &str,
@@ -70,7 +73,7 @@ impl<T: Serialize + DeserializeOwned> Checkpoint<T> {
         self.lock()?.add(line)
     }
 
-    /// Removes the file, because the batch is finished.
+    /// Removes the checkpoint file once the batch has finished.
     ///
     /// # Errors
     /// Fails if the file cannot be removed.

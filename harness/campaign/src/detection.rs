@@ -1,12 +1,12 @@
-//! How long it took until a cell found something: for campaigns with planted bugs.
+//! Measures how long a cell took to find a violation, for campaigns with planted bugs.
 
 use ordalia_history::verdict::Verdict;
 use serde::{Deserialize, Serialize};
 
 use crate::{Cell, Row};
 
-/// The first run of a cell that has found a violation, in the order of the seeds. If the cell expects a violation of certain
-/// checkers, only theirs count.
+/// A cell's first run, in seed order, that found a violation. If the cell expects specific checkers to fail,
+/// only those checkers are considered.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Detection {
     /// The seed of the run.

@@ -21,7 +21,7 @@ pub struct CampaignDirectory {
     root: PathBuf,
 }
 
-/// A stored campaign of a plan, if there is one.
+/// The result of looking for a stored campaign to resume.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Stored {
     /// There is no unfinished campaign.
@@ -33,7 +33,7 @@ pub enum Stored {
 }
 
 impl CampaignDirectory {
-    /// Creates the directory of a new campaign, with its file and its plan, and updates the link `latest`.
+    /// Creates a campaign directory containing the campaign file and plan, and updates the `latest` link.
     ///
     /// # Errors
     /// Fails if the directory or its files cannot be created.
@@ -53,10 +53,11 @@ impl CampaignDirectory {
         Ok(directory)
     }
 
-    /// The newest unfinished campaign of a plan, if there is one. Directories without a campaign are ignored.
+    /// Finds the most recent unfinished campaign for a plan, ignoring directories that do not contain a
+    /// campaign.
     ///
     /// # Errors
-    /// Fails if the directory of campaigns cannot be read.
+    /// Fails if the campaigns directory cannot be read.
     pub fn find(results: &Path, record: &PlanRecord) -> Result<Stored, CampaignError> {
         let parent = ConfinedPath::new(results).join("campaigns").join(&record.name);
         let mut other = Stored::Nothing;
@@ -79,12 +80,12 @@ impl CampaignDirectory {
         Ok(other)
     }
 
-    /// The directory of a stored campaign.
+    /// Returns a handle to the stored campaign at `root`.
     pub fn at(root: &Path) -> Self {
         Self { root: root.to_owned() }
     }
 
-    /// The path of the directory.
+    /// Returns the directory's path.
     pub fn root(&self) -> &Path {
         &self.root
     }
@@ -93,22 +94,22 @@ impl CampaignDirectory {
         ConfinedPath::new(&self.root).join(name)
     }
 
-    /// The path of `plan.json` in this directory.
+    /// Returns the path to `plan.json`.
     pub fn plan(&self) -> ConfinedPath {
         self.file("plan.json")
     }
 
-    /// The path of `journal.jsonl` in this directory.
+    /// Returns the path to `journal.jsonl`.
     pub fn journal(&self) -> ConfinedPath {
         self.file("journal.jsonl")
     }
 
-    /// The path of `summary.json` in this directory.
+    /// Returns the path to `summary.json`.
     pub fn summary(&self) -> ConfinedPath {
         self.file("summary.json")
     }
 
-    /// The path of `index.html` in this directory.
+    /// Returns the path to `index.html`.
     pub fn page(&self) -> ConfinedPath {
         self.file("index.html")
     }
@@ -118,7 +119,7 @@ impl CampaignDirectory {
     /// # Errors
     /// Fails if `plan.json` cannot be read or is malformed.
     pub fn record(&self) -> Result<PlanRecord, CampaignError> {
-        Ok(read_json(&self.plan(), "the plan of a campaign")?)
+        Ok(read_json(&self.plan(), "a campaign plan")?)
     }
 
     /// Reads the summary of the results.
@@ -126,7 +127,7 @@ impl CampaignDirectory {
     /// # Errors
     /// Fails if `summary.json` cannot be read or is malformed.
     pub fn read_summary(&self) -> Result<Summary, CampaignError> {
-        Ok(read_json(&self.summary(), "the summary of a campaign")?)
+        Ok(read_json(&self.summary(), "a campaign summary")?)
     }
 
     /// Writes the summary of the results.

@@ -1,4 +1,4 @@
-//! Groups the runs of a campaign by what they found, because one defect usually shows in many cells.
+//! Groups a campaign's runs by finding, because a single defect usually shows up in many cells.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -8,7 +8,7 @@ use ordalia_history::verdict::text::{count, many};
 
 use crate::{CellSummary, Finding, First, Summary};
 
-/// The runs of one target in which one checker has found one kind of problem.
+/// A group of runs that share the same target, checker and finding kind.
 #[derive(Clone, Debug)]
 pub struct DistinctFinding {
     /// The target with its options.
@@ -21,7 +21,7 @@ pub struct DistinctFinding {
     pub first: First,
     /// The seeds of the runs, by the name of their cell.
     pub seeds: BTreeMap<String, Vec<u64>>,
-    /// Whether each of those cells expects a violation, and has met its expectation.
+    /// Whether every affected cell expects a violation and met that expectation.
     pub is_expected: bool,
     /// The number of all runs in those cells.
     runs: u64,
@@ -30,7 +30,7 @@ pub struct DistinctFinding {
 }
 
 impl DistinctFinding {
-    /// `stale-read (linearizable)`, or `coverage is unknown`.
+    /// Returns a title such as `stale-read (linearizable)` or `coverage is unknown`.
     pub fn title(&self) -> String {
         match &self.first.diagnosis {
             Some(diagnosis) => format!("{} ({})", diagnosis.kind, self.checker),
@@ -38,12 +38,13 @@ impl DistinctFinding {
         }
     }
 
-    /// `7 of 10 runs in 2 cells`
+    /// Describes how often the finding occurred, such as `7 of 10 runs in 2 cells`.
     pub fn rate(&self) -> String {
         format!("{} of {} in {}", count(self.count()), many(self.runs, "run"), many(self.seeds.len(), "cell"))
     }
 
-    /// The suspected faults, the most frequent first: `partition (5 runs), no fault (2 runs)`. `None` unless it is a violation.
+    /// Lists the suspected faults, most frequent first: `partition (5 runs), no fault (2 runs)`. Returns
+    /// `None` unless the finding is a violation.
     pub fn suspects(&self) -> Option<String> {
         let mut faults = Vec::from_iter(&self.faults);
         faults.sort_by_key(|(_, runs)| Reverse(**runs));
@@ -73,7 +74,7 @@ impl DistinctFinding {
 }
 
 impl Summary {
-    /// The distinct findings of all cells, the worst and most frequent first.
+    /// Returns the distinct findings across all cells, worst and most frequent first.
     pub fn distinct_findings(&self) -> Vec<DistinctFinding> {
         let mut groups = BTreeMap::new();
         for cell in &self.cells {

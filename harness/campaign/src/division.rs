@@ -9,7 +9,7 @@ use crate::shard::Shard;
 use crate::{Cell, Job, Plan};
 use ordalia_store::plan::{Mode, Seeds, TestPlan};
 
-/// Says to which shard each job of a plan belongs.
+/// Assigns each job in a plan to a shard.
 #[derive(Clone, Debug)]
 pub struct Division {
     cells: Vec<DividedCell>,
@@ -24,13 +24,13 @@ struct DividedCell {
 }
 
 impl Division {
-    /// The shards take turns with the seeds of each cell, so that they get the same share of slow cells.
+    /// Assigns each cell's seeds to shards round-robin, so that slow cells are spread evenly.
     pub fn for_campaign(plan: &Plan) -> Self {
         Self::new(plan, |_| false)
     }
 
-    /// Like [`Division::for_campaign`], but all real runs of a cell belong to one shard. That shard can then see whether their
-    /// metrics are worse, and repeat them on the same machine.
+    /// Like [`Division::for_campaign`], but keeps all of a cell's real runs in one shard, so that the shard
+    /// can detect a regression in their metrics and rerun them on the same machine.
     pub fn for_gate(plan: &Plan) -> Self {
         Self::new(plan, |cell| cell.plan.mode == Mode::Real)
     }
@@ -50,7 +50,7 @@ impl Division {
         Self { cells: plan.cells.iter().map(divided).collect() }
     }
 
-    /// Whether the job is one of the plan, and belongs to the shard.
+    /// Returns true if the job is part of the plan and belongs to the shard.
     pub fn has(&self, shard: Shard, job: Job) -> bool {
         let Some(cell) = self.cells.get(job.cell) else { return false };
         let Ok(turn) = cell.seeds.binary_search(&job.seed) else { return false };
@@ -58,7 +58,8 @@ impl Division {
     }
 }
 
-/// All that determines the tests of a campaign and their verdicts. Limits on time and parallelism may differ between shards.
+/// Everything that determines a campaign's tests and their verdicts. Time and parallelism limits may differ
+/// between shards.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct CampaignSettings {
     name: String,
@@ -74,7 +75,7 @@ fn with_seeds(cell: &Cell, seeds: Seeds) -> Cell {
 }
 
 impl CampaignSettings {
-    /// The settings of a plan, with the limits of the checkers that override it. The memory is in bytes.
+    /// Captures a plan's settings and any checker limits that override them. `check_memory` is in bytes.
     pub fn new(plan: &Plan, check_time: Option<Duration>, check_memory: Option<u64>) -> Self {
         let compact = |cell: &Cell| (with_seeds(cell, Seeds::default()), cell.plan.seeds.ranges().to_vec());
         let name = plan.name.clone();
@@ -82,15 +83,15 @@ impl CampaignSettings {
         Self { name, require_coverage: plan.require_coverage, check_time, check_memory, cells }
     }
 
-    /// The name of the campaign.
+    /// Returns the campaign name.
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// The plan of the campaign, with default limits.
+    /// Returns the campaign plan with default limits.
     ///
     /// # Errors
-    /// Fails if no campaign's file could have given these settings. The error says why.
+    /// Fails if these settings could not have come from a valid campaign file.
     pub fn plan(&self) -> Result<Plan, String> {
         Plan::check_name(&self.name)?;
         let ranges = self.cells.iter().flat_map(|(_, ranges)| ranges);

@@ -1,4 +1,4 @@
-//! Errors of the files of a campaign.
+//! Errors that occur while running a campaign.
 
 use std::path::PathBuf;
 
@@ -13,16 +13,16 @@ pub enum CampaignError {
         /// The path of the journal, which the other process has locked.
         path: PathBuf,
     },
-    /// The operating system refused a thread.
+    /// A worker thread could not be spawned.
     #[error(transparent)]
     Threads(#[from] crate::pool::PoolError),
-    /// A file of the record could not be read or written.
+    /// A stored file could not be read or written.
     #[error(transparent)]
     Record(#[from] ordalia_store::record::RecordError),
     /// The directory of an abandoned run could not be marked.
-    #[error("{directory}: the abandoned run cannot be marked: {why}")]
+    #[error("{directory}: cannot mark the run as abandoned: {why}")]
     Mark {
-        /// The run's directory, relative to the directory of results.
+        /// The run directory, relative to the results directory.
         directory: String,
         /// The reason.
         why: String,

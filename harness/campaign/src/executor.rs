@@ -1,4 +1,4 @@
-//! The interface to run a job. The crate with the targets and workloads implements it.
+//! The interface for running a job, implemented by the crate that provides the targets and workloads.
 
 use crate::{Cell, Job, JobResult};
 
@@ -7,22 +7,23 @@ use crate::{Cell, Job, JobResult};
 pub enum JobOutcome {
     /// The job is done. This includes a test that could not be completed: [`JobResult::failed`].
     Done(Box<JobResult>),
-    /// The job was interrupted, and will be run again. If it has left a directory, that is marked as ended early.
+    /// The job was interrupted and will be rerun. Its run directory, if any, is marked as having ended early.
     Interrupted(Option<String>),
 }
 
-/// Runs jobs. Several may run at once, each on its own thread.
+/// Runs jobs, possibly several concurrently on separate threads.
 pub trait JobExecutor: Sync {
-    /// Runs one job. `recording` is called with the run's directory, relative to the directory of results, when it is
-    /// created.
+    /// Runs one job. Once the run directory is created, calls `recording` with its path relative to the
+    /// results directory.
     fn execute(&self, cell: &Cell, job: Job, recording: &(dyn Fn(&str) + Sync)) -> JobOutcome;
 
-    /// The command that repeats a job.
+    /// Returns the command that reproduces a job.
     fn repeat(&self, cell: &Cell, job: Job) -> String;
 
-    /// Marks the directory of a run whose controller died. `directory` is from the journal, relative to the directory of results.
+    /// Marks a run as abandoned after its controller died. `directory` comes from the journal and is relative
+    /// to the results directory.
     ///
     /// # Errors
-    /// Fails if the directory is outside of the results, or cannot be written.
+    /// Fails if the directory is outside the results directory or cannot be written.
     fn abandon(&self, directory: &str) -> Result<(), String>;
 }

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::CheckerVerdict;
 
-/// What the runs of a cell must show.
+/// The expected outcome of a cell's runs.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Expectation {
     /// True if the cell must find a violation. Otherwise all of its runs must be valid.
@@ -16,8 +16,8 @@ pub struct Expectation {
     /// will do.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub checkers: Vec<String>,
-    /// The least share of the seeds that must find the violation, above 0 and at most 1. Without a rate, one seed is enough,
-    /// and the cell ends there.
+    /// The minimum fraction of seeds that must find the violation, greater than 0 and at most 1. If absent,
+    /// the cell stops at the first seed that finds it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rate: Option<f64>,
 }
@@ -28,7 +28,7 @@ impl Expectation {
         Self { violation: true, ..Self::default() }
     }
 
-    /// True if a run whose checkers gave these verdicts has the expected violation.
+    /// Returns true if these checker verdicts include the expected violation.
     pub fn is_found_in(&self, not_valid: &[CheckerVerdict]) -> bool {
         let is_expected =
             |found: &CheckerVerdict| self.checkers.is_empty() || self.checkers.contains(&found.checker);
@@ -36,7 +36,7 @@ impl Expectation {
             && not_valid.iter().any(|found| found.verdict == Verdict::Invalid && is_expected(found))
     }
 
-    /// The number of runs that must find the violation, in a cell with this number of seeds.
+    /// Returns how many runs must find the violation in a cell with `seeds` seeds.
     pub fn required_runs(&self, seeds: u64) -> u64 {
         // The small margin keeps a product such as 0.7 × 10 from being rounded up to 8.
         let by_rate = (self.rate.unwrap_or(0.0) * seeds as f64 - 1e-9).ceil();

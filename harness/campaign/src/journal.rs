@@ -1,8 +1,8 @@
-//! The journal of a campaign, `journal.jsonl`. It records which jobs were begun and which are done. Each line is
-//! durable before the campaign continues, so a campaign can be resumed from its journal.
+//! The campaign journal, `journal.jsonl`, which records the jobs that have started and finished. Each line is
+//! made durable before the campaign continues, so a campaign can be resumed from its journal.
 //!
-//! A job that was begun but not done is run again. An incomplete last line is dropped: its writer was killed. The
-//! file is locked while the campaign runs, so that no two processes run the same campaign.
+//! A job that started but did not finish is rerun. An incomplete last line, left by a killed writer, is
+//! dropped. The file is locked while the campaign runs, so that no two processes run the same campaign.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ use ordalia_store::record::{self, ConfinedPath, Fingerprint, RecordError, Stale}
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "line", rename_all = "lowercase")]
 pub enum Line {
-    /// A job has begun.
+    /// A job has started.
     Begun {
         /// The name of the cell.
         cell: String,
@@ -28,7 +28,7 @@ pub enum Line {
         cell: String,
         /// The seed of the job.
         seed: u64,
-        /// The run's directory, relative to the directory of results.
+        /// The run directory, relative to the results directory.
         directory: String,
     },
     /// A job is done.
@@ -52,7 +52,7 @@ pub enum Line {
     },
 }
 
-/// The identity of a job in every plan: the name of the cell, and the seed.
+/// Identifies a job across plans by its cell name and seed.
 pub type JobId = (String, u64);
 
 /// The content of a journal.
@@ -60,7 +60,7 @@ pub type JobId = (String, u64);
 pub struct Past {
     /// The jobs that are done.
     pub done: BTreeMap<JobId, JobResult>,
-    /// The jobs that were begun, but neither done nor abandoned, with the directory of the run if there is one.
+    /// The jobs that started but neither finished nor were abandoned, each with its run directory, if any.
     pub begun: BTreeMap<JobId, Option<String>>,
     /// Why the content was discarded, if it was.
     pub discarded: Option<Stale>,

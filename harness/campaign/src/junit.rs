@@ -10,9 +10,9 @@ use crate::{CellSummary, Summary};
 pub struct TestCase {
     /// The name, which is the same in every run of the batch.
     pub name: String,
-    /// The time of its tests, in seconds.
+    /// The time spent running the case's tests, in seconds.
     pub seconds: f64,
-    /// The worst verdict of its problems; valid without any.
+    /// The worst verdict among the case's problems, or valid if there are none.
     pub verdict: Verdict,
     /// True if none of its tests was run, and that does not fail the batch.
     pub is_skipped: bool,
@@ -23,7 +23,7 @@ pub struct TestCase {
 }
 
 impl TestCase {
-    /// A test case that has passed so far.
+    /// Creates a passing test case.
     pub fn new(name: &str, seconds: f64) -> Self {
         Self {
             name: name.to_owned(),
@@ -49,7 +49,7 @@ impl TestCase {
 }
 
 impl Summary {
-    /// Returns a test case for each cell, and one for what only the whole campaign lacks.
+    /// Returns one test case per cell, plus one for campaign-wide problems.
     pub fn test_cases(&self) -> Vec<TestCase> {
         let mut cases: Vec<TestCase> = self.cells.iter().map(CellSummary::test_case).collect();
         let mut whole = TestCase::new(&self.name, 0.0);

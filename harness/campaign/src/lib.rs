@@ -1,7 +1,7 @@
 //! Runs many tests as one batch.
 //!
-//! Every batch takes its threads from the [`pool`], is resumed from a journal, and can be divided into [`shard`]s. A campaign is
-//! the most general batch: a matrix of tests, which is defined in a TOML file.
+//! Every batch runs on the thread [`pool`], can be resumed from a journal, and can be divided into
+//! [`shard`]s. The most general kind of batch is a campaign: a matrix of tests defined in a TOML file.
 //!
 //! | part | content |
 //! |---|---|

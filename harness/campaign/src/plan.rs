@@ -21,7 +21,7 @@ ordalia_node::named! {
         /// The campaign runs all of its jobs.
         #[default]
         Never = "never",
-        /// Each cell ends at its first invalid run, and the others go on.
+        /// Each cell stops at its first invalid run while the other cells continue.
         Cell = "cell",
         /// The campaign ends at the first run that is not valid.
         Unknown = "unknown",
@@ -35,11 +35,11 @@ ordalia_node::named! {
 pub struct Plan {
     /// The campaign's name: letters a to z, digits and hyphens.
     pub name: String,
-    /// The number of simulated tests that run in parallel. Absent for the number of processors.
+    /// The number of simulated tests to run in parallel. Defaults to the number of CPUs.
     pub jobs: Option<usize>,
     /// The number of real tests that run in parallel.
     pub real_jobs: usize,
-    /// No test begins after this time.
+    /// The time budget, after which no new tests start.
     pub budget: Option<Duration>,
     /// Whether the campaign ends early after a failure.
     pub fail_fast: FailFast,
@@ -55,10 +55,11 @@ impl Plan {
     /// The maximum number of jobs of a campaign.
     pub const MAX_JOBS: u64 = 2_000_000;
 
-    /// The maximum number of jobs of a campaign whose summary lists each run. The metrics of a run have kilobytes.
+    /// The maximum number of jobs for which the summary lists every run, since each run's metrics take up
+    /// several kilobytes.
     pub const MAX_LISTED: u64 = 50_000;
 
-    /// A plan with these cells that runs all of them, with the default limits.
+    /// Creates a plan that runs all of these cells with the default limits.
     pub fn new(name: &str, cells: Vec<Cell>) -> Self {
         Self {
             name: name.to_owned(),
@@ -81,17 +82,19 @@ impl Plan {
         Err(format!("name: expected letters a to z, digits and hyphens, such as \"nightly\", found {name:?}"))
     }
 
-    /// The number of jobs of all cells. A range without an end counts as one.
+    /// Returns the total number of jobs. An open-ended seed range counts as one job.
     pub fn job_count(&self) -> u64 {
         self.cells.iter().map(|cell| cell.planned_seeds().len()).sum()
     }
 
-    /// The first cell whose seeds are a range without an end. Such a plan needs a budget, and cannot be divided into shards.
+    /// Returns the first cell with an open-ended seed range. A plan with such a cell requires a budget and
+    /// cannot be sharded.
     pub fn open_cell(&self) -> Option<&Cell> {
         self.cells.iter().find(|cell| cell.plan.seeds.open_start().is_some())
     }
 
-    /// The same plan, in which each range without an end has the seeds that were run, or else its first seed.
+    /// Returns a copy in which each open-ended range is replaced by the seeds that ran, or by its first seed
+    /// if none did.
     pub fn closed(&self, worked: &Worked) -> Self {
         let mut closed = self.clone();
         for (position, cell) in closed.cells.iter_mut().enumerate() {
@@ -103,19 +106,21 @@ impl Plan {
         closed
     }
 
-    /// Whether the summary lists each run, which it does for up to [`Plan::MAX_LISTED`] jobs.
+    /// Returns true if the summary lists every run, which it does for up to [`Plan::MAX_LISTED`] jobs.
     pub fn lists_runs(&self) -> bool {
         self.job_count() <= Self::MAX_LISTED
     }
 
-    /// A checksum over the cells, as eight hexadecimal digits. It is equal for all files that define the same tests.
+    /// Returns a checksum of the cells as eight hexadecimal digits. Files that define the same tests have the
+    /// same checksum.
     pub fn checksum(&self) -> String {
         // Cells can always be written as JSON.
         let cells = serde_json::to_vec(&self.cells).unwrap_or_default();
         format!("{:08x}", crc32fast::hash(&cells))
     }
 
-    /// Like [`Plan::checksum`], but with the paths as the campaign in `file` has them. It is the same in each working directory.
+    /// Like [`Plan::checksum`], but uses paths as written in `file`, so the result does not depend on the
+    /// working directory.
     pub fn portable_checksum(&self, file: &Path) -> String {
         let mut portable = self.clone();
         for cell in &mut portable.cells {
@@ -124,9 +129,9 @@ impl Plan {
         portable.checksum()
     }
 
-    /// All jobs in the order in which they begin: first the simulated ones, because they are fast. In each mode, the
-    /// first seed of every cell comes first, then the second, so that early results cover all cells. A range without an end has
-    /// only its first seed here.
+    /// Returns all jobs in start order. Simulated jobs come first because they are fast. Within each mode,
+    /// every cell's first seed precedes any second seed, so that early results cover all cells. An open-ended
+    /// range contributes only its first seed.
     pub fn jobs_in_order(&self) -> Vec<Job> {
         let mut jobs = Vec::new();
         for mode in [Mode::Sim, Mode::Real] {
@@ -141,8 +146,9 @@ impl Plan {
         jobs
     }
 
-    /// The part of a budget that is left for real tests: enough for one of each cell, and at most half. Simulated tests with a
-    /// range without an end would use all the rest, so they leave time for every real test.
+    /// Returns the part of a budget reserved for real tests: enough for one per cell, up to half of the
+    /// budget. Simulated tests with an open-ended range would consume all remaining time, so they reserve
+    /// time for every real test.
     pub fn reserve(&self, budget: Duration) -> Duration {
         let is_open = |cell: &Cell| cell.plan.seeds.open_start().is_some();
         let is_endless = self.cells.iter().any(|cell| cell.plan.mode == Mode::Sim && is_open(cell));
@@ -158,7 +164,7 @@ impl Plan {
         reserve.min(if is_endless { budget / 10 * 9 } else { budget / 2 })
     }
 
-    /// The cell of a job, if it belongs to this plan.
+    /// Returns a job's cell, if the job belongs to this plan.
     pub fn cell(&self, job: Job) -> Option<&Cell> {
         self.cells.get(job.cell)
     }
@@ -178,14 +184,14 @@ pub struct PlanRecord {
     /// The version of the systems under test, and the limits of the checkers.
     #[serde(default)]
     pub system: Fingerprint,
-    /// When the campaign began, RFC 3339 in UTC.
+    /// When the campaign started, as an RFC 3339 timestamp in UTC.
     pub started: String,
     /// The cells of the matrix.
     pub cells: Vec<Cell>,
 }
 
 impl PlanRecord {
-    /// The record of a plan that this program begins now.
+    /// Creates the record for a plan that is starting now.
     pub fn new(plan: &Plan) -> Self {
         Self {
             name: plan.name.clone(),

@@ -1,7 +1,9 @@
-//! The pool of threads on which every batch of tests runs: sweeps, campaigns, gates, comparisons, searches and shrinking.
+//! The thread pool that runs every batch of tests: sweeps, campaigns, gates, comparisons, searches and
+//! shrinking.
 //!
-//! A batch is a [`JobSource`]. The calling thread asks the source for a job whenever a worker is free, and gives it each outcome.
-//! So a source needs no lock, and it chooses each job with the knowledge of all earlier outcomes.
+//! A batch is a [`JobSource`]. The calling thread requests a job from the source whenever a worker is free,
+//! and passes each outcome back to it. A source therefore needs no locking, and can choose each job based on
+//! all earlier outcomes.
 
 use std::any::Any;
 use std::io;
@@ -17,7 +19,7 @@ use thiserror::Error;
 /// The longest time between two calls of [`JobSource::tick`] while jobs are running.
 const TICK: Duration = Duration::from_millis(100);
 
-/// The operating system refused a thread of the pool.
+/// The pool could not spawn a thread.
 #[derive(Debug, Error)]
 #[error("cannot start the threads for {threads} parallel tests: {source}")]
 pub struct PoolError {
@@ -34,16 +36,17 @@ pub trait JobSource {
     /// The error that ends the batch.
     type Error: From<PoolError>;
 
-    /// Returns the next job, or `None` if no job may begin now. The batch ends when no job is running and none may begin.
+    /// Returns the next job, or `None` if no job can start right now. The batch finishes when no job is
+    /// running and none can start.
     ///
     /// # Errors
-    /// After an error, no further job begins.
+    /// Returning an error prevents any further jobs from starting.
     fn next_job(&mut self) -> Result<Option<Self::Job>, Self::Error>;
 
-    /// Takes the outcome of a job. Outcomes arrive in any order, also after an error.
+    /// Receives a job's outcome. Outcomes arrive in any order, and continue to arrive after an error.
     ///
     /// # Errors
-    /// After an error, no further job begins.
+    /// Returning an error prevents any further jobs from starting.
     fn finish(&mut self, job: Self::Job, outcome: Self::Outcome) -> Result<(), Self::Error>;
 
     /// Called regularly while jobs are running, so that a source can cancel them. `has_failed` is true after an error.
@@ -53,13 +56,13 @@ pub trait JobSource {
 /// A job with its outcome, or with the payload of its panic.
 type Finished<S> = (<S as JobSource>::Job, thread::Result<<S as JobSource>::Outcome>);
 
-/// Runs the jobs of a source, at most `threads` at a time, and returns when all that have begun are finished.
+/// Runs a source's jobs, at most `threads` at a time, and returns once every started job has finished.
 ///
 /// # Errors
-/// Returns the first error of the source. Fails before any job begins if the threads cannot be started.
+/// Returns the source's first error. Fails before starting any job if the threads cannot be spawned.
 ///
 /// # Panics
-/// A panic of `execute` continues on the calling thread, once the other running jobs are finished.
+/// A panic in `execute` is propagated to the calling thread once the other running jobs have finished.
 pub fn run<S: JobSource>(
     source: &mut S,
     threads: usize,
@@ -138,8 +141,8 @@ fn dispatch<S: JobSource>(
     first_error.map_or(Ok(()), Err)
 }
 
-/// Runs the jobs of an iterator. After `on_outcome` has returned [`ControlFlow::Break`], no further job begins, but the outcomes
-/// of the running jobs still arrive.
+/// Runs the jobs yielded by an iterator. Once `on_outcome` returns [`ControlFlow::Break`], no new jobs start,
+/// but the outcomes of running jobs are still delivered.
 ///
 /// # Errors
 /// Returns the first error of `execute` or of `on_outcome`, or fails like [`run`].
@@ -175,7 +178,7 @@ impl<J: Send, T: Send, E: Send + From<PoolError>> JobSource for IteratorSource<'
     }
 }
 
-/// Runs a job, and turns its panic into a message. This is for batches that go on after a defect of the harness.
+/// Runs a job and converts any panic into an error message, so that a batch can continue after a harness bug.
 ///
 /// # Errors
 /// Fails if the job panics.

@@ -9,10 +9,10 @@ use serde::{Deserialize, Serialize};
 
 use ordalia_store::metrics::Metrics;
 
-/// What stands for the name of a checker if a test could not be completed.
+/// The placeholder checker name for a test that could not be completed.
 pub const HARNESS: &str = "harness";
 
-/// The verdict of one checker that did not find a run valid, with its reason.
+/// An invalid or unknown verdict from one checker, with its reason.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CheckerVerdict {
     /// The name of the checker. `harness` if the test could not be completed.
@@ -40,7 +40,7 @@ pub struct Diagnosis {
 }
 
 impl CheckerVerdict {
-    /// A verdict that no finding with a kind explains.
+    /// Creates a verdict that has no associated finding kind.
     pub fn new(checker: &str, verdict: Verdict, why: String) -> Self {
         Self { checker: checker.to_owned(), verdict, kinds: BTreeSet::new(), why, diagnosis: None }
     }
@@ -71,20 +71,20 @@ impl CheckerVerdict {
 pub struct JobResult {
     /// The verdict on the run.
     pub verdict: Verdict,
-    /// The verdicts of the checkers that did not find the run valid, the worst first. Empty if the run is valid.
+    /// The invalid and unknown checker verdicts, worst first. Empty if the run is valid.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub not_valid: Vec<CheckerVerdict>,
-    /// The run's directory, relative to the directory of results. Absent if the run was not stored.
+    /// The run directory, relative to the results directory. Absent if the run was not stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<String>,
-    /// The command that repeats the run.
+    /// The command that reproduces the run.
     pub repeat: String,
     /// The duration of the job, in milliseconds of real time.
     pub wall_ms: u64,
     /// The metrics of the run. Absent if the test could not be completed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metrics: Option<Metrics>,
-    /// The coverage points that the run did not reach. Present only if the campaign demands coverage points.
+    /// The coverage points that the run did not reach. Present only if the campaign requires coverage.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub not_reached: Option<Vec<String>>,
     /// The run's requirements and its evidence. Absent if the test could not be completed.
@@ -93,12 +93,13 @@ pub struct JobResult {
 }
 
 impl JobResult {
-    /// Whether the run is unknown only because it lacks evidence that the other runs of its cell can provide.
+    /// Returns true if the verdict is unknown only for lack of evidence that other runs in the cell can
+    /// provide.
     pub fn is_thin(&self) -> bool {
         self.verdict == Verdict::Unknown && self.coverage.as_ref().is_some_and(|coverage| coverage.is_thin)
     }
 
-    /// The result of a test that the harness could not complete. Its verdict is unknown.
+    /// Creates an unknown result for a test that the harness could not complete.
     pub fn failed(why: String, directory: Option<String>, repeat: String, wall_ms: u64) -> Self {
         let checked = CheckerVerdict::new(HARNESS, Verdict::Unknown, why);
         Self {
@@ -114,8 +115,8 @@ impl JobResult {
     }
 }
 
-/// The verdicts of the checkers that did not find a run valid, the worst first, then by name. Missing coverage comes after
-/// the other unknown verdicts, which often explain it.
+/// Returns the invalid and unknown checker verdicts, sorted by severity and then by name. Missing coverage
+/// comes after the other unknown verdicts, which often explain it.
 pub fn not_valid(verdict: &TestVerdict) -> Vec<CheckerVerdict> {
     let judgements = verdict.checkers.iter().filter(|(_, judgement)| judgement.valid != Verdict::Valid);
     let mut not_valid: Vec<CheckerVerdict> =
@@ -124,8 +125,8 @@ pub fn not_valid(verdict: &TestVerdict) -> Vec<CheckerVerdict> {
     not_valid
 }
 
-/// The path to link to for a stored run, given the checker with the worst verdict. That is the report of the run, or the
-/// directory with the logs if the test could not be completed, because such a test has no report.
+/// Returns the link target for a stored run, given the checker with the worst verdict. This is the run's
+/// report, or the log directory if the test could not be completed and so has no report.
 pub fn link_to_run(directory: &str, checker: Option<&str>) -> String {
     if checker == Some(HARNESS) {
         return format!("{directory}/");
@@ -133,7 +134,8 @@ pub fn link_to_run(directory: &str, checker: Option<&str>) -> String {
     format!("{directory}/report/index.html")
 }
 
-/// The metrics, if they can be written to a file. JSON has no infinite numbers, and the journal must be readable.
+/// Returns the metrics if they can be serialized. JSON cannot represent infinity, and the journal must remain
+/// readable.
 pub fn storable(metrics: Metrics) -> Option<Metrics> {
     let text = serde_json::to_string(&metrics).ok()?;
     serde_json::from_str::<Metrics>(&text).is_ok().then_some(metrics)

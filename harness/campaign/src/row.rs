@@ -38,16 +38,17 @@ fn slowest_recovery(metrics: &Metrics) -> Option<f64> {
     metrics.after.iter().filter_map(|after| after.recovery_ms).max_by(f64::total_cmp)
 }
 
-/// The result of a job as the summary needs it. Unless the plan [lists its runs](Plan::lists_runs), it lacks the details.
+/// A compact job result for the summary. Details are omitted unless the plan [lists its
+/// runs](Plan::lists_runs).
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Row {
-    /// The round of a gate, from 0. Later rounds repeat real runs.
+    /// The zero-based gate round. Later rounds rerun native tests.
     pub round: u8,
     /// The cell and the seed of the run.
     pub job: Job,
     /// The verdict on the run.
     pub verdict: Verdict,
-    /// The run's directory, relative to the directory of results. Absent if the run was not stored.
+    /// The run directory, relative to the results directory. Absent if the run was not stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<String>,
     pub(super) wall_ms: u64,
@@ -78,7 +79,7 @@ fn null_as_nan<'de, D: Deserializer<'de>>(deserializer: D) -> Result<[f64; METRI
 }
 
 impl Row {
-    /// The rows of the jobs that are done, by cell and seed.
+    /// Returns the rows for all finished jobs, sorted by cell and seed.
     pub fn all(plan: &Plan, worked: &Worked, round: u8) -> Vec<Self> {
         let is_listed = plan.lists_runs();
         let mut rows = Vec::with_capacity(worked.done.len());
@@ -160,7 +161,8 @@ impl TestResult for Row {
         !self.is_thin()
     }
 
-    /// A gate may know the violation of one attempt, and must still see that of another.
+    /// Even if one attempt's violation is known to the gate, it must still see violations from other
+    /// attempts.
     fn absorb(&mut self, other: &Self) {
         for found in other.not_valid.iter().filter(|found| found.verdict == self.verdict) {
             match self.not_valid.iter_mut().find(|own| own.checker == found.checker) {
@@ -172,12 +174,12 @@ impl TestResult for Row {
     }
 }
 
-/// The demanded coverage points that no run has reached, by target. A target without runs is absent.
+/// The required coverage points that no run reached, by target. Targets without runs are omitted.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NotReached(BTreeMap<String, Vec<String>>);
 
 impl NotReached {
-    /// The points that none of the jobs that are done has reached.
+    /// Collects the coverage points that no finished job reached.
     pub fn new(plan: &Plan, worked: &Worked) -> Self {
         let mut merged = Self::default();
         for (job, result) in &worked.done {

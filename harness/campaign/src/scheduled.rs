@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-/// The tables of a file that say how a batch runs on a scheduler.
+/// The configuration tables for running a batch on a job scheduler.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Schedulers {
-    /// The table `[slurm]`, if the file has it.
+    /// The `[slurm]` table, if present.
     pub slurm: Option<SlurmSettings>,
-    /// The table `[kubernetes]`, if the file has it.
+    /// The `[kubernetes]` table, if present.
     pub kubernetes: Option<KubernetesSettings>,
 }
 
@@ -16,34 +16,35 @@ pub struct Schedulers {
 pub struct Workers {
     /// The number of shards, from 1 to [`Shard::MAX`](crate::shard::Shard::MAX). Each gets one worker.
     pub shards: u32,
-    /// The most workers that run at the same time. Absent for no limit.
+    /// The maximum number of concurrent workers. Unlimited if absent.
     pub parallel: Option<u32>,
-    /// The number of processors of a worker, at least 1.
+    /// The number of CPUs per worker, at least 1.
     pub cpus: u16,
-    /// The memory limit of a worker, in bytes. Absent for the scheduler's default.
+    /// The memory limit per worker, in bytes. If absent, the scheduler's default applies.
     pub memory_bytes: Option<u64>,
-    /// The time after which the scheduler ends a worker. Absent for the scheduler's default.
+    /// The time limit per worker. If absent, the scheduler's default applies.
     pub time: Option<Duration>,
 }
 
-/// The table `[slurm]` of a campaign's file.
+/// The `[slurm]` table of a campaign file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SlurmSettings {
     /// The tasks of the array job.
     pub workers: Workers,
-    /// Further options of `sbatch`, such as `--partition=batch`. Each is one line.
+    /// Additional `sbatch` options, such as `--partition=batch`. Each must be a single line.
     pub options: Vec<String>,
 }
 
-/// The table `[kubernetes]` of a campaign's file.
+/// The `[kubernetes]` table of a campaign file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KubernetesSettings {
     /// The pods of the Job.
     pub workers: Workers,
-    /// The image, which has a shell and the executable of the submitter.
+    /// The container image, which must include a shell and the submitter's executable.
     pub image: String,
-    /// The name of the Secret whose keys become variables of the workers: the credentials of the bucket.
+    /// The name of the Secret that holds the bucket credentials. Its keys become environment variables in the
+    /// workers.
     pub secret: String,
-    /// The namespace of the Job. Absent for that of the current context.
+    /// The Job's namespace. Defaults to the current context's namespace.
     pub namespace: Option<String>,
 }

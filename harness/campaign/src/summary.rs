@@ -36,7 +36,7 @@ pub struct Summary {
     /// Why the campaign ended early, if it did.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stopped: Option<String>,
-    /// The demanded coverage points that no run of their target has reached, each as `TARGET: POINT`.
+    /// The required coverage points that no run reached, formatted as `TARGET: POINT`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub not_reached: Vec<String>,
     /// Why the results of a campaign that was merged from shards are incomplete.
@@ -76,7 +76,7 @@ pub struct PlanId {
     pub binary: String,
 }
 
-/// Numbers of runs.
+/// Run counts for a campaign.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Totals {
     /// Runs in the plan.
@@ -100,17 +100,18 @@ pub struct CellSummary {
     /// The name and the plan of the cell.
     #[serde(flatten)]
     pub cell: Cell,
-    /// Whether the cell has shown what it is expected to. Without an expected violation, this is the verdict of its `coverage`.
+    /// Whether the cell had the expected outcome. If no violation is expected, this is the `coverage`
+    /// verdict.
     pub verdict: Verdict,
     /// The pooled evidence of the cell's runs.
     pub coverage: BatchVerdict,
-    /// The number of runs that have found a violation; if the cell expects that of certain checkers, only of theirs.
+    /// The number of runs that found a violation, counting only the expected checkers if the cell lists any.
     pub found: u64,
     /// The total time of the runs, in milliseconds.
     pub wall_ms: u64,
     /// The number of valid runs.
     pub valid: u64,
-    /// The number of runs with an unknown verdict, without the thin ones.
+    /// The number of runs with an unknown verdict, excluding thin runs.
     pub unknown: u64,
     /// The number of invalid runs.
     pub invalid: u64,
@@ -148,9 +149,9 @@ pub struct First {
     /// The kind of the violation and its likely cause. Absent for an unknown verdict.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub diagnosis: Option<Box<Diagnosis>>,
-    /// The command that repeats the run.
+    /// The command that reproduces the run.
     pub repeat: String,
-    /// The directory of the run, relative to the directory of results; `None` if it was not stored.
+    /// The run directory, relative to the results directory. Absent if the run was not stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<String>,
 }
@@ -232,7 +233,7 @@ impl Summary {
             interrupted: ended == Ended::Interrupted,
             stopped: match &ended {
                 Ended::Stopped(why) => Some(why.clone()),
-                Ended::OutOfTime => Some("the budget was spent".to_owned()),
+                Ended::OutOfTime => Some("the time budget ran out".to_owned()),
                 Ended::All | Ended::Interrupted => None,
             },
             plan: PlanId {
@@ -260,7 +261,8 @@ impl CellSummary {
         for row in rows {
             pool.add(row.verdict, row.coverage.as_deref());
         }
-        let change = "resume it if it was interrupted; otherwise run it again with a longer budget, or use a range such as \"0..\" for as many seeds as fit";
+        let change = "resume it if it was interrupted; otherwise rerun it with a longer budget, or use an \
+             open-ended range such as \"0..\" to run as many seeds as time allows";
         pool.require_seeds(seeds, rows.len() as u64, change);
         let coverage = pool.conclude();
 
@@ -284,12 +286,13 @@ impl CellSummary {
         }
     }
 
-    /// The number of completed runs.
+    /// Returns the number of completed runs.
     pub fn runs(&self) -> u64 {
         self.valid + self.coverage.thin + self.unknown + self.invalid
     }
 
-    /// The unmet requirements that keep the cell from passing. Empty if it has a violation, or expects one.
+    /// Returns the unmet requirements that prevent the cell from passing. Empty if the cell has or expects a
+    /// violation.
     pub fn unmet(&self) -> &[String] {
         if self.verdict == Verdict::Unknown && self.cell.expected_violation().is_none() {
             &self.coverage.unmet
@@ -298,7 +301,7 @@ impl CellSummary {
         }
     }
 
-    /// Says in a sentence how the cell has missed the violation that it expects. `None` for all other cells.
+    /// Describes how the cell failed to find its expected violation. Returns `None` for any other cell.
     pub fn missed_expectation(&self) -> Option<String> {
         if self.verdict == Verdict::Valid {
             return None;

@@ -21,7 +21,7 @@ pub trait Watcher: Sync {
     /// Called with a message for the user.
     fn note(&self, _text: &str) {}
 
-    /// The campaign begins. `left` are the jobs that are not done yet.
+    /// Called when the campaign starts. `left` lists the unfinished jobs.
     fn starts(&self, _jobs: usize, _left: &[&Cell], _limits: Limits) {}
 
     /// Called when a job begins.
@@ -30,10 +30,10 @@ pub trait Watcher: Sync {
     /// Called when a job is done.
     fn done(&self, cell: &Cell, job: Job, result: &JobResult);
 
-    /// Called when this number of jobs need not run, because their cell has found its violation.
+    /// Called when jobs are skipped because their cell has already found its violation.
     fn skipped(&self, _cell: &Cell, _jobs: u64) {}
 
-    /// A job was interrupted and will be run again.
+    /// Called when a job is interrupted and will need to be rerun.
     fn interrupted(&self, cell: &Cell, job: Job);
 }
 
@@ -46,9 +46,9 @@ pub struct Limits {
     pub real_jobs: usize,
     /// Whether the campaign ends early after a failure.
     pub fail_fast: FailFast,
-    /// No job begins after this time.
+    /// The time after which no new jobs start.
     pub deadline: Option<Instant>,
-    /// No simulated test begins this long before the deadline, so that time is left for real tests.
+    /// The time reserved for real tests. No simulated test starts within this period before the deadline.
     pub reserve: Duration,
 }
 
@@ -66,7 +66,7 @@ impl Limits {
 pub enum Ended {
     /// All requested jobs are done, or need not run because their cell has found the violation that it expects.
     All,
-    /// The rule of `fail_fast` applied, for this reason.
+    /// `fail_fast` stopped the campaign, for the given reason.
     Stopped(String),
     /// The budget was spent.
     OutOfTime,
@@ -77,7 +77,7 @@ pub enum Ended {
 /// The results of a campaign.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Worked {
-    /// The results, including those of earlier processes.
+    /// The results, including any from earlier processes.
     pub done: BTreeMap<Job, JobResult>,
     /// Why the campaign ended.
     pub ended: Ended,
@@ -91,7 +91,7 @@ pub struct Work<'a> {
     pub executor: &'a dyn JobExecutor,
     /// Receives the progress.
     pub watcher: &'a dyn Watcher,
-    /// Ends the campaign in order when it returns true.
+    /// Returns true to stop the campaign gracefully.
     pub stop: &'a (dyn Fn() -> bool + Sync),
 }
 
@@ -106,7 +106,7 @@ struct Queue<'a> {
     /// The mode whose jobs are running now.
     mode: Mode,
     done: BTreeMap<Job, JobResult>,
-    /// Why no more jobs begin. `None` while the campaign goes on.
+    /// Why no more jobs are started. `None` while the campaign is running.
     ended: Option<Ended>,
     is_out_of_time: bool,
     /// True if jobs were left out because their cell had found a violation that it does not expect.
@@ -114,14 +114,15 @@ struct Queue<'a> {
 }
 
 impl Work<'_> {
-    /// Runs the jobs that are not done yet, in their order: first the simulated ones, then the real ones. Jobs that
-    /// an earlier process has begun but not completed are marked as abandoned, and run again.
+    /// Runs the unfinished jobs in order, simulated before real. Jobs that an earlier process started but did
+    /// not complete are marked as abandoned and rerun.
     ///
     /// # Errors
-    /// Fails if the journal cannot be written, or if threads cannot be started. The content of the journal stays valid.
+    /// Fails if the journal cannot be written, or if threads cannot be started. The content of the journal
+    /// stays valid.
     ///
     /// # Panics
-    /// Panics if a job is not one of the plan.
+    /// Panics if a job is not part of the plan.
     pub fn run(
         &self,
         jobs: &[Job],
@@ -323,7 +324,7 @@ impl Queue<'_> {
             Some(ended) => ended,
             None if self.is_out_of_time => Ended::OutOfTime,
             None if self.has_stopped_cell => {
-                Ended::Stopped("each cell is done, or has an invalid run".to_owned())
+                Ended::Stopped("every cell has either finished or had an invalid run".to_owned())
             }
             None => Ended::All,
         };

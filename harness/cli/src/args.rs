@@ -60,7 +60,7 @@ pub use sim::SimArgs;
 pub use target::TargetCommand;
 pub use test::{DisplayArgs, OutputArgs, TargetArgs};
 
-/// Test distributed systems under faults, with real processes or in a deterministic simulator.
+/// Test distributed systems under fault injection, using real processes or a deterministic simulator.
 #[derive(Debug, Parser)]
 #[command(version, subcommand_required = true, arg_required_else_help = true)]
 struct Cli {
@@ -71,70 +71,71 @@ struct Cli {
 /// The commands, in the order of the help.
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Run one test with real processes
+    /// Run a single test against real processes
     Run(RunArgs),
-    /// Run short tests with real processes until one finds a violation
+    /// Run short, randomized tests against real processes until one finds a violation
     Search(SearchArgs),
     /// Run many tests in the deterministic simulator, one per seed
     Sim(SimArgs),
-    /// Find the smallest test, and the faults, that a finding needs
+    /// Reduce a failing run to a minimal test, and identify the faults that trigger it
     Shrink(ShrinkArgs),
-    /// Run a matrix of tests from a file
+    /// Run a matrix of tests defined in a campaign file
     Campaign(CampaignArgs),
-    /// Run a campaign and fail if it is worse than a baseline, for CI
+    /// Run a campaign in CI and fail if it regresses from a baseline
     Gate(GateArgs),
-    /// Compare targets, or options of one target, under the same faults
+    /// Compare targets, or configurations of one target, under identical faults
     Compare(CompareArgs),
-    /// Measure how well and how fast the tests find bugs
+    /// Measure how reliably and how quickly the tests find bugs
     #[command(subcommand)]
     Bench(BenchCommand),
-    /// Write a file that describes your system, and try it step by step
+    /// Create or check a target file, which describes how to test your system
     #[command(subcommand)]
     Target(TargetCommand),
-    /// Show which faults and which installed systems this machine has
+    /// Show which faults this machine supports and which systems are installed
     Doctor,
-    /// Start a cluster, and read, write and inject faults by hand
+    /// Start a cluster, then read, write and inject faults interactively
     Cluster(ClusterArgs),
-    /// Check a recorded history, for example for linearizability
+    /// Check a recorded history for linearizability or other properties
     Check(CheckArgs),
-    /// Convert a recorded history, or verify the certificate of a verdict
+    /// Convert a recorded history, or verify a verdict's certificate
     #[command(subcommand)]
     History(HistoryCommand),
     /// List, open, compare, merge and remove stored results
     Results(ResultsArgs),
-    /// Describe an anomaly, a level, a checker, a fault, a target or a setting
+    /// Explain an anomaly, isolation level, checker, fault, target or setting
     Explain {
-        /// The name, such as G-single
+        /// Term to explain, such as G-single
         #[arg(allow_hyphen_values = true)]
         name: String,
     },
     /// List targets, workloads, faults, bugs, models, checkers or claims
     List(ListArgs),
-    /// Write man pages, the reference, or completions for a shell
+    /// Generate man pages, the command reference or shell completions
     #[command(subcommand)]
     Manual(ManualCommand),
-    /// Run one node of a target; `run` starts nodes with it
+    /// Run a single node of a target (used internally by `run`)
     #[command(hide = true)]
     Node(NodeArgs),
-    /// Run a node for a controller on another machine; `run --hosts` starts it
+    /// Run a node on behalf of a remote controller (used internally by `run --hosts`)
     #[command(hide = true)]
     Agent {
-        /// An empty directory for the files of the node
+        /// Empty directory for the node's files
         directory: std::path::PathBuf,
     },
-    /// Filter the packets of a node on a host or in a container; `run` starts it
+    /// Filter a node's packets on a host or in a container (used internally by `run`)
     #[command(hide = true)]
     Filter,
-    /// Be the deterministic engine; `run --deterministic` starts it
+    /// Start the deterministic engine (used internally by `run --deterministic`)
     #[command(hide = true, name = ordalia::deterministic::ENGINE_COMMAND)]
     Engine,
-    /// Run a test inside of the deterministic engine, which starts it
+    /// Run a test inside the deterministic engine (used internally by the engine)
     #[command(hide = true, name = ordalia::deterministic::GUEST_COMMAND)]
     Guest,
 }
 
 impl Command {
-    /// The value of `--results`, if the command stores runs there, so that it cannot be a bucket.
+    /// Returns the value of `--results` if the command stores runs there, in which case it cannot be a
+    /// bucket.
     pub fn results_directory(&self) -> Option<&Path> {
         match self {
             Command::Run(RunArgs { output, .. }) => Some(&output.results),

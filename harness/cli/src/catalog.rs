@@ -1,4 +1,4 @@
-//! The catalog of the program `ordalia`. Only this file names targets and workloads.
+//! The catalog for the `ordalia` binary. This is the only file that refers to specific targets and workloads.
 
 use ordalia::Catalog;
 use ordalia::catalog::{Files, MixedEntry, StoreEntry, SystemEntry};
@@ -108,8 +108,8 @@ const SENSORS_ON_ZOOKEEPER: MixedEntry = MixedEntry {
     absent_bugs: ordalia_sensor_barrier::bugs::SERVICE,
     absent_options: ordalia_coordination::options::INFO,
     kept: &[("reads", &["read-index", "local"])],
-    note: "the first 3 nodes are ZooKeeper servers. They can be killed and paused, and their links to the sensors can \
-           have faults, but not the links between servers",
+    note: "the first 3 nodes are ZooKeeper servers. They can be killed and paused, and faults can affect \
+         their links to the sensors but not the links between servers",
 };
 
 #[cfg(test)]

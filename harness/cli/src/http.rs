@@ -21,13 +21,14 @@ const MAX_CONNECTIONS: usize = 256;
 pub async fn listen(address: SocketAddr, flag: &str) -> Result<TcpListener, Failure> {
     let refused = |error| {
         Failure::usage(format!(
-            "cannot listen at {address}: {error}; {flag} selects another, and port 0 any free one"
+            "cannot listen on {address}: {error}; use {flag} to choose another port, or 0 for any free \
+             port"
         ))
     };
     TcpListener::bind(address).await.map_err(refused)
 }
 
-/// Answers requests until the future is dropped.
+/// Serves requests until the future is dropped.
 pub async fn serve(listener: TcpListener, router: Router) {
     let mut connections = Vec::<tokio::task::JoinHandle<_>>::new();
     loop {

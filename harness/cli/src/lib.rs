@@ -1,11 +1,12 @@
-//! The command line of Ordalia, for any catalog of targets and workloads.
+//! Ordalia's command-line interface, usable with any catalog of targets and workloads.
 //!
-//! To get all commands for your own node, make a [`Catalog`] of your nodes and workloads and pass it to [`main`]. Your
-//! program then has `run`, `sim`, `bench bugs`, `compare` and the others. In a run with real processes, each node is the
-//! same program, started as `PROGRAM node TARGET …`.
+//! To use the commands with your own node implementation, build a [`Catalog`] of your nodes and workloads and
+//! pass it to [`main`]. Your binary will provide `run`, `sim`, `bench bugs`, `compare` and all other
+//! commands. In a run with real processes, each node is an instance of the same binary, started as `PROGRAM
+//! node TARGET …`.
 //!
-//! Depend on this crate with `default-features = false`: the default feature `targets` only adds the targets of the
-//! program `ordalia`. This library names no target and no workload.
+//! Depend on this crate with `default-features = false`, since the default `targets` feature only adds the
+//! `ordalia` binary's built-in targets. The library itself does not refer to any target or workload.
 
 mod args;
 mod commands;
@@ -26,19 +27,19 @@ use std::process::ExitCode;
 use ordalia::Catalog;
 use ordalia::catalog::SystemEntry;
 
-/// Executes the command line of this process, and returns the exit status of the program.
+/// Runs the command specified by the process's arguments and returns the exit status.
 #[must_use]
 pub fn main(catalog: Catalog) -> ExitCode {
     main_with_systems(catalog, Vec::new)
 }
 
-/// Like [`main`], with further external systems for the catalog. They are made only if the command may need them: parsing some
-/// target files takes longer than checking a small history.
+/// Like [`main`], but adds external systems to the catalog. They are constructed only if the command may need
+/// them, because parsing some target files takes longer than checking a small history.
 #[must_use]
 pub fn main_with_systems(catalog: Catalog, systems: fn() -> Vec<SystemEntry>) -> ExitCode {
     if catalog.hand_over() {
         return exit::code(Err(ordalia::Failure::usage(
-            "this process was started for a simulation that it does not have",
+            "this process was started to run a simulation that the binary does not contain",
         )));
     }
     let words: Vec<OsString> = std::env::args_os().collect();

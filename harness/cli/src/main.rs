@@ -1,4 +1,4 @@
-//! The program `ordalia`: tests distributed systems under faults.
+//! The `ordalia` binary, which tests distributed systems under faults.
 
 mod catalog;
 

@@ -1,8 +1,8 @@
-//! The standard streams. All that the program prints goes through this file.
+//! The standard streams. All of Ordalia's output goes through this module.
 //!
-//! A reader may close its pipe, and a disk may be full. Then notes are dropped, and results are cut off, but the program
-//! goes on: what a test found does not depend on whether somebody reads it. Control characters are escaped, because
-//! much of the text comes from nodes and files, which must not control the terminal.
+//! If a reader closes its pipe or the disk fills up, notes are dropped and results are truncated, but Ordalia
+//! keeps running: a test's findings do not depend on anyone reading them. Control characters are escaped,
+//! because much of the text comes from nodes and files, which must not control the terminal.
 
 use std::fs::File;
 use std::io::{self, ErrorKind, IsTerminal, Write};
@@ -134,7 +134,7 @@ fn print_result(text: &[u8]) {
         && BROKEN.set(error.kind()).is_ok()
         && is_cut_off()
     {
-        note!("ordalia: the standard output cannot be written, so the result is cut off: {error}");
+        note!("ordalia: cannot write to standard output, so the result is truncated: {error}");
     }
 }
 

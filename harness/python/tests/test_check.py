@@ -79,7 +79,7 @@ class KeepsItsResult(Stack):
 
 
 def test_an_unknown_result_cannot_become_a_state(tmp_path):
-    with pytest.raises(ordalia.OrdaliaError, match="contains a result that is unknown"):
+    with pytest.raises(ordalia.OrdaliaError, match="contains an unknown result"):
         ordalia.check(with_crashed_pop(1), KeepsItsResult, results=tmp_path)
 
 
@@ -132,12 +132,12 @@ class Spins(Stack):
 @pytest.mark.parametrize(
     "model, expected",
     [
-        (ChangesItsState, r"ChangesItsState.step \(.*test_check.py, line \d+\) has changed the state"),
-        (ChangesItsOperation, "has changed an operation"),
+        (ChangesItsState, r"ChangesItsState.step \(.*test_check.py, line \d+\) mutated the state"),
+        (ChangesItsOperation, "mutated an operation"),
         (TossesACoin, "it is not deterministic"),
-        (ReturnsOnlyItsState, "must return a pair"),
+        (ReturnsOnlyItsState, r"must return a \(bool, state\) tuple"),
         (NeedsAProcess, "only if it lists them in `needs`"),
-        (Spins, r"(?s)it hangs.*test_check.py\", line \d+ in step"),
+        (Spins, r"(?s)it is either hanging.*test_check.py\", line \d+ in step"),
     ],
 )
 def test_a_faulty_model_gives_no_verdict(model, expected, tmp_path):

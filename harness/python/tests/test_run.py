@@ -58,7 +58,7 @@ class Fragile(counter.Model):
 def test_the_history_is_kept_if_the_model_raises_and_is_judged_once_that_is_fixed(tmp_path):
     model = Fragile()
     model.repaired = tmp_path / "repaired"
-    with pytest.raises(ordalia.OrdaliaError, match=r"(?s)test_run\.py.*not repaired yet.*The history is kept"):
+    with pytest.raises(ordalia.OrdaliaError, match=r"(?s)test_run\.py.*not repaired yet.*The history was saved"):
         ordalia.run(server("counts"), **TEST | dict(model=model), **FLAGS, results=tmp_path)
     run = (tmp_path / "latest").resolve()
     assert not (run / "verdict.json").exists()
@@ -120,7 +120,7 @@ def test_target_check_sends_each_kind_of_operation_of_a_script(tmp_path):
     file = parts.write_target(_target.describe(server("counts"), Path(__file__)))
     said = _program.call(["target", "check", str(file), "-n", "1", "-c", "2", "--client-timeout", "2s"])
     assert said.returncode == 0, said.stdout
-    assert "has sent: add, add-digit, get" in said.stdout and "is ready again" in said.stdout
+    assert "workload sent: add, add-digit, get" in said.stdout and "is ready again" in said.stdout
 
 
 def raises_later(rng, client):
@@ -144,12 +144,12 @@ class ReturnsBytes(counter.Client):
 @pytest.mark.parametrize(
     "part, expected",
     [
-        (dict(workload=ends_early), "it has no more operations"),
+        (dict(workload=ends_early), "it ran out of operations"),
         (dict(workload=yields_texts), "expected an ordalia.Op from the workload"),
         (dict(workload=raises_later), r"(?s)test_run\.py.*in raises_later.*no such order"),
-        (dict(client=ReturnsBytes), "must return what JSON can express"),
+        (dict(client=ReturnsBytes), "must return a JSON-serializable value"),
         (dict(client=counter.Model), "expected an ordalia.Client"),
-        (dict(model=None), "expected a .model. or .checkers"),
+        (dict(model=None), "requires a .model. or .checkers"),
     ],
 )
 def test_a_wrong_part_gives_no_verdict(part, expected, tmp_path):

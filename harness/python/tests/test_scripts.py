@@ -90,8 +90,8 @@ def waits_for_ever(rng, client):
     "script, expected",
     [
         (reads_a_missing_result, "not subscriptable"),
-        (takes_the_outcome_for_a_bool, "test `outcome.ok`"),
-        (forgets_yield_from, "needs `yield from`"),
+        (takes_the_outcome_for_a_bool, "check `outcome.ok`"),
+        (forgets_yield_from, "use `yield from`"),
         (waits_for_ever, "expected a wait of 0 or more seconds"),
     ],
 )
@@ -112,7 +112,7 @@ def is_no_generator(rng, client):
     return [Op("order")]
 
 
-@pytest.mark.parametrize("script, expected", [(has_no_step, "ended 1,000 times"), (is_no_generator, "is a generator")])
+@pytest.mark.parametrize("script, expected", [(has_no_step, "returned 1,000 times"), (is_no_generator, "must be a generator")])
 def test_a_script_without_steps_is_refused(script, expected):
     with pytest.raises(Exception, match=expected):
         started(script)(0)

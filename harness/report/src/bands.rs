@@ -33,13 +33,14 @@ pub(crate) struct Rows {
     pub count: usize,
 }
 
-/// The most rows of labels. If they need more, they are shortened.
+/// The maximum number of label rows. Labels are shortened to fit.
 const MAX_ROWS: usize = 6;
 
 /// Pixels between one label and the next.
 const GAP: f64 = 8.0;
 
-/// The width of a text in a bold sans-serif font, in pixels. No font is loaded, so this is an upper estimate.
+/// Estimates the width of text in a bold sans-serif font, in pixels. No font is loaded, so the estimate errs
+/// on the high side.
 pub fn text_width(text: &str, size: f64) -> f64 {
     let em = |c: char| match c {
         'i' | 'j' | 'l' | 't' | 'f' | 'r' | ' ' | '.' | ',' | ':' | '(' | ')' | '|' | '\'' => 0.42,

@@ -20,7 +20,7 @@ pub(crate) fn chosen(loaded: &Loaded) -> Option<String> {
     for judgement in claim.checkers.iter().filter_map(|name| verdict.checkers.get(name)) {
         if let Some(PerhapsLost { perhaps_lost_count: count @ 1.. }) = judgement.get() {
             let values = format::many(count, "missing value");
-            text.push_str(&format!("; dequeues with unknown outcome may have taken {values}"));
+            text.push_str(&format!("; indeterminate dequeues may account for {values}"));
         }
     }
     Some(text)
@@ -36,7 +36,7 @@ pub(crate) fn of_checker<'a>(loaded: &'a Loaded, checker: &str) -> Option<&'a Ju
 pub(crate) fn weaker(claims: &WeakerClaims) -> String {
     let mut text = match claims.strongest.as_slice() {
         [] if claims.undecided.is_empty() => "No weaker claim holds.".to_owned(),
-        [] => "No weaker claim is shown to hold.".to_owned(),
+        [] => "No weaker claim could be shown to hold.".to_owned(),
         [name] => format!("The strongest weaker claim that holds is {name}; --claim {name} tests it."),
         names => {
             format!(
@@ -64,6 +64,6 @@ mod tests {
         let violated = WeakerClaims { violated: names(&["at-least-once"]), ..WeakerClaims::default() };
         assert_eq!(weaker(&violated), "No weaker claim holds.");
         let undecided = WeakerClaims { undecided: names(&["sequential"]), ..WeakerClaims::default() };
-        assert_eq!(weaker(&undecided), "No weaker claim is shown to hold. Undecided: sequential.");
+        assert_eq!(weaker(&undecided), "No weaker claim could be shown to hold. Undecided: sequential.");
     }
 }

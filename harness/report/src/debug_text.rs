@@ -2,7 +2,7 @@
 
 use ordalia_store::record::{Happened, TraceEvent};
 
-/// Variants whose names say nothing, among them those of JSON values.
+/// Variants with uninformative names, including the JSON value variants.
 const WRAPPERS: [&str; 5] = ["Some", "Ok", "String", "Number", "Bool"];
 
 /// Rewrites the texts of messages and replies in a trace.

@@ -1,4 +1,5 @@
-//! The drawing functions for the plots of a workload's section. All plots use them and look alike.
+//! Drawing helpers for the plots in a workload's section. All plots use them, which keeps their style
+//! consistent.
 
 pub use crate::bands::text_width;
 pub use crate::plots::frame::{

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use ordalia_store::record::ConfinedPath;
 use thiserror::Error;
 
-/// Why a report could not be drawn.
+/// An error that occurred while rendering a report.
 #[derive(Debug, Error)]
 pub enum ReportError {
     /// A file of the report cannot be written.
@@ -14,10 +14,10 @@ pub enum ReportError {
     Write {
         /// The path of the file or directory that caused the error.
         path: PathBuf,
-        /// The error of the operating system.
+        /// The underlying I/O error.
         source: io::Error,
     },
-    /// A plot cannot be drawn.
+    /// A plot cannot be rendered.
     #[error("plot {plot}: {message}")]
     Plot {
         /// The name of the plot's file.

@@ -8,7 +8,7 @@ use ordalia_history::verdict::{KeyVisualization, OperationSource, TestVerdict, V
 use crate::load::Loaded;
 use crate::{format, violation};
 
-/// The most failing keys of a long history that are drawn.
+/// The maximum number of failing keys rendered for a long history.
 const MAX_KEYS: usize = 20;
 
 /// The operations on the first failing keys of a history.
@@ -64,7 +64,7 @@ fn renumber(key: &mut KeyVisualization, positions: &[usize]) {
     }
 }
 
-/// The title of the page on linearizability. It says if only an excerpt is drawn.
+/// Returns the linearizability page's title, which indicates whether it shows only an excerpt.
 pub(crate) fn title(loaded: &Loaded) -> String {
     let title = loaded.title();
     let Some(excerpt) = &loaded.excerpt else { return title };

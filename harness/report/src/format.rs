@@ -1,4 +1,4 @@
-//! Formats values and operations for people.
+//! Formats values and operations for display.
 
 pub use ordalia_history::verdict::text::{
     abridge, bytes, count, duration, many, one_line, percent, shorten, time, unpadded,
@@ -6,7 +6,7 @@ pub use ordalia_history::verdict::text::{
 use ordalia_history::{Operation, Outcome};
 use serde_json::Value;
 
-/// A value as short text: strings without quotes, null as `nil`, objects as `(name: value, …)`.
+/// Formats a value compactly: strings without quotes, null as `nil`, and objects as `(name: value, …)`.
 pub fn value(value: &Value) -> String {
     shown(value, unpadded)
 }
@@ -46,7 +46,8 @@ fn shown(value: &Value, string: fn(&str) -> String) -> String {
     }
 }
 
-/// An operation as short text: `cas 1→2`, `read 3`, `write 5`; a read without a result is `read ?`.
+/// Formats an operation compactly, such as `cas 1→2`, `read 3` or `write 5`. A read without a result is shown
+/// as `read ?`.
 pub fn operation(operation: &Operation) -> String {
     operation_within(operation, 28)
 }
@@ -65,7 +66,7 @@ pub(crate) fn operation_within(operation: &Operation, max_characters: usize) -> 
         (f, Value::Null) if operation.output.is_null() => f.to_owned(),
         (f, Value::Null) => format!("{f} {}", operand(&operation.output)),
         ("txn", _) if operation.outcome == Outcome::Ok => operand(&operation.output),
-        // The result of steps repeats their arguments.
+        // Step results echo their arguments.
         (_, input) if has_result && input[0][0].is_string() => operand(&operation.output),
         (f, input) if has_result => format!("{f} {} → {}", operand(input), operand(&operation.output)),
         (f, input) => format!("{f} {}", operand(input)),
@@ -73,7 +74,7 @@ pub(crate) fn operation_within(operation: &Operation, max_characters: usize) -> 
     shorten(&text, max_characters)
 }
 
-/// The name of an outcome.
+/// Returns an outcome's name.
 pub fn outcome(outcome: Outcome) -> &'static str {
     match outcome {
         Outcome::Ok => "ok",
@@ -82,12 +83,13 @@ pub fn outcome(outcome: Outcome) -> &'static str {
     }
 }
 
-/// A time with microseconds, because the operations around a failure are close together.
+/// Formats a time with microsecond precision, because the operations around a failure are close together.
 pub fn precise_time(ns: u64) -> String {
     format!("{}.{:06} s", ns / 1_000_000_000, ns % 1_000_000_000 / 1_000)
 }
 
-/// Two times of a run, in nanoseconds: `from 0.560 s to 0.812 s`, or `at 0.560 s` if they are in the same millisecond.
+/// Formats an interval as `from 0.560 s to 0.812 s`, or as `at 0.560 s` if both times fall in the same
+/// millisecond.
 pub fn interval(start_ns: u64, end_ns: u64) -> String {
     let start = time(start_ns);
     let end = time(end_ns);

@@ -1,17 +1,18 @@
-//! The report of a stored run: a self-contained page with plots, and a short summary in plain text.
+//! Generates the report for a stored run: a self-contained page with plots, and a short plain-text summary.
 //!
-//! [`Reporter`] reads a run's directory ([`ordalia_store::record`]) and writes `report/index.html` and the plots as SVG
-//! files. If the linearizability checker recorded its result, [`LinearizationPage`] shows it. A simulated run also gets a
-//! space–time diagram, `report/space-time.html`, and its events for ShiViz, `report/shiviz.log`. It also gives the plain
-//! text. Both accept incomplete runs: a run that was killed before its verdict is drawn too, and the page lists what is
+//! [`Reporter`] reads a run directory ([`ordalia_store::record`]) and writes `report/index.html` and the
+//! plots as SVG files. If the linearizability checker recorded its result, [`LinearizationPage`] displays it.
+//! A simulated run also gets a space–time diagram, `report/space-time.html`, and a ShiViz event log,
+//! `report/shiviz.log`. [`Reporter`] also produces the plain-text summary. Both outputs support incomplete
+//! runs: a run that was killed before reaching a verdict is still rendered, and the page lists what is
 //! missing.
 //!
-//! [`render_campaign`] draws the page of a campaign from its summary.
+//! [`render_campaign`] renders a campaign's page from its summary.
 //!
-//! The crate runs nothing. `load` reads the files; `statistics` are collected in one pass over the history, so a long one
-//! is never in memory; each plot and each section of the page has its own file. A workload can add a
-//! [`Section`], drawn with [`drawing`], [`palette`] and [`format`](mod@format). Text from nodes and histories reaches the page only
-//! through maud, which escapes it.
+//! This crate does not run tests. `load` reads the files, and `statistics` are collected in a single pass so
+//! that a long history is never held in memory. Each plot and page section has its own source file. A
+//! workload can add a [`Section`] built with [`drawing`], [`palette`] and [`format`](mod@format). Text from
+//! nodes and histories reaches the page only through maud, which escapes it.
 
 mod bands;
 mod campaign;
@@ -64,20 +65,21 @@ pub use reporter::Reporter;
 pub use section::{Drawn, Run, Section};
 
 impl Reporter<'_> {
-    /// Draws the report of a stored run and returns the path of its page, `report/index.html`.
+    /// Renders a stored run's report and returns the path to `report/index.html`.
     ///
-    /// Files that cannot be read are left out, and the page lists them.
+    /// Unreadable files are skipped and listed on the page.
     ///
     /// # Errors
-    /// Fails if the report cannot be written, or if a plot cannot be drawn.
+    /// Fails if the report cannot be written or a plot cannot be rendered.
     pub fn render(&self, run: &RunDirectory) -> Result<PathBuf, ReportError> {
         self.render_loaded(run, Loaded::read(run))
     }
 
-    /// [Renders](Self::render) the report of a stored run and returns its [summary](Self::summary). The run is read only once.
+    /// [Renders](Self::render) the report of a stored run and returns its [summary](Self::summary). The run
+    /// is read only once.
     ///
     /// # Errors
-    /// Fails if the report cannot be written, or if a plot cannot be drawn.
+    /// Fails if the report cannot be written or a plot cannot be rendered.
     pub fn render_with_summary(&self, run: &RunDirectory) -> Result<String, ReportError> {
         let loaded = Loaded::read(run);
         let summary = summary::text(&loaded, self, &run.report().join("index.html"));
@@ -121,10 +123,10 @@ impl Reporter<'_> {
         Ok(index.path().to_owned())
     }
 
-    /// Renders all plots of a stored run, including those of the workload's sections. No file is written.
+    /// Renders all plots for a stored run, including the workload's sections, without writing any files.
     ///
     /// # Errors
-    /// Fails if a plot cannot be drawn.
+    /// Fails if a plot cannot be rendered.
     pub fn plots(&self, run: &RunDirectory) -> Result<Vec<Plot>, ReportError> {
         let loaded = Loaded::read(run);
         let mut plots = plots::all(&loaded)?;
@@ -134,20 +136,21 @@ impl Reporter<'_> {
         Ok(plots)
     }
 
-    /// The finding of a run that is still going on, given a verdict on its history so far. `None` unless that is invalid.
+    /// Summarizes the finding for a run in progress, given a verdict on its history so far. Returns `None`
+    /// unless the verdict is invalid.
     pub fn story(&self, run: &RunDirectory, verdict: ordalia_history::verdict::TestVerdict) -> Option<Story> {
         let loaded = Loaded { verdict: Some(verdict), ..Loaded::read(run) };
         Some(Story::new(&finding::Explanation::new(&loaded)?, self))
     }
 
-    /// The summary that the command line prints after a run: the verdict with its reasons, operations by outcome, latency,
-    /// recovery, the finding, and the path of the report. Plain text, ending in a newline.
+    /// Returns the plain-text summary printed after a run: the verdict and its reasons, operations by
+    /// outcome, latency, recovery, the finding and the report path. The text ends with a newline.
     pub fn summary(&self, run: &RunDirectory) -> String {
         summary::text(&Loaded::read(run), self, &run.report().join("index.html"))
     }
 }
 
-/// The style sheet of reports, with both colour schemes.
+/// Returns the report style sheet, including both colour schemes.
 pub fn style() -> String {
     palette::style(markup::STYLE)
 }

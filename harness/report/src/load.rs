@@ -87,7 +87,7 @@ impl Loaded {
     /// Reads a run. Files that cannot be read are noted in `missing`.
     pub(crate) fn read(run: &RunDirectory) -> Self {
         let mut loaded = Self { root: ConfinedPath::new(run.root()), ..Self::default() };
-        loaded.info = loaded.single(&run.run_json(), "the settings of a run");
+        loaded.info = loaded.single(&run.run_json(), "run settings");
         loaded.verdict = loaded.single(&run.verdict(), "a verdict");
         if run.linearization().exists() {
             loaded.visualization =
@@ -233,11 +233,11 @@ impl Loaded {
         });
         if history.is_torn() {
             self.missing.push(
-                "The last line of history.jsonl is incomplete; all lines before it are drawn.".to_owned(),
+                "The last line of history.jsonl is incomplete; all preceding lines are shown.".to_owned(),
             );
         }
         if let Some(error) = history.unpaired() {
-            self.missing.push(format!("The history is drawn only up to an event that is not valid: {error}"));
+            self.missing.push(format!("The history is shown only up to the first invalid event: {error}"));
         }
         history
     }

@@ -65,7 +65,8 @@ impl<'a> Logs<'a> {
     }
 }
 
-/// Puts its time before each line. `end` is the offset after the last line, and `marks` are those of this log.
+/// Prefixes each line with its time. `end` is the offset after the last line, and `marks` holds this log's
+/// marks.
 fn timed(lines: &[String], mut end: u64, marks: &[LogMark]) -> Vec<String> {
     let mut stamp = |line: &String| {
         let time = match marks.get(marks.partition_point(|mark| mark.bytes < end)) {

@@ -6,7 +6,7 @@ use ordalia_history::{Operation, Process};
 /// Names who performed an operation, in the same words as findings do.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Names {
-    /// The number of clients, if the history is that of a run.
+    /// The number of clients, if the history comes from a run.
     pub concurrency: Option<u64>,
 }
 

@@ -6,7 +6,7 @@
 use ordalia_history::{FaultEffect, FaultWindow};
 use plotters::style::RGBColor;
 
-/// A colour with its variable's name.
+/// A colour and the name of its CSS variable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Ink {
     pub(crate) name: &'static str,
@@ -19,7 +19,8 @@ macro_rules! inks {
     ($($constant:ident $name:literal $light:literal $dark:literal;)*) => {
         $(#[doc = concat!("The colour `", $name, "`.")]
         pub const $constant: Ink = Ink { name: $name, light: $light, dark: $dark };)*
-        /// All colours. Their light forms are distinct, because `with_variables` finds them by it.
+        /// All colours. Their light variants must be distinct, because `with_variables` uses them as lookup
+        /// keys.
         const ALL: &[Ink] = &[$($constant),*];
     };
 }
@@ -53,7 +54,7 @@ inks! {
 }
 
 impl Ink {
-    /// The light form as plots write it: `#RRGGBB`.
+    /// Returns the light variant as `#RRGGBB`.
     pub fn hex(self) -> String {
         format!("#{:06X}", self.light)
     }
@@ -93,7 +94,7 @@ pub(crate) fn with_variables(svg: &str) -> String {
     })
 }
 
-/// The colour of a fault: that of the first of its effects in this list.
+/// Returns a fault's colour, determined by whichever of its effects comes first in this list.
 pub(crate) fn fault(fault: &FaultWindow) -> Ink {
     const INKS: [(FaultEffect, Ink); 10] = [
         (FaultEffect::ChangesMembers, OTHER),

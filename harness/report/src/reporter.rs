@@ -2,13 +2,13 @@
 
 use crate::section::Section;
 
-/// What a program adds to the report of a run.
+/// Renders run reports, including any application-specific content.
 #[derive(Debug, Default)]
 pub struct Reporter<'a> {
-    /// The additional sections of the page. A section is drawn only if the run has data for it.
+    /// Additional page sections. A section is rendered only if the run has data for it.
     pub sections: &'a [Section],
-    /// What each checker and invariant demands, by its name.
+    /// A description of what each checker and invariant requires, keyed by name.
     pub promises: std::collections::BTreeMap<&'a str, &'a str>,
-    /// What can be done with a finding: a verb, and the command.
+    /// Follow-up actions for a finding, as pairs of a verb and a command.
     pub commands: Vec<(&'a str, String)>,
 }

@@ -1,4 +1,4 @@
-//! Thins out a scatter plot: of points on the same spot only one is drawn.
+//! Thins a scatter plot by drawing only one of any coincident points.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 

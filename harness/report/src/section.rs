@@ -8,14 +8,14 @@ use ordalia_store::record::ConfinedPath;
 use crate::load::Loaded;
 use crate::{Plot, ReportError};
 
-/// A section of the page. It is drawn if the run has data for it, before the general plots.
+/// A page section, rendered before the general plots if the run has data for it.
 #[derive(Clone, Copy, Debug)]
 pub struct Section {
     /// The anchor of the section, which must be unique on the page.
     pub id: &'static str,
     /// The heading of the section, and the text of its link in the table of contents.
     pub heading: &'static str,
-    /// Draws the section; `None` if the run has no data for it.
+    /// Renders the section, or returns `None` if the run has no data for it.
     pub draw: fn(&Run<'_>) -> Result<Option<Drawn>, ReportError>,
 }
 
@@ -34,20 +34,21 @@ pub struct Run<'a> {
 }
 
 impl<'a> Run<'a> {
-    /// Whether the history has an operation of this name.
+    /// Returns true if the history contains an operation with this name.
     pub fn has(&self, f: &str) -> bool {
         self.loaded.statistics.by_name.contains_key(f)
     }
 
-    /// All operations in order of invocation: those of clients, nodes and external services.
+    /// Returns all client, node and external service operations in invocation order.
     ///
-    /// This loads the history, however long it is. So a section should first ask whether the run [has](Self::has) its data.
+    /// This loads the entire history, so a section should first call [`has`](Self::has) to check that the run
+    /// contains relevant data.
     pub fn operations(&self) -> &'a [Operation] {
         &self.loaded.history.whole().operations
     }
 }
 
-/// A drawn section.
+/// A rendered section.
 #[derive(Debug)]
 pub struct Drawn {
     /// The content below the heading, including the [figures](Plot::figure) of the plots.

@@ -10,7 +10,7 @@ use crate::quantiles::{Basis, LatencyWindows, Quantiles, ok_sample};
 use crate::scatter::Points;
 use crate::throughput::Completions;
 
-/// The most different errors that are counted with their texts. A text may have a number that never repeats.
+/// The maximum number of distinct error messages counted. A message may contain a unique number.
 const MAX_ERROR_TEXTS: usize = 10_000;
 
 /// Operations by outcome.
@@ -52,7 +52,7 @@ pub(crate) struct Tally {
     pub counts: Counts,
     /// The number of errors by kind and outcome.
     pub errors: BTreeMap<(String, &'static str), u64>,
-    /// Whether any of the operations is that of a client.
+    /// Whether there are any client operations.
     pub has_clients: bool,
     /// The latencies of the ok operations, for each of [`Basis::ALL`].
     latencies: [Latencies; 2],

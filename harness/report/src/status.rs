@@ -1,11 +1,11 @@
-//! Reads the status samples of a run. A long run has millions, and nearly all of them repeat the one before.
+//! Reads a run's status samples. A long run has millions, nearly all identical to their predecessor.
 
 use std::collections::BTreeMap;
 
 use ordalia_node::{NodeId, Status};
 use ordalia_store::record::{ConfinedPath, RecordError, StatusSample, each_json_line};
 
-/// The most changes that are read. They take about 150 MB.
+/// The maximum number of changes to read (about 150 MB).
 const MAX_CHANGES: usize = 1_000_000;
 
 /// The samples of a file that the report shows, in their order: those with a new role or term of a node, and the last ones.
@@ -13,7 +13,7 @@ pub(crate) fn changes(path: &ConfinedPath) -> Result<Vec<StatusSample>, RecordEr
     let mut changes = Changes::default();
     each_json_line(path, "a node's status", |sample| changes.add(sample))?;
     if changes.kept.len() > MAX_CHANGES {
-        let expected = format!("at most {MAX_CHANGES} changes of a role or a term");
+        let expected = format!("at most {MAX_CHANGES} role or term changes");
         return Err(RecordError::TooLarge { path: path.path().to_owned(), expected });
     }
     Ok(changes.finish())
@@ -29,7 +29,7 @@ struct Changes {
     kept: Vec<Numbered>,
     /// The last sample of each node.
     last: BTreeMap<NodeId, Numbered>,
-    /// The last answer of each node that has been silent since.
+    /// The last response from each node that has since gone silent.
     last_answers: BTreeMap<NodeId, Numbered>,
 }
 
@@ -60,7 +60,7 @@ impl Changes {
     }
 }
 
-/// The role and the term; `None` if the node did not answer.
+/// Returns the role and term, or `None` if the node did not respond.
 fn state(sample: &StatusSample) -> Option<(&str, Option<u64>)> {
     sample.status.as_ref().map(|status| (status.role.as_str(), status.term))
 }

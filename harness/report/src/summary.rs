@@ -30,7 +30,7 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Con
     lines.extend(loaded.verdict.as_ref().map(tested).unwrap_or_default());
     if let Some(determinism) = loaded.info.as_ref().and_then(|info| info.determinism.as_ref()) {
         lines.push(format!("engine      {}", one_line(&determinism.to_string())));
-        lines.push(format!("            it cannot see {}", Determinism::LIMITS));
+        lines.push(format!("            it does not model {}", Determinism::LIMITS));
     }
     lines.extend(loaded.info.as_ref().and_then(groups));
     // What a workload measures says more than its operations, of which it may have only a few.
@@ -65,7 +65,8 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Con
     lines.extend(loaded.verdict.as_ref().map(checker_notes).unwrap_or_default());
     if loaded.info.as_ref().is_some_and(RunInfo::has_failed_fast) {
         lines.push(
-            "note        the test stopped soon after the violation; --no-fail-fast runs it to the end"
+            "note        the test stopped soon after the violation; use --no-fail-fast to run it to \
+             completion"
                 .to_owned(),
         );
     }
@@ -175,21 +176,22 @@ fn groups(info: &RunInfo) -> Option<String> {
     (!parts.is_empty()).then(|| format!("roles       {}", parts.join("; ")))
 }
 
-/// The nodes under which the final reads were answered, if they were to lead in turn.
+/// Lists the leaders under which the final reads were served, if leader rotation was requested.
 fn final_leaders(info: &RunInfo) -> Option<String> {
     let names = Vec::from_iter(info.final_leaders.iter().map(ToString::to_string));
     let led = names.len();
     let names = if names.is_empty() { "none".to_owned() } else { names.join(", ") };
     info.plan.rotate_leaders.then(|| {
-        format!("leaders     the final reads were answered under {led} of {} nodes: {names}", info.nodes)
+        format!("leaders     {led} of {} nodes served the final reads as leader: {names}", info.nodes)
     })
 }
 
 fn targeted_reads(count: u64) -> String {
     match count {
-        0 => "note        no read was aimed: no node lagged, or the workload cannot read a write back"
+        0 => "note        no targeted reads were sent: either no node lagged or the workload cannot \
+             read back a write"
             .to_owned(),
-        _ => format!("aimed       {count} of the reads went to a node that may have missed a write"),
+        _ => format!("targeted    {count} of the reads went to a node that may have missed a write"),
     }
 }
 
@@ -222,9 +224,9 @@ fn fault_limits(verdict: &TestVerdict) -> Vec<String> {
 fn not_compared(verdict: &TestVerdict) -> Option<String> {
     let gaps: StatusGaps = verdict.get(STATUS)?;
     [
-        (gaps.states_not_compared, "the states of the replicas were not compared"),
+        (gaps.states_not_compared, "replica states were not compared"),
         (gaps.state_left_out, "not all replicas were compared"),
-        (gaps.doubtful_leader, "one status was not counted"),
+        (gaps.doubtful_leader, "one status report was ignored"),
     ]
     .into_iter()
     .find_map(|(why, what)| Some(format!("note        {what}: {}", one_line(&why?))))
@@ -253,7 +255,7 @@ fn messages(loaded: &Loaded) -> Option<String> {
 fn commonest_error(loaded: &Loaded) -> Option<String> {
     let (error, count) = loaded.statistics.error_texts.iter().max_by_key(|(_, count)| **count)?;
     Some(format!(
-        "  errors    most often ({}): {}",
+        "  errors    most common ({}): {}",
         format::many(*count, "time"),
         format::shorten(error, 200)
     ))
@@ -273,7 +275,7 @@ fn latency(loaded: &Loaded, basis: Basis, title: &str, lines: &mut Vec<String>) 
         let note = match basis {
             Basis::Invocation if !loaded.statistics.is_exact => "ok operations; quantiles within 0.4 %",
             Basis::Invocation => "ok operations",
-            Basis::Intended => "from the intended start, with the wait for earlier operations",
+            Basis::Intended => "from the intended start, including the wait for earlier operations",
         };
         lines.push(format!("{title}p50 {p50}, p99 {p99}, max {max} ({note})"));
     }
@@ -325,7 +327,7 @@ fn recovery(loaded: &Loaded) -> Option<String> {
         .filter(|recovery| recovery.recovery_ns.is_none() && recovery.is_interrupted)
         .count();
     if overlapped > 0 {
-        parts.push(format!("{} ran into the next fault", format::many(overlapped, "fault")));
+        parts.push(format!("{} without recovery before the next fault", format::many(overlapped, "fault")));
     }
     if let failed @ 1.. = recoveries.len() - measured - overlapped {
         parts.push(format!("none after {}", format::many(failed, "fault")));
@@ -369,5 +371,5 @@ fn isolation(loaded: &Loaded) -> Option<String> {
     let IsolationDetails { level, .. } = verdict.get(Isolation::NAME)?;
     let Levels { strongest, .. } = verdict.get(Isolation::NAME)?;
     let holds = if strongest.is_empty() { "no level".to_owned() } else { strongest.join(", ") };
-    Some(format!("isolation   demanded: {level}; holds: {holds}"))
+    Some(format!("isolation   required: {level}; holds: {holds}"))
 }

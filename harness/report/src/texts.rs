@@ -2,7 +2,7 @@
 
 use foldhash::HashMap;
 
-/// The most bytes of all texts of a page, uncompressed.
+/// The maximum uncompressed size of all text on a page, in bytes.
 const MAX_BYTES: usize = 3_000_000;
 
 /// The maximum lengths of a text. The first that keeps all texts within `MAX_BYTES` is used.

@@ -1,14 +1,14 @@
-//! Everything that is stored about a test, and what follows from it. This crate runs no test.
+//! Test plans, stored runs and the metrics derived from them. This crate does not run tests.
 //!
-//! | module | has |
+//! | module | contents |
 //! |---|---|
-//! | [`plan`] | all settings of a test, and the command that repeats it |
-//! | [`record`] | the files of a run |
-//! | [`metrics`] | the metrics of a run, and statistics over several runs |
+//! | [`plan`] | a test's settings, and the command that reproduces it |
+//! | [`record`] | the files in a run directory |
+//! | [`metrics`] | per-run metrics, and statistics across runs |
 //!
-//! # The files of a run are in their own crate, `store`
-//! The runner writes it, and reports, comparisons and the simulator read or write it too. None of them should import another
-//! only for the names of files.
+//! # Why run files have their own crate
+//! The runner writes these files, and reports, comparisons and the simulator also read or write them. None of
+//! those components should have to depend on another just for file names.
 
 pub mod metrics;
 pub mod plan;

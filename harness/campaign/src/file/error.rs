@@ -6,7 +6,7 @@ use thiserror::Error;
 
 use ordalia_store::record::RecordError;
 
-/// Why a campaign's file is invalid.
+/// An error in a campaign file.
 #[derive(Debug, Error)]
 pub enum FileError {
     /// The file cannot be read.

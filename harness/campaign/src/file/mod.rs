@@ -53,20 +53,20 @@ const MAX_PARALLEL_JOBS: u64 = 256;
 /// The maximum size of a file, in bytes.
 const MAX_FILE_BYTES: usize = 4 << 20;
 
-/// Reads and validates the file of a campaign.
+/// Reads and validates a campaign file.
 ///
 /// # Errors
-/// Fails if the file cannot be read, or is invalid. The error says where and why.
+/// Fails if the file cannot be read or is invalid. The error includes the location and the reason.
 pub fn read_plan(path: &Path, catalog: &dyn PlanCatalog) -> Result<(Plan, String), FileError> {
     let text = read_text(path)?;
     Ok((parse_plan(&text, path, catalog)?, text))
 }
 
-/// Parses and validates the text of a campaign's file. `path` is used in messages, and its stem is the default name
-/// of the campaign.
+/// Parses and validates the contents of a campaign file. `path` is used in messages, and its stem is the
+/// default campaign name.
 ///
 /// # Errors
-/// Fails if the text is invalid. The error says where and why.
+/// Fails if the text is invalid. The error includes the location and the reason.
 pub fn parse_plan(text: &str, path: &Path, catalog: &dyn PlanCatalog) -> Result<Plan, FileError> {
     let source = Source { path, text };
     let document = parse_document(source)?;
@@ -76,7 +76,7 @@ pub fn parse_plan(text: &str, path: &Path, catalog: &dyn PlanCatalog) -> Result<
     file.plan()
 }
 
-/// Reads only the tables `[slurm]` and `[kubernetes]` of a file, which may be that of a campaign.
+/// Reads only the `[slurm]` and `[kubernetes]` tables from a file, which may be a campaign file.
 ///
 /// # Errors
 /// Fails if the file cannot be read, or if one of these tables is invalid.
@@ -125,7 +125,7 @@ impl<'i> File<'_, 'i> {
                 let source = self.reader.source;
                 let mut text = unknown("key", key.get_ref(), KEYS);
                 if Key::find(key.get_ref()).is_some() {
-                    text = format!("the key {:?} belongs in [matrix] or [defaults]", key.get_ref());
+                    text = format!("the {:?} key belongs in [matrix] or [defaults]", key.get_ref());
                 }
                 Err(source.wrong(source.line(key.span().start), text))
             }
@@ -186,7 +186,7 @@ impl<'i> File<'_, 'i> {
     fn name(&self) -> Result<String, FileError> {
         let (line, name) = match self.table.get("name") {
             Some(value) => {
-                (self.reader.line(value), self.reader.text(value, "name", "a text such as \"nightly\"")?)
+                (self.reader.line(value), self.reader.text(value, "name", "a string such as \"nightly\"")?)
             }
             None => {
                 let stem = self.reader.source.path.file_stem();
@@ -231,7 +231,7 @@ impl<'i> File<'_, 'i> {
         for exclusion in self.tables("exclude")? {
             let table = self.choices(exclusion, "exclude")?;
             if !product::exclude(&mut cells, &table) {
-                let text = "[[exclude]] names no cell of the matrix";
+                let text = "[[exclude]] does not match any cell in the matrix";
                 return Err(self.reader.source.wrong(self.reader.line(exclusion), text));
             }
         }
@@ -280,12 +280,12 @@ impl<'i> File<'_, 'i> {
         let table = value.get_ref().as_table();
         let table = table.ok_or_else(|| self.reader.unexpected(value, what, "a table"))?;
         if table.is_empty() && what != "defaults" {
-            return Err(source.wrong(self.reader.line(value), format!("the table {what} is empty")));
+            return Err(source.wrong(self.reader.line(value), format!("the {what} table is empty")));
         }
         let read = table.iter().map(|(name, value)| {
             let key = Key::find(name.get_ref());
             let line = source.line(name.span().start);
-            let what = format!("key of [{what}]");
+            let what = format!("[{what}] key");
             let key = key.ok_or_else(|| {
                 source.wrong(line, unknown(&what, name.get_ref(), Key::all().map(Key::name)))
             })?;
@@ -300,6 +300,6 @@ impl std::str::FromStr for FailFast {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        Self::named(text).ok_or_else(|| unknown("value of fail-fast", text, Self::ALL.map(Self::name)))
+        Self::named(text).ok_or_else(|| unknown("fail-fast value", text, Self::ALL.map(Self::name)))
     }
 }

@@ -76,7 +76,7 @@ fn make(
     if let Some(rate) = given.get(&Key::ExpectRate)
         && expect.as_ref().is_some_and(|expectation| !expectation.violation)
     {
-        return Err(reader.source.wrong(rate.line, "expect-rate needs expect = \"invalid\""));
+        return Err(reader.source.wrong(rate.line, "expect-rate requires expect = \"invalid\""));
     }
     let missing = |what: &str, example: &str| {
         reader.source.wrong(line, format!("expected {what}, here or in [defaults], such as {example}"))

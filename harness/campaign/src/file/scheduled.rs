@@ -15,7 +15,7 @@ pub(super) const KUBERNETES_KEYS: [&str; 3] = ["image", "secret", "namespace"];
 
 pub(super) fn slurm(reader: &Reader<'_>, value: &Value<'_>) -> Result<SlurmSettings, FileError> {
     let table = Table::new(reader, value, "slurm", &SLURM_KEYS)?;
-    let expected = "a list of options of sbatch, such as [\"--partition=batch\"]";
+    let expected = "a list of sbatch options, such as [\"--partition=batch\"]";
     let option = |value: &Value<'_>| {
         let text = value.get_ref().as_str();
         let text = text.filter(|text| text.starts_with('-') && !text.contains(char::is_control));
@@ -64,7 +64,7 @@ impl<'a, 'i> Table<'a, 'i> {
         let entries = value.get_ref().as_table().ok_or_else(|| reader.unexpected(value, name, "a table"))?;
         let known = [&WORKER_KEYS, own].concat();
         if let Some(key) = entries.keys().find(|key| !known.contains(&key.get_ref().as_ref())) {
-            let text = unknown(&format!("key of [{name}]"), key.get_ref(), known);
+            let text = unknown(&format!("[{name}] key"), key.get_ref(), known);
             return Err(reader.source.wrong(reader.source.line(key.span().start), text));
         }
         Ok(Self { reader, name, line: reader.line(value), entries })
@@ -83,7 +83,7 @@ impl<'a, 'i> Table<'a, 'i> {
 
     fn required<T>(&self, key: &str, value: Option<T>) -> Result<T, FileError> {
         value.ok_or_else(|| {
-            self.reader.source.wrong(self.line, format!("[{}]: expected the key {key}", self.name))
+            self.reader.source.wrong(self.line, format!("[{}]: missing required key {key}", self.name))
         })
     }
 

@@ -8,11 +8,12 @@ use super::setting::Key;
 use super::{KEYS, MAX_PARALLEL_JOBS, VERSION};
 use crate::FailFast;
 
-/// The JSON Schema of a campaign file, for editors. The parser checks more, such as the names of targets and faults.
+/// Returns the JSON Schema for campaign files, for use in editors. The parser performs additional checks,
+/// such as validating target and fault names.
 pub fn file_schema() -> Value {
     let mut schema = table(&KEYS, top_level);
     schema["$schema"] = "http://json-schema.org/draft-07/schema#".into();
-    schema["title"] = "A campaign file of Ordalia".into();
+    schema["title"] = "Ordalia campaign file".into();
     schema["definitions"] = json!({"defaults": cell_table(false), "matrix": cell_table(true)});
     schema
 }
@@ -35,22 +36,22 @@ fn top_level(key: &str) -> Value {
     let jobs = json!({"type": "integer", "minimum": 1, "maximum": MAX_PARALLEL_JOBS});
     let matrices = json!({"type": "array", "items": {"$ref": "#/definitions/matrix"}});
     match key {
-        "version" => described("The version of the format", json!({"const": VERSION})),
-        "name" => described("The name of the campaign. The default is the name of the file", text),
-        "jobs" => described("How many simulated tests run at a time", jobs),
-        "real-jobs" => described("How many tests with real processes run at a time", jobs),
-        "budget" => described("The time after which no more tests start, such as 1h", text),
+        "version" => described("The file format version", json!({"const": VERSION})),
+        "name" => described("The campaign name. Defaults to the file name", text),
+        "jobs" => described("Number of simulated tests to run in parallel", jobs),
+        "real-jobs" => described("Number of real-process tests to run in parallel", jobs),
+        "budget" => described("Time budget, such as 1h. No new tests start once it has elapsed", text),
         "fail-fast" => {
             let values = json!({"anyOf": [{"type": "boolean"}, {"enum": FailFast::ALL.map(FailFast::name)}]});
             described("Which verdict stops the campaign", values)
         }
         "require-coverage" => described(
-            "Whether a coverage point that no run reaches makes the result unknown",
+            "Whether to report an unknown verdict if a coverage point is never reached",
             json!({"type": "boolean"}),
         ),
         "defaults" => json!({"$ref": "#/definitions/defaults"}),
         "matrix" => json!({"$ref": "#/definitions/matrix"}),
-        "exclude" => described("Leaves out the cells that have all of these values", matrices),
+        "exclude" => described("Excludes the cells that match all of these values", matrices),
         "include" => described("Adds cells. Each table is a small matrix", matrices),
         "slurm" => table(&[&WORKER_KEYS[..], &SLURM_KEYS].concat(), scheduler_key),
         "kubernetes" => table(&[&WORKER_KEYS[..], &KUBERNETES_KEYS].concat(), scheduler_key),
@@ -84,21 +85,21 @@ fn cell_value(key: Key) -> Value {
     let text = json!({"type": "string"});
     match key {
         Key::Mode => {
-            described("The simulator, or real processes", json!({"enum": Mode::ALL.map(Mode::name)}))
+            described("Whether to use the simulator or real processes", json!({"enum": Mode::ALL.map(Mode::name)}))
         }
         Key::Target => described("A target with its options, as on the command line", text),
-        Key::Options => described("Further options of the target", json!({"type": "object"})),
+        Key::Options => described("Additional target options", json!({"type": "object"})),
         Key::Setting(position) => schema::setting(&SETTINGS[position]),
         Key::Expect => {
-            described("The verdict that the cell must have", json!({"enum": ["valid", "invalid"]}))
+            described("The expected verdict for the cell", json!({"enum": ["valid", "invalid"]}))
         }
         Key::ExpectChecker => described("The checker that must find the violation", text),
         Key::ExpectRate => described(
-            "The least share of the seeds that must find the violation",
+            "The minimum fraction of seeds that must find the violation",
             json!({"type": ["number", "string"]}),
         ),
         Key::Seeds => described(
-            "A range such as 0..20, which excludes its end, or one seed",
+            "A single seed, or a half-open range such as 0..20",
             json!({"type": ["string", "integer"]}),
         ),
     }

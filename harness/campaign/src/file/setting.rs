@@ -14,7 +14,7 @@ use ordalia_store::record::read_text;
 /// The maximum number of seeds of a cell. A larger number is probably a mistake.
 const MAX_SEEDS: u64 = 1_000_000;
 
-/// A key of a cell. The order is that of the matrix: the last key changes fastest.
+/// A cell key, in matrix order: the last key varies fastest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Key {
     Mode,
@@ -122,7 +122,7 @@ impl Reader<'_> {
             DeValue::String(text) => format!("{text:?}"),
             DeValue::Integer(number) => number.to_string(),
             DeValue::Float(number) => number.to_string(),
-            other => format!("a value of another kind ({})", other.type_str()),
+            other => format!("a value of type {}", other.type_str()),
         };
         self.source.wrong(self.line(value), format!("{what}: expected {expected}, found {found}"))
     }
@@ -150,7 +150,7 @@ impl Reader<'_> {
             Key::Setting(position) => CellValue::Setting(position, Box::new(self.setting(position, value)?)),
             Key::Expect => CellValue::Expect(self.expects_violation(value)?),
             Key::ExpectChecker => {
-                CellValue::ExpectChecker(self.text(value, key.name(), "the name of a checker")?)
+                CellValue::ExpectChecker(self.text(value, key.name(), "a checker name")?)
             }
             Key::ExpectRate => CellValue::ExpectRate(self.expected_rate(value)?),
             Key::Seeds => CellValue::Seeds(self.seeds(value)?),
@@ -178,7 +178,7 @@ impl Reader<'_> {
     fn setting(&self, position: usize, value: &Value<'_>) -> Result<TestPlan, FileError> {
         let key = Key::Setting(position);
         let text = scalar(value)
-            .ok_or_else(|| self.unexpected(value, key.name(), "a text, a number, true or false"))?;
+            .ok_or_else(|| self.unexpected(value, key.name(), "a string, number or boolean"))?;
         let mut plan = TestPlan::default();
         SETTINGS[position].set(&mut plan, &text).map_err(|why| self.because(value, key, &why))?;
         if let Some(schedule) = &mut plan.schedule {
@@ -217,7 +217,7 @@ impl Reader<'_> {
     fn expected_rate(&self, value: &Value<'_>) -> Result<f64, FileError> {
         match scalar(value).and_then(|text| text.parse::<f64>().ok()) {
             Some(rate) if rate > 0.0 && rate <= 1.0 => Ok(rate),
-            _ => Err(self.unexpected(value, "expect-rate", "a share above 0 and at most 1, such as 0.8")),
+            _ => Err(self.unexpected(value, "expect-rate", "a fraction greater than 0 and at most 1, such as 0.8")),
         }
     }
 
@@ -227,7 +227,7 @@ impl Reader<'_> {
             value.get_ref().as_table().ok_or_else(|| self.unexpected(value, "options", expected))?;
         let pairs = table.iter().map(|(name, value)| {
             let name = name.get_ref().to_string();
-            let text = scalar(value).ok_or_else(|| self.unexpected(value, &name, "a text or a number"))?;
+            let text = scalar(value).ok_or_else(|| self.unexpected(value, &name, "a string or a number"))?;
             Ok((name, text))
         });
         pairs.collect()

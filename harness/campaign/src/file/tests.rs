@@ -234,14 +234,14 @@ fn a_file_of_another_version_is_refused_first() {
 #[test]
 fn an_empty_matrix_is_refused() {
     refused("name = \"x\"\n", 1, &["the matrix is empty"]);
-    refused("[matrix]\n", 1, &["the table matrix is empty"]);
+    refused("[matrix]\n", 1, &["the matrix table is empty"]);
     refused("[matrix]\ntarget = [\"kv\"]\n", 1, &["expected seeds"]);
     refused("[matrix]\nseeds = 1\n", 1, &["expected a target"]);
     refused("[matrix]\ntarget = \"kv\"\nseeds = []\n", 3, &["the matrix is empty"]);
     refused("[matrix]\ntarget = \"kv\"\nnodes = []\nseeds = 1", 3, &["nodes is an empty list"]);
     let excluded = "[matrix]\ntarget = \"kv\"\nseeds = 1\n[[exclude]]\n";
     refused(&format!("{excluded}target = \"kv\""), 1, &["every cell is excluded"]);
-    refused(&format!("{excluded}target = \"barrier\""), 4, &["names no cell"]);
+    refused(&format!("{excluded}target = \"barrier\""), 4, &["does not match any cell"]);
     refused("[matrix]\ntarget = [\"kv\", \"kv\"]\nseeds = 1\n", 2, &["is defined twice, first at line 2"]);
 }
 
@@ -257,12 +257,12 @@ fn the_tables_of_schedulers_are_checked_and_change_no_test() {
     assert_eq!((slurm.workers.shards, slurm.workers.cpus, slurm.workers.memory_bytes), (8, 1, Some(2 << 30)));
     assert_eq!((&*slurm.options[0], kubernetes.workers.cpus, &*kubernetes.image), ("--qos=low", 2, "kv:1"));
     for (table, line, expected) in [
-        ("[slurm]\ncpus = 1", 4, "[slurm]: expected the key shards"),
+        ("[slurm]\ncpus = 1", 4, "[slurm]: missing required key shards"),
         ("[slurm]\nshard = 1", 5, "did you mean \"shards\"?"),
         ("[slurm]\nshards = 0", 5, "expected a number from 1 to 10000, found 0"),
-        ("[slurm]\nshards = 1\nmemory = \"much\"", 6, "memory: expected bytes"),
-        ("[slurm]\nshards = 1\noptions = [\"--qos=low\\nreboot\"]", 6, "a list of options of sbatch"),
-        ("[kubernetes]\nshards = 1\nsecret = \"s3\"", 4, "expected the key image"),
+        ("[slurm]\nshards = 1\nmemory = \"much\"", 6, "memory: expected a size"),
+        ("[slurm]\nshards = 1\noptions = [\"--qos=low\\nreboot\"]", 6, "a list of sbatch options"),
+        ("[kubernetes]\nshards = 1\nsecret = \"s3\"", 4, "missing required key image"),
     ] {
         refused(&format!("{good}{table}\n"), line, &[expected]);
     }

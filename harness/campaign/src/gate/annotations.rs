@@ -8,7 +8,7 @@ use ordalia_history::verdict::Verdict;
 use crate::gate::concern::{Concern, GateReport};
 use crate::gate::words::{Words, short};
 
-/// One line for each concern: an error for a regression, a warning if the result is unknown.
+/// Returns one annotation per concern: an error for a regression, or a warning for an unknown result.
 pub fn annotations(report: &GateReport) -> Vec<String> {
     report.concerns.iter().map(annotation).collect()
 }

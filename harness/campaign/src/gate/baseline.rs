@@ -28,7 +28,7 @@ pub struct Baseline {
     pub campaign: String,
     /// The checksum of the campaign's matrix.
     pub plan: String,
-    /// The version of Ordalia that wrote the baseline. It is only for information.
+    /// The Ordalia version that wrote the baseline, for information only.
     pub ordalia: String,
     /// The machine on which the baseline was measured. The times of native runs are compared only on the same machine,
     /// because the speed of machines differs by more than the noise.
@@ -42,8 +42,8 @@ pub struct Baseline {
 /// The expected results of one cell.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct CellBaseline {
-    /// The timing that the calibration measured, including the preload. The gate generates its schedules from this, and does not
-    /// calibrate. Absent if the cell needs no calibration.
+    /// The calibrated timing, including the preload. The gate generates its schedules from these values
+    /// instead of recalibrating. Absent if the cell needs no calibration.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timing: Option<SettingsTable>,
     /// The known violations.
@@ -56,7 +56,7 @@ pub struct CellBaseline {
     pub ran: u64,
     /// The number of runs that were not valid. Cells with many of them run first if time is limited.
     pub failed: u64,
-    /// The metrics by seed, with the repetitions in their order.
+    /// The metrics for each seed, in repetition order.
     pub metrics: BTreeMap<Metric, BySeed>,
 }
 
@@ -71,19 +71,20 @@ pub struct KnownFinding {
     pub count: u64,
     /// The kinds of the finding, such as `stale-read`, each with the number of runs that had it.
     pub kinds: BTreeMap<String, u64>,
-    /// The seeds that had the finding, each with its number of such runs.
+    /// The number of runs that produced the finding, by seed.
     pub seeds: BTreeMap<u64, u64>,
 }
 
 /// Why a baseline cannot be used.
 #[derive(Debug, Error)]
 pub enum BaselineError {
-    /// The file of the baseline cannot be read or written.
+    /// The baseline file cannot be read or written.
     #[error(transparent)]
     Record(#[from] RecordError),
-    /// The baseline has another version of the format.
+    /// The baseline uses a different format version.
     #[error(
-        "{}: expected a baseline of version {VERSION}, found {found}; add --update to this command to write it again",
+        "{}: expected a baseline of version {VERSION}, found {found}; add --update to this command to \
+         regenerate it",
         path.display()
     )]
     Version {
@@ -94,8 +95,9 @@ pub enum BaselineError {
     },
     /// The baseline belongs to another matrix.
     #[error(
-        "{}: the campaign has other cells or settings than {campaign} had when the baseline was recorded: expected checksum {plan}, found {found}; \
-         add --update to this command to write it again",
+        "{}: the cells or settings in {campaign} have changed since the baseline was recorded: \
+         expected checksum {plan}, found {found}; add --update to this command to regenerate the \
+         baseline",
         path.display()
     )]
     Plan {
@@ -109,7 +111,7 @@ pub enum BaselineError {
         plan: String,
     },
     /// A known finding has no reason.
-    #[error("{}: expected a reason why the finding of {checker} in {cell:?} is accepted, found none", path.display())]
+    #[error("{}: expected a reason for accepting the {checker} finding in {cell:?}, found none", path.display())]
     Reason {
         /// The path of the baseline.
         path: PathBuf,
@@ -133,7 +135,7 @@ impl Baseline {
     /// Fails if the file cannot be read, has another version, or lists a finding without a reason.
     pub fn read(path: &Path) -> Result<Self, BaselineError> {
         let Versioned { version: found } =
-            read_json(&ConfinedPath::new(path), "a baseline, with its version")?;
+            read_json(&ConfinedPath::new(path), "a baseline with a version field")?;
         if found != VERSION {
             return Err(BaselineError::Version { path: path.to_owned(), found });
         }
@@ -170,13 +172,13 @@ impl Baseline {
         Ok(write_json(&ConfinedPath::new(path), self)?)
     }
 
-    /// The timing of each cell that has one, by the name of the cell.
+    /// Returns the recorded timings, keyed by cell name.
     pub fn timings(&self) -> BTreeMap<String, TestPlan> {
         let timing = |(name, cell): (&String, &CellBaseline)| Some((name.clone(), cell.timing.clone()?.0));
         self.cells.iter().filter_map(timing).collect()
     }
 
-    /// All known findings with their cells.
+    /// Iterates over all known findings and their cell names.
     pub fn known(&self) -> impl Iterator<Item = (&str, &KnownFinding)> {
         self.cells.iter().flat_map(|(name, cell)| cell.known.iter().map(move |known| (name.as_str(), known)))
     }
@@ -194,8 +196,8 @@ pub(super) struct Rise {
 }
 
 impl CellBaseline {
-    /// The expected results from the [decided](CellRuns::decided) runs of a cell. `reason` says why a violation is accepted.
-    /// Violations without a reason are left out, and count as new.
+    /// Builds a cell's baseline from its [decided](CellRuns::decided) runs. `reason` returns the
+    /// justification for accepting a violation. Violations without one are omitted, and are treated as new.
     pub fn new(ran: &CellRuns<'_>, reason: impl Fn(&Finding) -> Option<String>) -> Self {
         let mut cell = Self { ran: ran.count(), failed: ran.failed(), ..Self::default() };
         for finding in ran.violations() {
@@ -226,8 +228,8 @@ impl CellBaseline {
         cell
     }
 
-    /// Why a violation of new runs is accepted. `None` if it is not known, has a new kind, has spread to every run of another native
-    /// seed, or has become more frequent.
+    /// Returns the reason for accepting a violation in new runs. Returns `None` if the violation is not
+    /// known, has a new kind, has spread to every run of another native seed, or has become more frequent.
     pub fn reason(&self, ran: &CellRuns<'_>, finding: &Finding) -> Option<&str> {
         let known = self.find(&finding.checker)?;
         let has_new_kind = ran.kinds(finding).keys().any(|kind| !known.kinds.contains_key(kind));
@@ -240,7 +242,7 @@ impl CellBaseline {
         (!has_new_kind && !has_spread && !has_risen).then_some(known.reason.as_str())
     }
 
-    /// The known violation of a checker.
+    /// Returns the known violation for a checker.
     pub fn find(&self, checker: &str) -> Option<&KnownFinding> {
         self.known.iter().find(|known| known.checker == checker)
     }

@@ -10,7 +10,7 @@ use crate::gate::noise::BySeed;
 use crate::{CellSummary, CheckerVerdict, Finding, First, JobResult, Summary};
 use ordalia_store::plan::Mode;
 
-/// The completed runs of one cell of a campaign, from one round or from several.
+/// A campaign cell's completed runs, from one or more rounds.
 #[derive(Clone, Debug)]
 pub struct CellRuns<'a> {
     /// The summary of the cell's results in the first round.
@@ -20,7 +20,7 @@ pub struct CellRuns<'a> {
 }
 
 impl<'a> CellRuns<'a> {
-    /// The cells of a campaign with their runs, in the order of its plan. `again` are further rounds of the same campaign.
+    /// Groups a campaign's runs by cell, in plan order. `again` contains later rounds of the same campaign.
     pub fn from_rounds(first: &'a Summary, again: &'a [Summary]) -> Vec<Self> {
         let mut runs: BTreeMap<&str, BTreeMap<u64, Vec<&JobResult>>> = BTreeMap::new();
         for round in std::iter::once(first).chain(again) {
@@ -36,28 +36,30 @@ impl<'a> CellRuns<'a> {
         cells
     }
 
-    /// The cell's name.
+    /// Returns the cell's name.
     pub fn name(&self) -> &'a str {
         &self.cell.cell.name
     }
 
-    /// Whether the runs of the cell are simulated or deterministic. Then they depend on their seeds, and not on the machine.
+    /// Returns true if the cell's runs are simulated or deterministic, and so depend on the seed rather than
+    /// the machine.
     pub fn has_virtual_time(&self) -> bool {
         let plan = &self.cell.cell.plan;
         plan.mode == Mode::Sim || plan.deterministic
     }
 
-    /// The number of runs in all rounds.
+    /// Returns the number of runs across all rounds.
     pub fn count(&self) -> u64 {
         self.runs.values().flatten().count() as u64
     }
 
-    /// The number of runs that were not valid.
+    /// Returns the number of runs that were not valid.
     pub fn failed(&self) -> u64 {
         self.runs.values().flatten().filter(|run| run.verdict != Verdict::Valid).count() as u64
     }
 
-    /// The same cell with only the runs that have a definite verdict, or are [thin](JobResult::is_thin).
+    /// Returns a copy containing only the runs that have a definite verdict or are
+    /// [thin](JobResult::is_thin).
     pub fn decided(&self) -> Self {
         let mut runs = self.runs.clone();
         runs.retain(|_, of_seed| {
@@ -67,9 +69,11 @@ impl<'a> CellRuns<'a> {
         Self { runs, ..*self }
     }
 
-    /// Pools the evidence of one decided run of each seed, as a campaign would. A valid run takes the place of a thin one.
+    /// Pools the evidence from one decided run per seed, as a campaign would, preferring a valid run to a
+    /// thin one.
     ///
-    /// Returns `None` if every run has a violation, because a violation may end a run before it has any evidence.
+    /// Returns `None` if every run has a violation, because a violation may end a run before it has any
+    /// evidence.
     pub fn coverage(&self) -> Option<BatchVerdict> {
         let mut pool = Pool::default();
         let mut has_passing_run = false;
@@ -98,7 +102,7 @@ impl<'a> CellRuns<'a> {
         Self { runs: runs.into_iter().collect(), ..*self }
     }
 
-    /// The checkers that have given this verdict in any run.
+    /// Returns the checkers that reported this verdict in any run.
     pub fn checkers(&self, verdict: Verdict) -> BTreeSet<&'a str> {
         let verdicts = self.checker_verdicts().into_iter().map(|(_, _, checked)| checked);
         verdicts
@@ -107,13 +111,14 @@ impl<'a> CellRuns<'a> {
             .collect()
     }
 
-    /// The violations, by checker. A seed is listed once for each run in which it had the violation.
+    /// Returns the violations, grouped by checker. A seed is listed once per run that had the violation.
     pub fn violations(&self) -> Vec<Finding> {
         let checkers = self.checkers(Verdict::Invalid).into_iter();
         checkers.filter_map(|checker| self.finding(checker, Verdict::Invalid, None)).collect()
     }
 
-    /// The runs in which a checker had this verdict, and a finding of this kind if one is given. `None` if there is no such run.
+    /// Returns the runs in which a checker reported this verdict, optionally restricted to one finding kind,
+    /// or `None` if there are none.
     pub fn finding(&self, checker: &str, verdict: Verdict, kind: Option<&str>) -> Option<Finding> {
         let mut finding = None;
         for (seed, result, checked) in self.checker_verdicts() {
@@ -134,7 +139,7 @@ impl<'a> CellRuns<'a> {
         finding
     }
 
-    /// The kinds of a finding, each with the number of runs that have it.
+    /// Counts a finding's runs by finding kind.
     pub fn kinds(&self, finding: &Finding) -> BTreeMap<String, u64> {
         let mut kinds = BTreeMap::new();
         for (_, _, checked) in self.checker_verdicts() {
@@ -147,7 +152,7 @@ impl<'a> CellRuns<'a> {
         kinds
     }
 
-    /// The values of a metric, by seed.
+    /// Returns a metric's values, keyed by seed.
     pub fn metric(&self, metric: Metric) -> BySeed {
         let value = |run: &&JobResult| metric.of_run(run);
         let values = |runs: &Vec<&JobResult>| runs.iter().filter_map(value).collect::<Vec<f64>>();

@@ -13,11 +13,11 @@ use crate::gate::rates::RateTest;
 use crate::{CheckerVerdict, Finding, JobResult, Summary};
 use ordalia_store::metrics::Proportion;
 
-/// The number of runs of a native seed that must all show a change, before it counts.
+/// The number of runs of a native seed that must all show a change before it is reported.
 pub const CONFIRMATIONS: usize = 5;
 
-/// Compares the results of a campaign with a baseline. `again` are the rounds that have rerun some of its seeds. `machine` is where
-/// it ran, and `None` means the machine of the baseline.
+/// Compares a campaign's results with a baseline. `again` contains the rounds that reran some of the seeds.
+/// `machine` identifies where the campaign ran; `None` means the baseline's machine.
 pub fn compare(
     summary: &Summary,
     again: &[Summary],
@@ -38,8 +38,8 @@ pub fn compare(
     }
     if !is_same_machine {
         report.notes.push(format!(
-            "recovery and latency of real runs were not compared: the baseline was measured with another kind of build or on \
-             another machine, {}",
+            "recovery and latency of real runs were not compared: the baseline was measured with a \
+             different build profile or on another machine, {}",
             baseline.machine
         ));
     }
@@ -71,7 +71,7 @@ impl<'a> Comparison<'a> {
         self.report.wall_ms.insert(cell.clone(), wall_ms);
         if ran.cell.cell.plan.deterministic {
             let note =
-                format!("the times of {cell} are virtual, so code that only computes more slowly passes");
+                format!("{cell} runs in virtual time, so slowdowns in pure computation are not detected");
             self.report.notes.push(note);
         }
 
@@ -127,7 +127,7 @@ impl<'a> Comparison<'a> {
             let seeds = format!("{} ({})", many(cleared.len(), "seed"), cleared.join(", "));
             self.report
                 .notes
-                .push(format!("{what} for {seeds} of {cell}, but not in every run, so that is noise"));
+                .push(format!("{what} for {seeds} of {cell}, but not in every run, so this is treated as noise"));
         }
         self.report.reruns.extend(unconfirmed.iter().map(|(seed, _)| (cell.clone(), *seed)));
         if let Some((_, concern)) = unconfirmed.into_iter().next() {
@@ -214,7 +214,8 @@ impl<'a> Comparison<'a> {
         if busier > 0 && metric == Metric::Answered {
             let runs = many(busier, "run");
             let note = format!(
-                "in {runs} of {cell}, the machine was busier than for the baseline, so wider limits applied"
+                "in {runs} of {cell}, the machine was busier than when the baseline was recorded, so \
+                 wider limits applied"
             );
             self.report.notes.push(note);
         }

@@ -26,7 +26,7 @@ pub enum Concern {
         /// The number of runs of the cell.
         runs: u64,
     },
-    /// A known finding comes in a larger share of the runs.
+    /// A known finding occurs in a larger fraction of runs.
     MoreFrequent {
         /// The name of the cell.
         cell: String,
@@ -38,7 +38,7 @@ pub enum Concern {
         before: Proportion,
         /// The runs that have it now.
         now: Proportion,
-        /// False if the runs are too few to exclude chance, so that the result is unknown.
+        /// False if there are too few runs to rule out chance, in which case the result is unknown.
         is_significant: bool,
     },
     /// Every run of a seed has a known violation, which that seed never had in the baseline.
@@ -52,18 +52,18 @@ pub enum Concern {
     Worse {
         /// The name of the cell.
         cell: String,
-        /// The metric that became worse.
+        /// The metric that regressed.
         metric: Metric,
-        /// The seed that became worse. Absent in virtual time, where the median over all seeds counts.
+        /// The seed that regressed. Absent in virtual time, where the median across all seeds is used.
         seed: Option<u64>,
         /// The values before and now.
         worsening: Worsening,
-        /// Whether the machine's load could explain it. The system is not to blame for that.
+        /// Whether the regression could be caused by machine load rather than by the system under test.
         may_be_load: bool,
         /// The command that reproduces the run of that seed.
         repeat: Option<String>,
     },
-    /// A known finding was not found again, although it should have come.
+    /// A known finding was expected to recur, but did not.
     MissingFinding {
         /// The name of the cell.
         cell: String,
@@ -74,7 +74,7 @@ pub enum Concern {
         /// The number of runs of the cell.
         runs: u64,
     },
-    /// A seed has changed, but the budget ended before enough reruns could confirm that.
+    /// A seed's result changed, but the budget ran out before reruns could confirm the change.
     Unconfirmed(Box<Concern>),
     /// No run of a cell was completed: the time limit was too short, or the campaign was interrupted.
     NotRun {
@@ -100,8 +100,8 @@ pub enum Concern {
 }
 
 impl Concern {
-    /// The effect of the concern on the verdict. If a finding is missing or a cell was not run, it is unknown whether the
-    /// checks would have found anything.
+    /// Returns the verdict that this concern implies. A missing finding or a cell that was not run yields
+    /// unknown, because the checks may not have been able to find anything.
     pub fn verdict(&self) -> Verdict {
         match self {
             Self::NewFinding { finding, .. } => finding.verdict,
@@ -119,7 +119,7 @@ impl Concern {
         }
     }
 
-    /// The name of the cell that the concern is about, or `shards` for a gap.
+    /// Returns the name of the affected cell, or `shards` for a gap.
     pub fn cell(&self) -> &str {
         match self {
             Self::NewFinding { cell, .. }
@@ -143,7 +143,7 @@ pub struct GateReport {
     pub concerns: Vec<Concern>,
     /// The seeds that must be run again before the comparison is final, with their cells.
     pub reruns: BTreeSet<JobId>,
-    /// One line for each finding that came about as often as the baseline accepts.
+    /// One line per finding that occurred about as often as the baseline allows.
     pub known: Vec<String>,
     /// Notes about what was not compared, and about changes that were noise.
     pub notes: Vec<String>,
@@ -157,7 +157,7 @@ pub struct GateReport {
     pub planned: u64,
     /// The time of the runs of each cell, in milliseconds.
     pub wall_ms: BTreeMap<String, u64>,
-    /// The directory of results, or its address, for links to reports.
+    /// The path or URL of the results directory, used for links to reports.
     pub results: String,
 }
 
@@ -183,7 +183,7 @@ impl GateReport {
             .fold(0.0, |sum, (_, ms)| sum + *ms as f64 / 1e3)
     }
 
-    /// The verdict of the worst concern.
+    /// Returns the verdict of the worst concern.
     pub fn verdict(&self) -> Verdict {
         self.concerns.iter().map(Concern::verdict).max().unwrap_or_default()
     }

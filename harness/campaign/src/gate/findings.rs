@@ -54,7 +54,7 @@ impl Comparison<'_> {
         let kinds_now = self.ran.kinds(finding);
         for kind in known.kinds.keys() {
             if !kinds_now.contains_key(kind) {
-                line += &format!("; no run has the kind {kind} now");
+                line += &format!("; {kind} no longer occurs in any run");
             }
         }
         line
@@ -68,7 +68,7 @@ impl Comparison<'_> {
         let ran = self.ran;
         let mut runs = ran.decided().runs;
         runs.retain(|seed, _| !known.seeds.contains_key(seed));
-        self.confirm(&format!("the known finding of {} was new", known.checker), runs, |seed, run| {
+        self.confirm(&format!("the known {} finding newly appeared", known.checker), runs, |seed, run| {
             if !has_violation(run, known) {
                 return None;
             }
@@ -85,8 +85,8 @@ impl Comparison<'_> {
         self.request_rounds(&sample);
         if rise.change == RateChange::Suspicious {
             return self.report.notes.push(format!(
-                "the finding of {} in {cell} came in {} runs before and in {} now, which chance explains; \
-                 more seeds would show whether it is worse",
+                "the {} finding in {cell} occurred in {} runs before and in {} now, which could be due \
+                 to chance; more seeds would show whether it is worse",
                 known.checker, rise.before, rise.now
             ));
         }
@@ -115,8 +115,8 @@ impl Comparison<'_> {
             self.report.concerns.push(Concern::MissingFinding { cell, checker, reason, runs });
         } else {
             self.report.notes.push(format!(
-                "the finding of {} in {cell} came in {before} runs before and in none of {runs} now, which chance explains; \
-                 more seeds would show whether it is gone",
+                "the {} finding in {cell} occurred in {before} runs before and in none of {runs} now, \
+                 which could be due to chance; more seeds would show whether it is gone",
                 known.checker
             ));
         }

@@ -43,14 +43,14 @@ pub fn markdown(report: &GateReport) -> String {
 
     // Summarize the runs, and list the accepted findings and the notes.
     let metrics = match report.compared {
-        0 => "no metric was compared".to_owned(),
+        0 => "no metrics were compared".to_owned(),
         compared => {
-            format!("{} within the noise of the baseline or better", many(compared - worse(report), "metric"))
+            format!("{} within baseline noise or better", many(compared - worse(report), "metric"))
         }
     };
     let _ = writeln!(
         text,
-        "{} of {}, of {}; {metrics}. The runs took {:.0} s.",
+        "{} of {} across {}; {metrics}. The runs took {:.0} s.",
         count(report.done),
         many(report.planned, "run"),
         many(report.cells.len(), "cell"),
@@ -99,7 +99,7 @@ pub(crate) fn headline(report: &GateReport) -> String {
     }
 }
 
-/// Adds one concern: what is wrong, where, and how to repeat it.
+/// Adds one concern: what failed, where, and how to reproduce it.
 fn section(text: &mut String, concern: &Concern) {
     let words = Words::new(concern);
     let _ = writeln!(text, "**{}** in `{}`", plain(&words.title), plain(concern.cell()));

@@ -20,15 +20,15 @@ ordalia_node::named! {
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
     #[serde(rename_all = "snake_case")]
     pub enum Metric {
-        /// The fraction of the operations that got a reply, 0 to 1.
-        Answered = "answered operations",
+        /// The fraction of operations that received a response, from 0 to 1.
+        Answered = "response rate",
         /// The median recovery time after the faults and heals of a run, in milliseconds.
         RecoveryMs = "recovery",
         /// The 99th percentile of the latency of ok operations, from their invocation, in milliseconds.
         P99Ms = "p99 latency",
-        /// The mean time by which a timer of the controller was late, in milliseconds. It shows whether the machine was busier
-        /// than for the baseline.
-        ControllerDelayMs = "delay of the controller",
+        /// The mean lateness of the controller's timers, in milliseconds. It shows whether the machine was busier
+        /// than when the baseline was recorded.
+        ControllerDelayMs = "controller delay",
     }
 }
 
@@ -36,7 +36,7 @@ impl Metric {
     /// The metrics that describe the system under test. Only these can have a regression.
     pub(crate) const OF_SYSTEM: [Self; 3] = [Self::Answered, Self::RecoveryMs, Self::P99Ms];
 
-    /// The value in a run. `None` if the run does not have it.
+    /// Returns this metric's value for a run, or `None` if it was not measured.
     pub fn of_run(self, run: &JobResult) -> Option<f64> {
         let metrics = run.metrics.as_ref()?;
         match self {
@@ -62,7 +62,8 @@ impl Metric {
     /// significant.
     pub(crate) fn min_change(self, before: f64, conditions: Conditions) -> f64 {
         match (self, conditions) {
-            // The unanswered share grows with the time of each restart, so it may vary as much as a time does.
+            // The fraction of requests without a response grows with restart time, so it is as noisy as a
+            // duration.
             (Self::Answered, Conditions::Same) => (before.min(1.0 - before) * 0.25).max(0.02),
             (Self::Answered, Conditions::Different) => (1.0 - before).max(0.2).min(before / 2.0),
             (Self::RecoveryMs, Conditions::Same) => (before * 0.25).max(200.0),

@@ -1,19 +1,21 @@
 //! Compares a campaign with a baseline, so that continuous integration fails only for a regression.
 //!
-//! A [`Baseline`] is a file that is kept with the code. For each cell, it has the timing from which the schedules are generated,
-//! the known violations with their reasons, and the metrics of each seed. [`compare()`] compares a new run of the campaign with it:
+//! A [`Baseline`] is a file checked in alongside the code. For each cell, it records the timing used to
+//! generate schedules, the known violations and why they are accepted, and per-seed metrics. [`compare()`]
+//! checks a new run of the campaign against it:
 //!
-//! - A new violation fails, even if only one run has it.
-//! - A native run has the same schedule as in the baseline, so it is compared seed by seed. A seed that has changed is rerun, and the
-//!   change counts only if every run shows it. This applies to unknown verdicts, to known violations, and to metrics ([`noise`]).
-//! - In virtual time a rerun would be identical, but any change of the program reshuffles the seeds. So these cells are compared
-//!   as samples.
-//! - The runs of a cell pool their evidence, as in a campaign. An unmet requirement is unknown.
-//! - A known violation fails if it is more frequent than chance explains. If it is missing, either the defect was fixed, or the
-//!   checks no longer work.
+//! - A new violation fails the gate, even if it occurs in only one run.
+//! - Native runs use the same schedules as the baseline, so they are compared seed by seed. A seed whose
+//!   result changed is rerun, and the change is reported only if every run shows it. This applies to unknown
+//!   verdicts, known violations and metrics ([`noise`]).
+//! - In virtual time a rerun would be identical, but any code change reshuffles the seeds, so these cells are
+//!   compared as statistical samples.
+//! - A cell's runs pool their evidence, as in a campaign. An unmet requirement results in an unknown verdict.
+//! - A known violation fails the gate if it becomes significantly more frequent. If it disappears, either the
+//!   defect was fixed or the checks no longer work.
 //!
-//! [`markdown`], [`junit`] and [`annotations`] format the report. [`order`] decides which jobs run first if time is
-//! limited.
+//! [`markdown`], [`junit`] and [`annotations`] format the report. [`order`] decides which jobs run first if
+//! time is limited.
 
 pub mod annotations;
 mod baseline;

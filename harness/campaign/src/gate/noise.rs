@@ -32,17 +32,17 @@ const RESAMPLES: usize = 10_000;
 /// The minimum number of seeds for a meaningful median.
 const FEWEST_SIMULATED: usize = 8;
 
-/// The values of a metric by seed, with the repetitions in their order.
+/// A metric's values for each seed, in repetition order.
 pub type BySeed = BTreeMap<u64, Vec<f64>>;
 
-/// A metric that is worse by more than the noise.
+/// A metric regression that exceeds the noise.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Worsening {
     /// The value in the baseline: the worst of a native seed, or the median over simulated seeds.
     pub before: f64,
     /// The value of the current run, or the median over simulated seeds.
     pub now: f64,
-    /// The largest worsening that would have been accepted, in the metric's unit.
+    /// The largest regression that would have been accepted, in the metric's unit.
     pub allowed: f64,
 }
 
@@ -107,7 +107,7 @@ fn is_delayed(baseline: &CellBaseline, seed: u64, run: &JobResult, conditions: C
     now - before > metric.min_change(before, conditions)
 }
 
-/// Compares a metric of simulated runs with the baseline. The same values give the same result.
+/// Compares a metric from simulated runs with the baseline. The result is deterministic.
 pub fn simulated(metric: Metric, baseline: &BySeed, now: &BySeed) -> Change {
     let firsts = |by_seed: &BySeed| by_seed.values().filter_map(|values| values.first().copied()).collect();
     let befores: Vec<f64> = firsts(baseline);
@@ -143,8 +143,8 @@ fn sorted(values: &[f64]) -> Vec<f64> {
     sorted
 }
 
-/// The median of a bootstrap sample. `sorted` must not be empty. Ranks are drawn instead of values, because the
-/// median of integers is found faster.
+/// Returns the median of a bootstrap sample. `sorted` must not be empty. Samples ranks instead of values,
+/// because finding the median of integers is faster.
 fn resampled_median(sorted: &[f64], rng: &mut ChaCha8Rng) -> f64 {
     let mut ranks: Vec<usize> = sorted.iter().map(|_| rng.random_range(0..sorted.len())).collect();
     let middle = ranks.len() / 2;

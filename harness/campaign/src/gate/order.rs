@@ -6,8 +6,8 @@ use crate::gate::baseline::Baseline;
 use crate::{Job, Plan};
 use ordalia_store::plan::Mode;
 
-/// The jobs of a plan in the best order if time is limited: first the simulated ones, because they are fast and
-/// repeatable. In each mode, first every cell gets one run. Then come the cells with the most findings.
+/// Orders a plan's jobs for a limited time budget. Simulated jobs come first because they are fast and
+/// reproducible. Within each mode, every cell gets one run, followed by the cells with the most findings.
 pub fn order(plan: &Plan, baseline: &Baseline) -> Vec<Job> {
     let mut jobs: Vec<(Mode, bool, Reverse<u64>, usize, Job)> = Vec::new();
     for (at, cell) in plan.cells.iter().enumerate() {

@@ -14,7 +14,7 @@ pub(crate) struct Words {
     pub title: String,
     /// The details, in a sentence.
     pub why: String,
-    /// The command that repeats the run behind the concern, if there is one.
+    /// The command that reproduces the relevant run, if any.
     pub repeat: Option<String>,
 }
 
@@ -25,7 +25,7 @@ impl Words {
                 Self::new_finding(finding, kind.as_deref(), *runs)
             }
             Concern::MoreFrequent { finding, kind, before, now, is_significant, .. } => {
-                let rates = format!("{before} runs had it before, and {now} have it now");
+                let rates = format!("it occurred in {before} runs before and in {now} now");
                 Self::more_frequent(finding, kind.as_deref(), &rates, *is_significant)
             }
             Concern::Spread { finding, .. } => Self::spread(finding),
@@ -39,8 +39,8 @@ impl Words {
             }
             Concern::MissingFinding { checker, reason, runs, .. } => {
                 let why = format!(
-                    "{checker} has a known finding here ({reason}), but did not find it in {}. If the defect was \
-                     fixed, run with --update. Otherwise the check does not work any more",
+                    "{checker} has a known finding here ({reason}), but did not find it in {}. If the \
+                     defect was fixed, run with --update. Otherwise, the check no longer works",
                     many(*runs, "run")
                 );
                 Self::plain("a known finding is missing", why)
@@ -63,7 +63,7 @@ impl Words {
             .and_then(|found| Some(format!("; suspected fault: {}", found.fault.as_ref()?)))
             .unwrap_or_default();
         let title = match kind {
-            Some(kind) => format!("{} {what}, of the new kind {kind}", finding.checker),
+            Some(kind) => format!("{} {what} (new finding kind: {kind})", finding.checker),
             None => format!("{} {what}{label}", finding.checker),
         };
         let First { seed, why, repeat, .. } = &finding.first;
@@ -73,17 +73,17 @@ impl Words {
 
     fn more_frequent(finding: &Finding, kind: Option<&str>, rates: &str, is_significant: bool) -> Self {
         let name = match kind {
-            Some(kind) => format!("the known finding {kind} of {}", finding.checker),
-            None => format!("the known finding of {}", finding.checker),
+            Some(kind) => format!("the known {kind} finding from {}", finding.checker),
+            None => format!("the known {} finding", finding.checker),
         };
         let example = format!("Seed {}: {}", finding.first.seed, finding.first.why);
         let repeat = Some(finding.first.repeat.clone());
         if is_significant {
             return Self { title: format!("{name} got worse"), why: format!("{rates}. {example}"), repeat };
         }
-        let remedy = "These are too few to exclude chance, so give the cell more seeds";
+        let remedy = "There are too few runs to rule out chance, so add more seeds to the cell";
         Self {
-            title: format!("{name} may have got worse"),
+            title: format!("{name} may have regressed"),
             why: format!("{rates}. {remedy}. {example}"),
             repeat,
         }
@@ -92,9 +92,9 @@ impl Words {
     fn spread(finding: &Finding) -> Self {
         let First { seed, why, repeat, .. } = &finding.first;
         Self {
-            title: format!("the known finding of {} has spread to another seed", finding.checker),
+            title: format!("the known {} finding has spread to another seed", finding.checker),
             why: format!(
-                "seed {seed} never had it in the baseline, and has it in every run now ({}): {why}",
+                "seed {seed} never triggered it in the baseline, but now does in every run ({}): {why}",
                 finding.count
             ),
             repeat: Some(repeat.clone()),
@@ -102,7 +102,8 @@ impl Words {
     }
 
     fn unconfirmed(self) -> Self {
-        let remedy = "The gate ended before reruns could confirm or clear this, so allow a larger --budget";
+        let remedy = "The gate stopped before reruns could confirm or rule out this change, so allow a larger \
+             --budget";
         Self { title: format!("unconfirmed: {}", self.title), why: format!("{remedy}: {}", self.why), ..self }
     }
 
@@ -119,10 +120,10 @@ impl Words {
             return Self::plain(format!("{} got worse", metric.name()), why);
         }
         let why = format!(
-            "{why}. But the machine was busier than for the baseline, so run the gate on an idle machine. If it was idle, \
-             the system needs more processor time now"
+            "{why}. However, the machine was busier than when the baseline was recorded, so rerun the \
+             gate on an idle machine. If it was already idle, the system now uses more CPU time"
         );
-        Self::plain(format!("{} may have got worse", metric.name()), why)
+        Self::plain(format!("{} may have regressed", metric.name()), why)
     }
 }
 

@@ -11,19 +11,20 @@ pub enum ShardError {
     #[error(transparent)]
     Storage(#[from] RecordError),
     /// None of the given directories has shards.
-    #[error("expected results of --shard in {places}, found none")]
+    #[error("expected shard results in {places}, found none")]
     Absent {
         /// The directories that were searched, separated by commas.
         places: String,
     },
     /// Two shards do not belong together.
     #[error(
-        "{first} and {second} cannot be merged: {why}; name the directory of one of them, and keep other shards out of it"
+        "{first} and {second} cannot be merged: {why}; specify a directory that contains only one of \
+         these sets of shards"
     )]
     Mixed {
         /// The address of the shards that were found first.
         first: String,
-        /// The address of those that differ from them.
+        /// The location of the conflicting shards.
         second: String,
         /// How they differ.
         why: String,

@@ -25,19 +25,19 @@ pub struct Header<X> {
     pub started: String,
     /// When the attempt ended, RFC 3339 in UTC.
     pub ended: String,
-    /// True if the system under test may have changed between this result and those of the other shards. That is so for real
-    /// tests, unless one submission to a scheduler started all shards.
+    /// True if the system under test may have changed between this result and the other shards' results. This
+    /// applies to real tests, unless a single scheduler submission started all shards.
     pub can_be_outdated: bool,
     /// Whether the worker was interrupted before it had run all of its tests.
     pub interrupted: bool,
-    /// The runs that are stored beside the result, by their directories: `TARGET.WORKLOAD/STAMP-SEED`.
+    /// The runs stored alongside the result, keyed by directory: `TARGET.WORKLOAD/STAMP-SEED`.
     pub runs: BTreeMap<String, RunFiles>,
-    /// What does not belong to a single test, such as coverage points.
+    /// Shard-wide data, such as coverage points.
     pub totals: X,
 }
 
 impl<X> Header<X> {
-    /// The key of a file of a stored run, relative to the directory of the shards.
+    /// Returns the storage key for a stored run's file, relative to the shard directory.
     pub fn run_key(&self, run: &str, file: &str) -> String {
         format!("runs/{}.{}/{run}/{file}", self.shard.file_name(), self.attempt)
     }
@@ -49,7 +49,7 @@ struct Trailer {
     checksum: String,
 }
 
-/// The CRC-32 of some bytes, as eight hexadecimal digits.
+/// Returns the CRC-32 of `content` as eight hexadecimal digits.
 pub fn checksum(content: &[u8]) -> String {
     format!("{:08x}", crc32fast::hash(content))
 }
@@ -91,7 +91,7 @@ impl<'a> Intact<'a> {
         let last = content.trim_ascii_end().iter().rposition(|byte| *byte == b'\n').map_or(0, |at| at + 1);
         let (lines, trailer) = content.split_at(last);
         match (serde_json::from_slice::<Trailer>(trailer), checksum(lines)) {
-            (Err(_), _) => Err("expected a checksum in its last line, so it is cut off".to_owned()),
+            (Err(_), _) => Err("the file is truncated: expected a checksum on the last line".to_owned()),
             (Ok(Trailer { checksum: expected }), found) if expected != found => {
                 Err(format!("expected the checksum {expected}, found {found}"))
             }
@@ -101,13 +101,13 @@ impl<'a> Intact<'a> {
 
     pub fn header<X: DeserializeOwned>(&self) -> Result<Header<X>, String> {
         let header = Header::deserialize(&mut serde_json::Deserializer::from_slice(self.0));
-        header.map_err(|error| format!("expected the header of a shard: {error}"))
+        header.map_err(|error| format!("expected a shard header: {error}"))
     }
 
     pub fn tests<T: DeserializeOwned>(&self) -> Result<Vec<T>, String> {
         let start = self.0.iter().position(|byte| *byte == b'\n').unwrap_or(self.0.len());
         // With the first newline, the parser counts the lines of the file.
         let tests = serde_json::Deserializer::from_slice(&self.0[start..]).into_iter();
-        tests.collect::<Result<_, _>>().map_err(|error| format!("expected the result of a test: {error}"))
+        tests.collect::<Result<_, _>>().map_err(|error| format!("expected a test result: {error}"))
     }
 }

@@ -16,25 +16,25 @@ use crate::shard::{FORMAT, Header, SETTINGS, Settings, Shard, ShardError, ShardS
 
 /// The result of one test: a line in the result of a shard.
 pub trait TestResult: Serialize + DeserializeOwned {
-    /// What identifies a test among those of all shards.
+    /// Identifies a test across all shards.
     type Id: Ord;
 
-    /// The identity of the test. Results with the same one come from several attempts.
+    /// Returns the test's ID. Results that share an ID come from different attempts.
     fn id(&self) -> Self::Id;
 
-    /// The verdict on the test. Of several attempts, the worst counts.
+    /// Returns the test's verdict. If there were several attempts, the worst verdict wins.
     fn verdict(&self) -> Verdict;
 
-    /// Whether the verdict counts for that of the batch.
+    /// Returns true if this verdict contributes to the batch's verdict.
     fn is_judged(&self) -> bool {
         true
     }
 
-    /// Keeps what only `other` has found, a result of the same test whose verdict is no worse.
+    /// Merges in anything found only by `other`, a result for the same test whose verdict is no worse.
     fn absorb(&mut self, _other: &Self) {}
 }
 
-/// A reason why merged results are incomplete. With one, the verdict is at best unknown.
+/// A reason why merged results are incomplete, which makes the verdict unknown at best.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Gap {
@@ -42,7 +42,7 @@ pub enum Gap {
     Missing {
         /// The numbers of the shards, in ascending order.
         shards: Vec<u32>,
-        /// The number of all shards.
+        /// The total number of shards.
         of: u32,
     },
     /// A result cannot be used. It may have had a violation, even if another attempt at its shard has none.
@@ -79,9 +79,9 @@ pub struct Attempt<X> {
 pub struct Merged<X, T> {
     /// All intact attempts, including those that were interrupted or repeated.
     pub attempts: Vec<Attempt<X>>,
-    /// One result for each test that was run, in the order of their identities, with the position of its attempt.
+    /// One result per test, sorted by ID and paired with the index of its attempt.
     pub tests: Vec<(usize, T)>,
-    /// The number of results that were dropped because their test has another one.
+    /// The number of duplicate results that were dropped.
     pub repeated: usize,
     /// The number of attempts that were dropped because they belong to an earlier submission.
     pub outdated: usize,
@@ -105,10 +105,11 @@ struct Versioned {
 }
 
 impl Shards {
-    /// Reads and compares the settings of the sets. `places` says where they were searched, for the error if there are none.
+    /// Reads the sets' settings and checks that they match. `places` describes the searched locations, for
+    /// use in the error message.
     ///
     /// # Errors
-    /// Fails if there is no set, if settings are absent or malformed, or if two sets have different ones.
+    /// Fails if there are no sets, or if settings are missing, malformed or differ between sets.
     pub fn open(sets: Vec<ShardSet>, places: &str) -> Result<Self, ShardError> {
         let first = sets.first().cloned().ok_or_else(|| ShardError::Absent { places: places.to_owned() })?;
         let content = first.get(SETTINGS)?;
@@ -125,7 +126,7 @@ impl Shards {
         Ok(shards)
     }
 
-    /// The settings of all shards, with their tests.
+    /// Returns the shared settings, including the tests.
     ///
     /// # Errors
     /// Fails if the tests are malformed.
@@ -133,17 +134,17 @@ impl Shards {
         parse(&self.first, &self.content)
     }
 
-    /// The [`checksum`] of the settings.
+    /// Returns the [`checksum`] of the settings.
     pub fn checksum(&self) -> &str {
         &self.checksum
     }
 
-    /// The error for settings whose values are impossible.
+    /// Creates an error for invalid settings.
     pub fn wrong_settings(&self, why: String) -> ShardError {
         ShardError::Settings { address: self.first.address_of(SETTINGS), why }
     }
 
-    /// The first of the directories, for the files that all of them have.
+    /// Returns the first directory, for reading files that are common to all of them.
     pub fn first(&self) -> &ShardSet {
         &self.first
     }
@@ -155,18 +156,19 @@ impl Shards {
                 format!("they are divided into {} and {shards} shards", own.shards)
             }
             _ => {
-                let place = member.map(|member| format!(", first at {member} of {SETTINGS}"));
+                let place = member.map(|member| format!(", starting with {member} in {SETTINGS}"));
                 format!("they have different tests or settings{}", place.unwrap_or_default())
             }
         };
         ShardError::Mixed { first: self.first.address(), second, why }
     }
 
-    /// Reads the results of all attempts. `belongs` says whether a test is one of those that a shard has to run.
+    /// Reads the results of all attempts. `belongs` returns whether a test is assigned to a shard.
     ///
     /// # Errors
-    /// Fails if a directory cannot be listed, or if a result is from other settings. A result that is absent, cannot be read or
-    /// is damaged is no error but a [`Gap`], because the others may prove a violation.
+    /// Fails if a directory cannot be listed, or if a result was produced with different settings. A missing,
+    /// unreadable or corrupt result is reported as a [`Gap`] rather than an error, because the other results
+    /// may still prove a violation.
     pub fn merge<X: DeserializeOwned, T: TestResult>(
         &self,
         belongs: impl Fn(Shard, &T) -> bool,
@@ -216,7 +218,7 @@ impl Shards {
         }
         let tests: Vec<T> = intact.tests()?;
         match tests.iter().position(|test| !belongs(shard, test)) {
-            Some(at) => Err(format!("expected a test of shard {shard} in line {}", at + 2).into()),
+            Some(at) => Err(format!("expected a test from shard {shard} on line {}", at + 2).into()),
             None => Ok((intact.header()?, tests)),
         }
     }
@@ -237,7 +239,7 @@ impl From<String> for Unusable {
 fn parse<T: DeserializeOwned>(set: &ShardSet, content: &[u8]) -> Result<T, ShardError> {
     serde_json::from_slice(content).map_err(|error| ShardError::Settings {
         address: set.address_of(SETTINGS),
-        why: format!("expected the settings of shards: {error}"),
+        why: format!("expected shard settings: {error}"),
     })
 }
 
@@ -266,7 +268,7 @@ fn common_settings(set: &ShardSet, content: &[u8]) -> Result<Settings<IgnoredAny
     let Versioned { format } = parse(set, content)?;
     if format != FORMAT {
         return wrong(format!(
-            "expected format {FORMAT}, found {format}; merge with the build of the workers"
+            "expected format {FORMAT}, found {format}; merge with the same build that the workers used"
         ));
     }
     match parse::<Settings<IgnoredAny>>(set, content)? {

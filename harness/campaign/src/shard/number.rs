@@ -6,7 +6,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-/// One of several shards. Its text is `2/8` for the second of eight.
+/// One of several shards, written as `2/8` for the second of eight.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Shard {
@@ -18,25 +18,25 @@ impl Shard {
     /// The maximum number of shards.
     pub const MAX: u32 = 10_000;
 
-    /// The only shard of one, which has all tests.
+    /// Shard 1 of 1, which contains every test.
     pub const WHOLE: Self = Self { number: 1, count: 1 };
 
-    /// The number of this shard, from 1 to [`Shard::count()`].
+    /// Returns this shard's number, from 1 to [`Shard::count()`].
     pub fn number(self) -> u32 {
         self.number
     }
 
-    /// The number of all shards, from 1 to [`Shard::MAX`].
+    /// Returns the total number of shards, from 1 to [`Shard::MAX`].
     pub fn count(self) -> u32 {
         self.count
     }
 
-    /// Whether the test at this position, from 0, belongs to the shard if the shards take turns.
+    /// Returns true if round-robin assignment places the test at this zero-based position in this shard.
     pub fn has(self, position: u64) -> bool {
         position % u64::from(self.count) == u64::from(self.number - 1)
     }
 
-    /// The consecutive part of a range that belongs to the shard. The lengths of the parts differ by at most 1.
+    /// Returns this shard's contiguous part of a range. The parts differ in length by at most 1.
     pub fn part(self, range: &Range<u64>) -> Range<u64> {
         let length = u128::from(range.end.saturating_sub(range.start));
         let end_of =
@@ -44,7 +44,7 @@ impl Shard {
         end_of(self.number - 1)..end_of(self.number)
     }
 
-    /// The name of the shard in a path: `2-of-8`.
+    /// Returns the shard's name for use in paths, such as `2-of-8`.
     pub fn file_name(self) -> String {
         format!("{}-of-{}", self.number, self.count)
     }

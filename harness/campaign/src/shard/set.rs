@@ -10,19 +10,19 @@ use crate::shard::file::{encode, hide};
 use crate::shard::{Header, Shard, Storage};
 use ordalia_store::record::RecordError;
 
-/// The directory of all shards, in a directory of results.
+/// The subdirectory of the results directory that holds shards.
 pub const SHARDS: &str = "shards";
 
 /// The name of the file with the [`Settings`].
 pub const SETTINGS: &str = "settings.json";
 
-/// The version of the format of the files of shards. Other versions are not read.
+/// The shard file format version. Other versions are rejected.
 pub const FORMAT: u32 = 1;
 
 const RESULT: &str = ".jsonl";
 const INTERRUPTED: &str = ".interrupted.jsonl";
 
-/// The content of `settings.json`: all that must be equal for shards to be merged.
+/// The contents of `settings.json`: everything that must match for shards to be merged.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Settings<T> {
     /// The version of the format: [`FORMAT`].
@@ -48,12 +48,13 @@ pub struct ShardSet {
 }
 
 impl ShardSet {
-    /// The directory `shards/NAME` of a storage. It need not exist.
+    /// Returns a handle to the `shards/NAME` directory, which need not exist.
     pub fn new(storage: &Arc<dyn Storage>, name: &str) -> Self {
         Self { storage: Arc::clone(storage), directory: format!("{SHARDS}/{name}") }
     }
 
-    /// The sets in a storage that is a directory of results, its directory `shards`, or one set.
+    /// Finds the shard sets in a storage location, which may be a results directory, its `shards`
+    /// subdirectory or a single set.
     ///
     /// # Errors
     /// Fails if the storage cannot be listed.
@@ -74,7 +75,8 @@ impl ShardSet {
         Ok(sets)
     }
 
-    /// Whether the directory has settings or results. That of a worker which writes to a bucket has neither.
+    /// Whether the directory contains settings or results. It contains neither if the worker writes to a
+    /// bucket.
     fn is_set(&self) -> Result<bool, RecordError> {
         Ok(self
             .files()?
@@ -86,12 +88,12 @@ impl ShardSet {
         if self.directory.is_empty() { name.to_owned() } else { format!("{}/{name}", self.directory) }
     }
 
-    /// The path or URL of the directory.
+    /// Returns the directory's path or URL.
     pub fn address(&self) -> String {
         self.storage.address(&self.directory)
     }
 
-    /// The path or URL of a file in the directory.
+    /// Returns the path or URL of a file in the directory.
     pub fn address_of(&self, name: &str) -> String {
         self.storage.address(&self.key(name))
     }
@@ -104,7 +106,7 @@ impl ShardSet {
         self.storage.put(&self.key(name), content)
     }
 
-    /// The content of a run's file with stars in place of the credentials of the storage. Its length and offsets stay.
+    /// Replaces storage credentials in a file's contents with asterisks, preserving length and offsets.
     pub fn without_secrets(&self, content: Vec<u8>) -> Vec<u8> {
         hide(content, &self.storage.secrets())
     }
@@ -117,7 +119,8 @@ impl ShardSet {
         self.storage.get(&self.key(name))
     }
 
-    /// Writes the result of an attempt, and returns its address. Its runs must have been written before.
+    /// Writes an attempt's result and returns its location. The attempt's runs must already have been
+    /// written.
     ///
     /// # Errors
     /// Fails if the storage cannot be reached, is full, or refuses the file.
@@ -146,8 +149,8 @@ impl ShardSet {
         Ok(self.files()?.into_iter().filter(|name| name.ends_with(RESULT)).collect())
     }
 
-    /// The numbers of the shards that have finished, going by the names of the files. This is for showing progress: a merge
-    /// trusts only their content.
+    /// Returns the numbers of the finished shards, based on file names. Use this only for progress reporting:
+    /// merging relies on file contents.
     ///
     /// # Errors
     /// Fails if the directory cannot be listed.

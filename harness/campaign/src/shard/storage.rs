@@ -7,7 +7,7 @@ use ordalia_store::record::{ConfinedPath, RecordError, read_bytes, write_whole};
 
 /// Files that all workers can write: a shared directory, or a bucket. A key is a relative path with slashes.
 pub trait Storage: Send + Sync {
-    /// The path or URL of a key, for messages and commands. It contains no secret.
+    /// Returns a key's path or URL, for use in messages and commands. The result never contains secrets.
     fn address(&self, key: &str) -> String;
 
     /// Creates or replaces a file atomically and durably: readers see all of the content, or none.
@@ -22,14 +22,14 @@ pub trait Storage: Send + Sync {
     /// Fails if the file is absent, cannot be read, or has more than [`max_file_bytes`](ordalia_store::record::max_file_bytes).
     fn get(&self, key: &str) -> Result<Vec<u8>, RecordError>;
 
-    /// The sorted names in a directory, each with whether it is a directory itself. The empty key is the root. An absent
-    /// directory is empty.
+    /// Lists a directory's entries in sorted order, each with a flag that is true for subdirectories. The
+    /// empty key refers to the root, and a missing directory is treated as empty.
     ///
     /// # Errors
     /// Fails if the directory cannot be read.
     fn list(&self, key: &str) -> Result<Vec<(String, bool)>, RecordError>;
 
-    /// The credentials of the storage. Nodes inherit them as variables, and may print them.
+    /// Returns the storage credentials, which nodes inherit as environment variables and might print.
     fn secrets(&self) -> Vec<&str> {
         Vec::new()
     }
@@ -40,7 +40,7 @@ pub trait Storage: Send + Sync {
 pub struct DirectoryStorage(ConfinedPath);
 
 impl DirectoryStorage {
-    /// The storage in a directory, which is created when the first file is written.
+    /// Creates storage backed by a directory. The directory itself is created on the first write.
     pub fn new(root: &Path) -> Self {
         Self(ConfinedPath::new(root))
     }

@@ -171,7 +171,7 @@ fn a_shard_cannot_answer_for_the_tests_of_another() {
     let merged = fixture.merge().unwrap();
     assert!(merged.tests.is_empty());
     assert!(
-        merged.gaps[1].to_string().contains("expected a test of shard 1/2 in line 3"),
+        merged.gaps[1].to_string().contains("expected a test from shard 1/2 on line 3"),
         "{:?}",
         merged.gaps
     );
@@ -185,7 +185,7 @@ fn other_builds_and_other_tests_are_refused() {
         let own = Fixture::new("build", "tests");
         let other = Fixture::new(build, tests);
         let apart = Shards::open(vec![own.set.clone(), other.set.clone()], "here").err().unwrap();
-        assert_eq!(apart.to_string().contains("first at /tests"), tests == "other", "{apart}");
+        assert_eq!(apart.to_string().contains("starting with /tests"), tests == "other", "{apart}");
         own.put("1/2", "a", &[Seed(0, Valid)]);
         own.set.put_result(&other.header("2/2", "a"), &[Seed(1, Valid)]).unwrap();
         for error in [apart, own.merge().err().unwrap()] {
@@ -210,7 +210,7 @@ fn impossible_settings_are_errors() {
     for (content, expected) in [
         (text.replace("\"shards\":2", "\"shards\":0"), "expected 1 to 10000 shards, found 0"),
         (text.replace("\"format\":1", "\"format\":2"), "expected format 1, found 2"),
-        (String::new(), "expected the settings of shards"),
+        (String::new(), "expected shard settings"),
     ] {
         fixture.set.put(SETTINGS, content.as_bytes()).unwrap();
         let error = fixture.merge().err().unwrap().to_string();

@@ -10,37 +10,37 @@ use ordalia_campaign::shard::Shard;
 use ordalia_store::plan::span;
 
 const BATCH: &str = "Batch";
-const MACHINES: &str = "Several machines";
+const MACHINES: &str = "Sharding";
 
 /// How long a batch runs, and on how many threads.
 #[derive(Debug, Args)]
 pub struct LimitArgs {
-    /// Begin no more tests after this time [default: no limit]
+    /// Stop starting new tests once this much time has elapsed [default: no limit]
     #[arg(long, value_name = "TIME", value_parser = span::parse, help_heading = BATCH)]
     pub budget: Option<Duration>,
-    /// Number of simulated tests that run in parallel [default: number of processors]
+    /// Number of simulated tests to run in parallel [default: number of CPUs]
     #[arg(short, long, value_parser = clap::value_parser!(u16).range(1..=256), help_heading = BATCH)]
     jobs: Option<u16>,
-    /// Begin anew, even if an unfinished batch could be resumed
+    /// Start over instead of resuming an unfinished batch of tests
     #[arg(long, help_heading = BATCH)]
     pub fresh: bool,
 }
 
 impl LimitArgs {
-    /// The budget of a search, and of shrinking a real run, unless one is given.
+    /// The default time budget for a search and for shrinking a real run.
     pub const DEFAULT_REAL_BUDGET: Duration = Duration::from_secs(600);
 
-    /// The number of parallel tests, if it is given.
+    /// Returns the value of `--jobs`, if specified.
     pub fn jobs(&self) -> Option<usize> {
         self.jobs.map(usize::from)
     }
 
-    /// The given number of parallel tests, or else `other`, or else the number of processors.
+    /// Returns the value of `--jobs`, falling back to `other` and then to the number of CPUs.
     pub fn jobs_or(&self, other: Option<usize>) -> usize {
         self.jobs().or(other).unwrap_or_else(processors)
     }
 
-    /// The end of a budget that begins now.
+    /// Returns the deadline for a budget that starts now.
     pub fn deadline(&self) -> Option<Instant> {
         Instant::now().checked_add(self.budget?)
     }
@@ -48,9 +48,10 @@ impl LimitArgs {
 
 /// Corrects the help of [`LimitArgs`] for a command whose tests all have real processes.
 pub(super) fn with_real_limits(command: clap::Command) -> clap::Command {
-    let jobs = "Number of tests that run in parallel [default: 2 for each processor; 1 if they would share hosts or files]";
+    let jobs = "Number of tests to run in parallel [default: 2 per CPU, or 1 if tests would share hosts or \
+         files]";
     command
-        .mut_arg("budget", |flag| flag.help("Begin no more tests after this time [default: 10m]"))
+        .mut_arg("budget", |flag| flag.help("Stop starting new tests once this much time has elapsed [default: 10m]"))
         .mut_arg("jobs", |flag| flag.help(jobs))
 }
 
@@ -59,22 +60,24 @@ pub(super) fn with_real_limits(command: clap::Command) -> clap::Command {
 pub struct BatchArgs {
     #[command(flatten)]
     pub limits: LimitArgs,
-    /// Write the result as JUnit XML
+    /// Write the results to this file as JUnit XML
     #[arg(long, value_name = "FILE", help_heading = BATCH)]
     pub junit: Option<PathBuf>,
-    /// Run only part I of N, counted from 1, for `results merge`; --results may be s3://BUCKET/PREFIX
+    /// Run only shard I of N (numbered from 1), to be combined later with `results merge`. With this flag,
+    /// --results also accepts s3://BUCKET/PREFIX
     #[arg(long, value_name = "I/N", help_heading = MACHINES)]
     pub shard: Option<Shard>,
-    /// Let this scheduler run all parts, and merge them
+    /// Submit all shards to this job scheduler and merge their results
     #[arg(long, value_enum, value_name = "SCHEDULER", help_heading = MACHINES)]
     pub on: Option<On>,
-    /// File with the table [slurm] or [kubernetes] [default: that of the campaign, if there is one]
+    /// File containing the [slurm] or [kubernetes] table [default: the campaign file, if any]
     #[arg(long, value_name = "FILE.toml", requires = "on", help_heading = MACHINES)]
     pub scheduler_file: Option<PathBuf>,
-    /// Print the script or manifest for the scheduler, and submit nothing
+    /// Print the job script or manifest without submitting it
     #[arg(long, requires = "on", help_heading = MACHINES)]
     pub print: bool,
-    /// The submission that has started this worker; the status is then 0 if the result was published
+    /// ID of the submission that started this worker. With this flag, the exit status is 0 if the result was
+    /// published
     #[arg(long, hide = true, requires = "shard")]
     pub submission: Option<Submission>,
 }

@@ -17,7 +17,7 @@ pub struct BenchSimArgs {
     /// Number of nodes
     #[arg(short, long, default_value_t = 5, value_parser = clap::value_parser!(u16).range(1..=99))]
     pub nodes: u16,
-    /// Virtual duration of each test [default: 30s]
+    /// Duration of each test, in virtual time [default: 30s]
     #[arg(short, long, value_name = "TIME", value_parser = span::parse)]
     pub time_limit: Option<Duration>,
     /// Repeat all measurements this many times and print the medians
@@ -26,10 +26,10 @@ pub struct BenchSimArgs {
     /// Print the measurements as JSON
     #[arg(long)]
     pub json: bool,
-    /// Seeds to run in each measurement, B excluded
+    /// Range of seeds to run for each measurement (B is exclusive)
     #[arg(long, value_name = "A..B", default_value = "0..60", value_parser = Seeds::parse_range)]
     pub seeds: Range<u64>,
-    /// Operations per second of virtual time, all clients together, or max
+    /// Total operations per second of virtual time across all clients, or `max` for no limit
     #[arg(short, long, default_value = "200")]
     pub rate: Rate,
 }
@@ -44,11 +44,13 @@ impl BenchSimArgs {
 /// The subcommands of `bench`.
 #[derive(Debug, Subcommand)]
 pub enum BenchCommand {
-    /// Plant known bugs, and count the seeds until the simulator finds them
+    /// Plant known bugs and count how many seeds the simulator needs to find them
     Bugs(Box<BenchBugsArgs>),
-    /// Test that the claims of targets hold within their assumptions, and fail beyond them
+    /// Check that each target's claims hold under its assumptions and fail when those assumptions are
+    /// violated
     Claims(Box<BenchClaimsArgs>),
-    /// Measure the simulator: tests per minute, with and without faults, on one core and on all
+    /// Measure simulator throughput in tests per minute, with and without faults, on one core and on all
+    /// cores
     Sim(BenchSimArgs),
 }
 
@@ -57,25 +59,27 @@ pub enum BenchCommand {
 pub struct BenchBugsArgs {
     /// System under test [default: all]
     pub target: Option<String>,
-    /// Search for this bug; can be repeated [default: all bugs of the target]
+    /// Planted bug to search for (may be repeated) [default: all of the target's bugs]
     #[arg(long = "bug", value_name = "NAME", help_heading = "Search")]
     pub bugs: Vec<String>,
-    /// Seeds of the first round, B excluded; if none of them finds a bug, it counts as missed
+    /// Range of seeds for the first round (B is exclusive). A bug is reported as missed if none of these
+    /// seeds finds it
     #[arg(long, value_name = "A..B", default_value = "0..1000", value_parser = Seeds::parse_range, help_heading = "Search")]
     pub seeds: Range<u64>,
-    /// Search for each bug this many times, each time with other seeds
+    /// Number of times to search for each bug, using different seeds each time
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=1000), help_heading = "Search")]
     pub rounds: u64,
-    /// Run this many more seeds for each bug that was found, to say which drawn settings matter
+    /// Number of extra seeds to run for each detected bug, to identify which randomized settings help expose
+    /// it
     #[arg(long, value_name = "NUMBER", default_value_t = 64, help_heading = "Search")]
     pub sample: u64,
-    /// Shrink the first failing test of each bug, and print its faults
+    /// Shrink the first failing test for each bug and print its faults
     #[arg(long, conflicts_with_all = ["shard", "on"], help_heading = "Search")]
     pub shrink: bool,
-    /// Time limit for shrinking one failing test
+    /// Time limit for shrinking each failing test
     #[arg(long, value_name = "TIME", default_value = "10m", value_parser = span::parse, help_heading = "Search")]
     pub shrink_time: Duration,
-    /// Store the shrunk tests in this directory, one file per bug
+    /// Save the minimized tests in this directory, one file per bug
     #[arg(long, value_name = "DIR", requires = "shrink", help_heading = "Search")]
     pub keep: Option<PathBuf>,
     #[command(flatten)]
@@ -89,9 +93,9 @@ pub struct BenchBugsArgs {
 /// The arguments of `bench claims`.
 #[derive(Debug, Args)]
 pub struct BenchClaimsArgs {
-    /// Test only the claims of these targets
+    /// Only test the claims of these targets
     pub targets: Vec<String>,
-    /// Seeds to run within the assumptions, B excluded
+    /// Range of seeds for the tests that respect the target's assumptions (B is exclusive)
     #[arg(long, value_name = "A..B", default_value = "0..100", value_parser = Seeds::parse_range)]
     pub seeds: Range<u64>,
     #[command(flatten)]

@@ -8,10 +8,11 @@ use clap::Args;
 /// The arguments of `serve`.
 #[derive(Debug, Args)]
 pub struct ServeArgs {
-    /// Address to listen at; beyond loopback, requests need the token that is printed
+    /// Address to listen on. For non-loopback addresses, requests must include the access token printed at
+    /// startup
     #[arg(long, value_name = "IP", default_value = "127.0.0.1")]
     pub host: IpAddr,
-    /// Port; 0 takes a free one
+    /// Port to listen on, or 0 to pick a free port
     #[arg(short, long, default_value_t = 8080)]
     pub port: u16,
 }
@@ -19,7 +20,7 @@ pub struct ServeArgs {
 /// The arguments of `open`.
 #[derive(Debug, Args)]
 pub struct OpenArgs {
-    /// A run, a campaign or a comparison
+    /// Run, campaign or comparison to open
     #[arg(default_value = "latest")]
     pub run: PathBuf,
 }

@@ -12,13 +12,14 @@ use super::{BatchArgs, CheckLimitArgs, OutputArgs};
 /// The arguments of `campaign`.
 #[derive(Debug, Args)]
 pub struct CampaignArgs {
-    /// File with the matrix of tests; the flags override its limits
+    /// Campaign file that defines the test matrix. Command-line flags override the limits set in the file
     #[arg(value_name = "FILE.toml")]
     pub file: PathBuf,
-    /// Number of tests with real processes that run in parallel [default: from the file, or 1]
+    /// Number of real-process tests to run in parallel [default: from the campaign file, or 1]
     #[arg(long, value_name = "JOBS", value_parser = clap::value_parser!(u16).range(1..=256))]
     pub real_jobs: Option<u16>,
-    /// Stop at the first invalid run. With =unknown, stop at the first that is not valid; with =cell, stop only its cell
+    /// Stop after the first invalid run. Use --fail-fast=unknown to also stop on an unknown verdict, or
+    /// --fail-fast=cell to stop only the affected matrix cell
     #[arg(
         long,
         value_name = "WHEN",
@@ -28,10 +29,10 @@ pub struct CampaignArgs {
         value_parser = |text: &str| text.parse::<FailFast>()
     )]
     pub fail_fast: Option<FailFast>,
-    /// Shrink failing simulated tests before they are stored
+    /// Shrink failing simulated tests before storing them
     #[arg(long)]
     pub shrink: bool,
-    /// Time limit for shrinking one failing test
+    /// Time limit for shrinking each failing test
     #[arg(long, value_name = "TIME", default_value = "10m", value_parser = span::parse)]
     pub shrink_time: Duration,
     #[command(flatten)]

@@ -17,10 +17,10 @@ pub struct UpArgs {
     /// Number of nodes [default: depends on the target]
     #[arg(short, long, value_parser = clap::value_parser!(u16).range(1..=1000))]
     pub nodes: Option<u16>,
-    /// Give each node POST /client_request and GET /status on loopback
+    /// Serve POST /client_request and GET /status for each node on the loopback interface
     #[arg(long)]
     pub http: bool,
-    /// HTTP port of n1; the other nodes have the next ones; 0 takes free ports
+    /// HTTP port for node n1, or 0 to pick free ports. The remaining nodes use consecutive ports
     #[arg(long, value_name = "PORT", default_value_t = 5001, requires = "http")]
     pub http_port: u16,
     /// The value of `--results`.
@@ -33,7 +33,8 @@ pub struct UpArgs {
 pub struct ClusterArgs {
     #[command(subcommand)]
     pub command: ClusterCommand,
-    /// Directory for stored runs; the other commands find the cluster of `up` there
+    /// Directory where runs are stored. The other subcommands use this directory to locate the cluster
+    /// started by `cluster up`
     #[arg(long, value_name = "DIR", default_value = "results", global = true)]
     pub results: PathBuf,
 }
@@ -41,7 +42,7 @@ pub struct ClusterArgs {
 /// The subcommands of `cluster`.
 #[derive(Debug, Subcommand)]
 pub enum ClusterCommand {
-    /// Start a cluster and keep it running; the other commands act on it from another terminal
+    /// Start a cluster and keep it running, so that you can control it from another terminal
     Up(UpArgs),
     #[command(flatten)]
     Action(Action),
@@ -50,81 +51,82 @@ pub enum ClusterCommand {
 /// One node.
 #[derive(Debug, Args, Serialize, Deserialize)]
 pub struct Who {
-    /// A node such as n2, or leader, follower, or faulty: the one with the latest fault
+    /// Node to act on: a name such as n2, `leader`, `follower`, or `faulty` (the node most recently affected
+    /// by a fault)
     pub node: String,
 }
 
 /// A key at a node.
 #[derive(Debug, Args, Serialize, Deserialize)]
 pub struct At {
-    /// The key
+    /// Key to operate on
     pub key: String,
-    /// The node to ask: one such as n2, or leader, follower or faulty [default: the leader]
+    /// Node to send the request to: a name such as n2, `leader`, `follower` or `faulty` [default: the leader]
     #[arg(long)]
     pub node: Option<String>,
 }
 
-/// What is done with a running cluster.
+/// An action on a running cluster.
 #[derive(Debug, Subcommand, Serialize, Deserialize)]
 pub enum Action {
-    /// Show the nodes and the faults in force
+    /// Show node status and active faults
     Status,
-    /// Kill a node; it loses what it has not synced to disk
+    /// Kill a node, discarding any data it has not synced to disk
     Kill(Who),
-    /// Stop the process of a node, without ending it
+    /// Suspend a node's process without terminating it
     Pause(Who),
-    /// Let a paused node continue
+    /// Resume a paused node
     Resume(Who),
-    /// Start a killed node again; one that runs is killed first
+    /// Restart a node, killing it first if it is still running
     Restart(Who),
-    /// Cut nodes off from all others; clients still reach them
+    /// Partition nodes from the rest of the cluster (clients can still reach them)
     Cut {
-        /// The nodes on one side
+        /// Nodes on one side of the partition
         #[arg(required = true, value_delimiter = ',')]
         nodes: Vec<String>,
     },
-    /// Delay all messages between a node and the others
+    /// Delay all messages between a node and its peers
     Delay {
         #[command(flatten)]
         who: Who,
-        /// The delay in each direction
+        /// Delay to add in each direction
         #[arg(default_value = "200ms", value_parser = span::parse)]
         time: Duration,
     },
-    /// End all faults
+    /// Heal all active faults
     Heal,
-    /// Write a value; the status is 0 if it is written, 1 if not, 2 if that is unknown
+    /// Write a value (exits with 0 on success, 1 on failure, or 2 if the outcome is indeterminate)
     #[command(allow_negative_numbers = true)]
     Put {
         #[command(flatten)]
         at: At,
-        /// JSON, or any text
+        /// Value to write, as JSON or plain text
         value: String,
     },
     /// Read a value
     Get(At),
-    /// Write a value only if the key has an expected one
+    /// Compare and set: write a value only if the key currently holds the expected value
     #[command(allow_negative_numbers = true)]
     Cas {
         #[command(flatten)]
         at: At,
-        /// The expected value
+        /// Expected current value
         from: String,
-        /// The new value
+        /// New value to write
         to: String,
     },
-    /// Show the last lines of a node's log
+    /// Show the last few lines of a node's log
     Logs {
         #[command(flatten)]
         who: Who,
-        /// Number of lines
+        /// Number of lines to show
         #[arg(short = 'n', long, default_value_t = 20)]
         lines: usize,
     },
-    /// Show the operations and faults so far
+    /// Show the operations and faults recorded so far
     History,
-    /// Check whether the operations so far are linearizable
+    /// Check whether the history recorded so far is linearizable
     Check,
-    /// Stop the cluster, and write its report
+    /// Stop the cluster and write a report
     Down,
 }

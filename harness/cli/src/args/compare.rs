@@ -14,13 +14,15 @@ use super::{BatchArgs, OutputArgs, TestArgs};
 /// The arguments of `compare`.
 #[derive(Debug, Args)]
 pub struct CompareArgs {
-    /// Targets with their options, each in quotes; the first is the reference
+    /// Targets to compare, each quoted together with its options. The first target is the baseline
     #[arg(required_unless_present = "runs", conflicts_with = "runs")]
     pub sides: Vec<String>,
-    /// Compare these stored runs; nothing is run
+    /// Compare these stored runs instead of running new tests
     #[arg(long, value_name = "RUN", num_args = 1.., conflicts_with_all = ["shard", "on"], help_heading = "Comparison")]
     pub runs: Vec<PathBuf>,
-    /// Seeds to run, B excluded; all sides get the same faults and operations from a seed [default: 0..10; 0..20 with --sim; 0..5 with --by; with --budget, until the headline metrics are decided]
+    /// Range of seeds to run (B is exclusive). For a given seed, every target sees the same faults and
+    /// operations [default: 0..10; 0..20 with --sim; 0..5 with --by; with --budget, seeds are added until the
+    /// headline metrics are conclusive]
     #[arg(
         long,
         value_name = "A..B",
@@ -28,19 +30,21 @@ pub struct CompareArgs {
         help_heading = "Comparison"
     )]
     pub seeds: Option<Range<u64>>,
-    /// Plot curves over nodes, concurrency, rate, keys, value-size or an option of the targets
+    /// Vary one parameter and plot each metric against it: nodes, concurrency, rate, keys, value-size or a
+    /// target option
     #[arg(long, value_name = "NAME=A,B,…", conflicts_with_all = ["runs", "warm_up", "shard", "on"], help_heading = "Comparison")]
     pub by: Option<By>,
-    /// With --by, also draw one metric against another
+    /// Also plot one metric against another (requires --by)
     #[arg(long, value_name = "METRIC,METRIC", requires = "by", value_parser = two_names, help_heading = "Comparison")]
     pub trade_off: Option<[String; 2]>,
-    /// Run in the simulator, not with real processes
+    /// Use the simulator instead of real processes
     #[arg(long, help_heading = "Comparison")]
     pub sim: bool,
-    /// Simulated network: rack, zones, regions, or random for each seed [default: rack]
+    /// Simulated network topology: `rack`, `zones`, `regions`, or `random` to vary it per seed [default:
+    /// rack]
     #[arg(long, value_name = "NAME", requires = "sim", help_heading = "Comparison")]
     pub environment: Option<SimEnvironment>,
-    /// First run each side for this time without faults; these runs do not count
+    /// Warm up each target for this long without faults. Warm-up runs are excluded from the results
     #[arg(
         long,
         value_name = "TIME",
@@ -59,7 +63,7 @@ pub struct CompareArgs {
 
 fn two_names(text: &str) -> Result<[String; 2], String> {
     let names: Vec<String> = text.split(',').map(str::to_owned).collect();
-    names.try_into().map_err(|_| "expected the names of two metrics, such as p50_us,ok_per_s".to_owned())
+    names.try_into().map_err(|_| "expected two metric names, such as p50_us,ok_per_s".to_owned())
 }
 
 impl CompareArgs {

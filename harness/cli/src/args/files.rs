@@ -12,7 +12,7 @@ use super::{CheckLimitArgs, ImportArgs};
 pub enum HistoryCommand {
     /// Convert a recorded history to another format
     Convert(ConvertArgs),
-    /// Verify the certificate of a verdict against the history
+    /// Verify a verdict's certificate against the original history
     Verify(VerifyArgs),
 }
 
@@ -21,15 +21,16 @@ pub enum HistoryCommand {
 pub struct VerifyArgs {
     /// History file
     pub history: PathBuf,
-    /// Certificate that `check --certificate` wrote
+    /// Certificate written by `check --certificate`
     pub certificate: PathBuf,
-    /// Model that the history must have been checked with [default: guessed from the names of the operations]
+    /// Model that the certificate must match [default: inferred from the operation names]
     #[arg(long, value_name = "NAME")]
     pub model: Option<String>,
-    /// Initial value that it must have been checked with, as for `check` [default: depends on the model]
+    /// Initial value that the certificate must match, in the same format as `check --initial` [default:
+    /// depends on the model]
     #[arg(long, value_name = "VALUE")]
     pub initial: Option<String>,
-    /// Isolation level that transactions must have been checked with [default: strict-serializable]
+    /// Isolation level that the certificate must match [default: strict-serializable]
     #[arg(long, value_name = "NAME")]
     pub level: Option<Level>,
     #[command(flatten)]
@@ -42,10 +43,10 @@ pub struct ConvertArgs {
     /// History file to read
     #[arg(value_name = "IN")]
     pub input: PathBuf,
-    /// File to write, or - for the standard output; names that end in .gz or .zst are compressed
+    /// Output file, or `-` for standard output. The output is compressed if the file name ends in .gz or .zst
     #[arg(value_name = "OUT")]
     pub output: PathBuf,
-    /// Format to write: jsonl or edn [default: from the name of OUT]
+    /// Output format: jsonl or edn [default: inferred from the output file name]
     #[arg(long, value_enum, value_name = "FORMAT", hide_possible_values = true)]
     pub to: Option<Written>,
     #[command(flatten)]
@@ -57,22 +58,22 @@ pub struct ConvertArgs {
 pub enum Written {
     /// One JSON event per line.
     Jsonl,
-    /// Operation maps, for Knossos and Elle.
+    /// EDN operation maps, as used by Knossos and Elle.
     Edn,
 }
 
 /// The arguments of `report`.
 #[derive(Debug, Args)]
 pub struct ReportArgs {
-    /// Directory of the run; the path may start at the results directory
+    /// Path to the run directory (may be relative to the results directory)
     #[arg(default_value = "latest")]
     pub run: PathBuf,
     #[command(flatten)]
     pub check_limits: CheckLimitArgs,
-    /// Write each plot as PNG too
+    /// Also export each plot as a PNG file
     #[arg(long, help_heading = "Output")]
     pub png: bool,
-    /// Run the model and the checkers of a run that was made elsewhere, without asking
+    /// Skip the confirmation prompt before executing the model and checkers of a run recorded elsewhere
     #[arg(long)]
     pub yes: bool,
     /// Print the verdict as JSON

@@ -12,28 +12,29 @@ pub struct GateArgs {
     /// Baseline file
     #[arg(long, value_name = "FILE")]
     pub baseline: PathBuf,
-    /// Campaign to run [default: named in the baseline; for a new baseline, the same name with .toml]
+    /// Campaign file to run [default: the one recorded in the baseline or, for a new baseline, the baseline
+    /// path with a .toml extension]
     #[arg(long, value_name = "FILE.toml")]
     pub campaign: Option<PathBuf>,
-    /// Compare the metrics of real runs as if the baseline were from this machine
+    /// Compare metrics from real-process runs even if the baseline was recorded on a different machine
     #[arg(long)]
     pub any_machine: bool,
-    /// Plant this bug, to test that the gate fails; can be repeated
+    /// Plant this bug to verify that the gate catches it (may be repeated)
     #[arg(long = "bug", value_name = "NAME")]
     pub bugs: Vec<String>,
     #[command(flatten)]
     pub batch: BatchArgs,
-    /// Write a new baseline; nothing is compared
+    /// Record a new baseline instead of comparing against the existing one
     #[arg(
         long,
         conflicts_with_all = ["budget", "junit", "markdown", "github", "bugs", "shard", "on"],
         help_heading = "Baseline"
     )]
     pub update: bool,
-    /// Accept new violations into the baseline, for this reason
+    /// Accept new violations into the baseline, recording the given reason
     #[arg(long, value_name = "REASON", requires = "update", help_heading = "Baseline")]
     pub accept: Option<String>,
-    /// Repeat the real runs this many times, at least 3, to measure their noise
+    /// Number of times to repeat real-process runs to estimate measurement noise (minimum 3)
     #[arg(
         long,
         value_name = "TIMES",
@@ -45,10 +46,10 @@ pub struct GateArgs {
     pub repetitions: u16,
     #[command(flatten, next_help_heading = "Output")]
     pub output: GateOutputArgs,
-    /// Directory for stored runs
+    /// Directory where runs are stored
     #[arg(long, value_name = "DIR", default_value = "results", help_heading = "Output")]
     pub results: PathBuf,
-    /// Print plain lines, no live progress
+    /// Print plain text instead of the live progress display
     #[arg(long, help_heading = "Output")]
     pub plain: bool,
 }
@@ -56,13 +57,13 @@ pub struct GateArgs {
 /// The files and annotations that a gate writes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Args)]
 pub struct GateOutputArgs {
-    /// Write a short Markdown summary, for example for a pull request
+    /// Write a short Markdown summary, suitable for a pull request comment
     #[arg(long, value_name = "FILE")]
     pub markdown: Option<PathBuf>,
-    /// Print GitHub annotations and add the summary to the job summary
+    /// Emit GitHub Actions annotations and append the results to the job summary
     #[arg(long)]
     pub github: bool,
-    /// Address at which the directory of stored runs is published, for the links to reports [default: its path]
+    /// Base URL where the results directory is published, used for links to reports [default: the local path]
     #[arg(long, value_name = "URL")]
     pub results_url: Option<String>,
 }

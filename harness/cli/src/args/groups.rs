@@ -5,10 +5,10 @@ use clap::builder::Styles;
 
 /// The headings, each with the names of its commands.
 const GROUPS: [(&str, &[&str]); 5] = [
-    ("Find a bug", &["run", "search", "sim", "shrink"]),
+    ("Find bugs", &["run", "search", "sim", "shrink"]),
     ("Run many tests", &["campaign", "gate", "compare", "bench"]),
     ("Bring your own system or history", &["target", "doctor", "cluster", "check", "history"]),
-    ("Look at results", &["results", "explain"]),
+    ("Inspect results", &["results", "explain"]),
     ("Reference", &["list", "manual"]),
 ];
 

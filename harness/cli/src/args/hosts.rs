@@ -9,10 +9,11 @@ use ordalia_store::record::read_text;
 #[derive(Clone, Debug, Default, Args)]
 #[command(next_help_heading = "Hosts")]
 pub struct HostArgs {
-    /// Run each node on one of these hosts, with your ssh; HOST=ADDRESS also names the address of its node
+    /// Run the nodes on these hosts over SSH, one node per host. Use HOST=ADDRESS to specify a node's IP
+    /// address
     #[arg(long, value_name = "HOSTS", value_delimiter = ',')]
     hosts: Vec<String>,
-    /// The same, from a file with one host in each line
+    /// Read the list of hosts from a file, one per line
     #[arg(long, value_name = "FILE", conflicts_with = "hosts", value_parser = listed)]
     hosts_file: Option<Listed>,
 }
@@ -34,7 +35,7 @@ fn listed(path: &str) -> Result<Listed, String> {
         text.lines().filter_map(|line| line.split('#').next()).map(str::trim).filter(|line| !line.is_empty());
     let hosts = Vec::from_iter(lines.map(str::to_owned));
     if hosts.is_empty() {
-        Err("expected a host in each line, found none".to_owned())
+        Err("expected one host per line, found none".to_owned())
     } else {
         Ok(Listed(hosts))
     }

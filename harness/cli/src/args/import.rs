@@ -7,27 +7,29 @@ use ordalia_store::plan::unknown;
 
 /// How a history is read.
 #[derive(Debug, Args)]
-#[command(next_help_heading = "Reading")]
+#[command(next_help_heading = "Input")]
 pub struct ImportArgs {
-    /// Format of the file
+    /// Input file format
     #[arg(long, value_enum, default_value_t = Format::Auto)]
     format: Format,
-    /// Name that a field has in the file, such as time=t_ns; can be repeated
+    /// Map a history field to the name used in the input file, such as time=t_ns (may be repeated)
     #[arg(long = "map", value_name = "FIELD=NAME", value_delimiter = ',', value_parser = field)]
     fields: Vec<(String, String)>,
-    /// Field that does not matter, although it looks like an outcome, a key, a session or an argument, or F.result or F.argument for those of the operation F; can be repeated
+    /// Ignore a field even if it looks like an outcome, key, session or argument (may be repeated). Use
+    /// F.result or F.argument to ignore the result or argument of operation F
     #[arg(long = "ignore", value_name = "NAME", value_delimiter = ',')]
     ignored: Vec<String>,
-    /// Give an operation, a step of a txn or an outcome another name, such as put=write or busy=fail; can be repeated
+    /// Rename an operation, transaction step or outcome, such as put=write or busy=fail (may be repeated)
     #[arg(long = "rename", value_name = "OLD=NEW", value_delimiter = ',', value_parser = pair)]
     renames: Vec<(String, String)>,
-    /// Each value is [key value], or [key from to] for a cas, as Jepsen prints independent keys
+    /// Parse each value as [key value], or [key from to] for a cas, which is how Jepsen prints independent
+    /// keys
     #[arg(long)]
     plain_keys: bool,
-    /// Take "812" and 812.0 for 812
+    /// Treat values such as "812" and 812.0 as the integer 812
     #[arg(long)]
     coerce: bool,
-    /// Value that stands for nil, such as NotFound or -1
+    /// Value to treat as nil, such as NotFound or -1
     #[arg(long, value_name = "VALUE", allow_negative_numbers = true)]
     nil: Option<String>,
 }
@@ -50,7 +52,7 @@ enum Format {
 fn pair(text: &str) -> Result<(String, String), String> {
     let pair = text.split_once('=').filter(|(left, right)| !left.is_empty() && !right.is_empty());
     pair.map(|(left, right)| (left.to_owned(), right.to_owned()))
-        .ok_or_else(|| "expected two names with = between them".to_owned())
+        .ok_or_else(|| "expected two names separated by =".to_owned())
 }
 
 fn field(text: &str) -> Result<(String, String), String> {

@@ -10,7 +10,7 @@ pub struct ListArgs {
     /// What to list
     #[arg(value_enum, value_name = "targets|workloads|requests|faults|bugs|models|checkers|claims")]
     pub what: Listing,
-    /// List only the bugs or the claims of these targets
+    /// Only list bugs or claims for these targets
     pub targets: Vec<String>,
     #[command(flatten)]
     pub claims: ClaimsArgs,
@@ -27,10 +27,10 @@ impl ListArgs {
 #[derive(Debug, Default, PartialEq, Eq, Args)]
 #[command(next_help_heading = "Claims")]
 pub struct ClaimsArgs {
-    /// Print a Markdown document, with a command for each failure
+    /// Print a Markdown document that includes a command to reproduce each failure
     #[arg(long)]
     pub markdown: bool,
-    /// Directory of the stored results, claims.json [default: results]
+    /// Directory containing the claims.json results file [default: results]
     #[arg(long, value_name = "DIR")]
     results: Option<PathBuf>,
 }
@@ -45,20 +45,20 @@ impl ClaimsArgs {
 /// What can be listed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Listing {
-    /// The systems that can be tested.
+    /// Systems that can be tested.
     Targets,
-    /// What clients do, and the values of --claim for each workload.
+    /// Client workloads and the --claim values that each one accepts.
     Workloads,
-    /// The requests of each target, with the workloads that make them.
+    /// Requests that each target supports, and the workloads that send them.
     Requests,
-    /// The faults that can be injected.
+    /// Faults that can be injected.
     Faults,
-    /// The bugs that can be planted.
+    /// Bugs that can be planted.
     Bugs,
-    /// The objects whose histories can be checked for linearizability.
+    /// Models available for linearizability checking.
     Models,
-    /// The properties that are checked, in recorded histories or only in runs.
+    /// Checkers for recorded histories and for live runs.
     Checkers,
-    /// What each target claims and assumes, and whether the claims held.
+    /// Each target's claims and assumptions, and whether the claims held in testing.
     Claims,
 }

@@ -7,21 +7,21 @@ use clap::Subcommand;
 /// The subcommands of `manual`.
 #[derive(Debug, Subcommand)]
 pub enum ManualCommand {
-    /// Write the man pages
+    /// Generate man pages
     Man {
-        /// Directory for a page of each command [default: print the main page]
+        /// Output directory, with one man page per command [default: print the top-level page]
         directory: Option<PathBuf>,
     },
-    /// Print the whole reference as Markdown
+    /// Print the full command reference as Markdown
     Markdown,
-    /// Print the completions for a shell
+    /// Print a shell completion script
     Completions {
-        /// The shell
+        /// Shell to generate completions for
         shell: clap_complete::Shell,
     },
-    /// Print the JSON Schema of a kind of file, for an editor
+    /// Print the JSON Schema for a configuration file, for use in an editor
     Schema {
-        /// The kind of file
+        /// Type of file to print the schema for
         file: FileKind,
     },
 }

@@ -9,15 +9,15 @@ use super::GateOutputArgs;
 /// The arguments of `merge`.
 #[derive(Debug, Args)]
 pub struct MergeArgs {
-    /// Where the shards wrote their results: directories, or s3://BUCKET/PREFIX
+    /// Locations of the shard results: directories or s3://BUCKET/PREFIX URLs
     #[arg(value_name = "DIR", required = true)]
     pub places: Vec<PathBuf>,
-    /// Write the result as JUnit XML
+    /// Write the results to this file as JUnit XML
     #[arg(long, value_name = "FILE", help_heading = "Output")]
     pub junit: Option<PathBuf>,
-    /// Print the result as JSON; not for a gate
+    /// Print the result as JSON (not supported for gate results)
     #[arg(long, help_heading = "Output")]
     pub json: bool,
-    #[command(flatten, next_help_heading = "Output of a gate")]
+    #[command(flatten, next_help_heading = "Gate output")]
     pub gate: GateOutputArgs,
 }

@@ -13,31 +13,31 @@ use super::TargetArgs;
 pub struct NodeArgs {
     #[command(flatten)]
     pub target: TargetArgs,
-    /// Id of this node, such as n1
+    /// ID of this node, such as n1
     #[arg(long, required_unless_present = "stdio")]
     pub id: Option<NodeId>,
     /// Address to listen on
     #[arg(long, required_unless_present = "stdio")]
     pub listen: Option<SocketAddr>,
-    /// Id and address of a peer, such as n2=127.0.0.1:4002; once for each peer
+    /// ID and address of a peer, such as n2=127.0.0.1:4002 (repeat for each peer)
     #[arg(long = "peer", value_parser = peer)]
     pub peers: Vec<(NodeId, SocketAddr)>,
     /// Number of nodes in the cluster, if not all of them are peers
     #[arg(long)]
     pub cluster: Option<u16>,
-    /// Data directory [default with --stdio: $ORDALIA_DATA, or a temporary one]
+    /// Data directory [default with --stdio: $ORDALIA_DATA, or a temporary directory]
     #[arg(long, required_unless_present = "stdio")]
     pub data: Option<PathBuf>,
-    /// Be a program for Maelstrom: all messages pass through standard input and output
+    /// Run as a Maelstrom node, exchanging all messages over standard input and output
     #[arg(long, conflicts_with_all = ["id", "listen", "peers", "cluster", "until_eof"])]
     pub stdio: bool,
     /// URL of the external service
     #[arg(long, value_name = "URL")]
     pub external_service: Option<String>,
-    /// File for the node events
+    /// File to write node events to
     #[arg(long, value_name = "FILE")]
     pub events: Option<PathBuf>,
-    /// Exit when the standard input ends
+    /// Exit when standard input is closed
     #[arg(long)]
     pub until_eof: bool,
 }

@@ -29,7 +29,7 @@ const NAME_OTHER_FILES: [&str; 5] =
 /// Parses the command line.
 ///
 /// # Errors
-/// Fails if the command line is wrong, or if it asks for help.
+/// Fails if the command line is invalid or requests help.
 pub fn parse(catalog: &Catalog, words: impl IntoIterator<Item = OsString>) -> Result<Command, clap::Error> {
     let words = super::maelstrom::translate(words.into_iter().collect());
     let file = file_among(catalog, &words)?;
@@ -118,9 +118,9 @@ pub fn parser(catalog: &Catalog, target: Option<&Declaration>) -> Result<clap::C
         parser = parser.mut_subcommand(name, super::batch::with_real_limits);
     }
     parser = parser.mut_subcommand("search", super::search::with_drawn_defaults);
-    let jobs = "Number of seeds that run in parallel [default: 1; with --sim, the number of processors]";
+    let jobs = "Number of seeds to run in parallel [default: 1, or the number of CPUs with --sim]";
     parser = parser.mut_subcommand("compare", |command| command.mut_arg("jobs", |flag| flag.help(jobs)));
-    let fail_fast = "Stop soon after the first violation [default]";
+    let fail_fast = "Stop shortly after the first violation [default]";
     parser =
         parser.mut_subcommand("run", |command| command.mut_arg("fail-fast", |flag| flag.help(fail_fast)));
     // A sweep honours this flag, although a single simulated test cannot.
@@ -179,7 +179,7 @@ fn check_options(catalog: &Catalog, parser: &clap::Command, path: &[&str]) -> Re
         None => Ok(()),
         Some(option) => {
             let why = format!(
-                "a target of this program has the option --{option}, but so has the command {name}\n"
+                "the target option --{option} conflicts with an option of the {name} command\n"
             );
             Err(clap::Error::raw(ErrorKind::ArgumentConflict, why))
         }
@@ -210,7 +210,7 @@ fn with_target_options(
             format!(" [possible values: {}]", option.values.join(", "))
         };
         arg.help(format!("{}{values} [default: {}]", option.about, option.default))
-            .help_heading(format!("Options of {target}"))
+            .help_heading(format!("Options for {target}"))
     }))
 }
 

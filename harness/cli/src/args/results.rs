@@ -11,7 +11,7 @@ use super::{MergeArgs, OpenArgs, ReportArgs, ServeArgs};
 /// The arguments of `results`.
 #[derive(Debug, Args)]
 pub struct ResultsArgs {
-    /// Directory for stored runs
+    /// Directory where runs are stored
     #[arg(long, value_name = "DIR", default_value = "results", global = true)]
     pub results: PathBuf,
     #[command(subcommand)]
@@ -23,37 +23,37 @@ pub struct ResultsArgs {
 pub enum ResultsCommand {
     /// List stored runs, newest first
     List(ListResultsArgs),
-    /// Show one run: verdict, metrics, and the command that repeats it
+    /// Show a run's verdict and metrics, and the command to reproduce it
     Show(ShowArgs),
-    /// Show how two runs differ: settings, verdicts, metrics
+    /// Compare the settings, verdicts and metrics of two runs
     Diff(DiffArgs),
-    /// Show the newest report in the browser
+    /// Open the latest report in a browser
     Open(OpenArgs),
-    /// Browse all results on a local web page
+    /// Start a local web server for browsing results
     Serve(ServeArgs),
-    /// Check a stored run again and rewrite its report
+    /// Recheck a stored run and regenerate its report
     Report(ReportArgs),
-    /// Merge the results of --shard, as if all tests had run on one machine
+    /// Merge sharded results as if all tests had run on one machine
     Merge(MergeArgs),
     /// Remove runs, campaigns or comparisons
     Rm(RmArgs),
-    /// Compress stored runs and remove old ones; without --yes, only print what would be done
+    /// Compress stored runs and remove old ones (a dry run unless you pass --yes)
     Gc(GcArgs),
 }
 
 /// The arguments of `results list`.
 #[derive(Debug, Args)]
 pub struct ListResultsArgs {
-    /// Only runs of this target
+    /// Only list runs of this target
     #[arg(long)]
     pub target: Option<String>,
-    /// Only runs with this verdict; unjudged runs have none
+    /// Only list runs with this verdict (use `unjudged` for runs without a verdict)
     #[arg(long, value_enum)]
     pub verdict: Option<VerdictFilter>,
-    /// Only runs started within this time, such as 30m, 12h or 7d
+    /// Only list runs newer than this age, such as 30m, 12h or 7d
     #[arg(long, value_name = "AGE", value_parser = span::parse_age)]
     pub since: Option<Duration>,
-    /// Print at most this many runs; 0 for all
+    /// Maximum number of runs to list, or 0 for no limit
     #[arg(long, default_value_t = 50)]
     pub limit: usize,
     /// Print the runs as JSON
@@ -67,17 +67,17 @@ pub enum VerdictFilter {
     Valid,
     Unknown,
     Invalid,
-    /// No verdict: the run is still in progress, or its controller died.
+    /// The run has no verdict because it is still in progress or its controller died.
     Unjudged,
 }
 
 /// The arguments of `results show`.
 #[derive(Debug, Args)]
 pub struct ShowArgs {
-    /// Directory of the run; the path may start at the results directory
+    /// Path to the run directory (may be relative to the results directory)
     #[arg(default_value = "latest")]
     pub run: PathBuf,
-    /// Print settings, verdict and metrics as JSON
+    /// Print the settings, verdict and metrics as JSON
     #[arg(long)]
     pub json: bool,
 }
@@ -85,7 +85,7 @@ pub struct ShowArgs {
 /// The arguments of `results rm`.
 #[derive(Debug, Args)]
 pub struct RmArgs {
-    /// Directories of runs, campaigns or comparisons; paths may start at the results directory
+    /// Run, campaign or comparison directories to remove (may be relative to the results directory)
     #[arg(required = true)]
     pub runs: Vec<PathBuf>,
 }
@@ -93,16 +93,16 @@ pub struct RmArgs {
 /// The arguments of `results gc`.
 #[derive(Debug, Args)]
 pub struct GcArgs {
-    /// Remove valid runs that are older than this, such as 12h or 30d
+    /// Remove valid runs older than this age, such as 12h or 30d
     #[arg(long, value_name = "AGE", value_parser = span::parse_age)]
     pub older_than: Option<Duration>,
-    /// Remove valid runs, but keep the newest N of each target and workload
+    /// Remove all but the N most recent valid runs for each target and workload
     #[arg(long, value_name = "N")]
     pub keep: Option<usize>,
-    /// Compress and remove; without this, only print what would be done
+    /// Actually compress and remove runs instead of performing a dry run
     #[arg(long)]
     pub yes: bool,
-    /// Ignore runs started within this time, because they may still be in progress
+    /// Skip runs newer than this age, since they may still be in progress
     #[arg(long, value_name = "AGE", default_value = "1m", value_parser = span::parse)]
     pub min_age: Duration,
 }
@@ -110,9 +110,9 @@ pub struct GcArgs {
 /// The arguments of `results diff`.
 #[derive(Debug, Args)]
 pub struct DiffArgs {
-    /// Directory of the first run
+    /// Path to the first run directory
     pub first: PathBuf,
-    /// Directory of the second run
+    /// Path to the second run directory
     pub second: PathBuf,
     /// Print the differences as JSON
     #[arg(long)]

@@ -16,28 +16,33 @@ pub struct RunArgs {
     pub target: TargetArgs,
     #[command(flatten)]
     pub test: TestArgs,
-    /// Seed of all random choices [default: random]
+    /// Seed for all random choices [default: random]
     #[arg(long, help_heading = "Test")]
     pub seed: Option<u64>,
-    /// Run one test for each seed from A to B, B excluded, and stop at the first that is not valid
+    /// Run one test per seed from A up to but not including B, stopping at the first invalid or unknown
+    /// verdict
     #[arg(long, value_name = "A..B", value_parser = Seeds::parse_range, conflicts_with = "seed", help_heading = "Test")]
     pub seeds: Option<Range<u64>>,
-    /// Repeat a stored run with its settings and its faults; --seeds then draw only its operations
+    /// Replay a stored run with the same settings and faults. When combined with --seeds, only the operations
+    /// vary from seed to seed
     #[arg(long, value_name = "RUN", conflicts_with = "seed", help_heading = "Test")]
     pub replay: Option<PathBuf>,
-    /// Stop the repeat of a deterministic run at this time of the load, or at the finding, and leave core files and the nodes' files
+    /// Stop a deterministic replay at this point in the load phase, or when the violation occurs, and save
+    /// core dumps and the nodes' files
     #[arg(long, value_name = "TIME|finding", requires = "replay", conflicts_with_all = ["seeds", "dry_run"], help_heading = "Test")]
     pub stop_at: Option<StopAt>,
-    /// Run the whole test, even if a violation is already certain
+    /// Run the test to completion even after a violation is detected
     #[arg(long, help_heading = "Test")]
     pub no_fail_fast: bool,
-    /// Do not ask before repeating a run that was not made here, or before a test that can change your own data
+    /// Skip the confirmation prompt when replaying a run recorded elsewhere or running a test that could
+    /// modify your data
     #[arg(long, help_heading = "Test")]
     pub yes: bool,
-    /// Print what would be done where and what a valid verdict requires, and do nothing
+    /// Print the test plan and the requirements for a valid verdict without running anything
     #[arg(long, conflicts_with = "json", help_heading = "Test")]
     pub dry_run: bool,
-    /// Test the nodes of another build of this program; the fault upgrade changes them to this build
+    /// Run the nodes from a different build of this binary. The `upgrade` fault switches nodes over to the
+    /// current build
     #[arg(long, value_name = "FILE", help_heading = "Test")]
     pub executable: Option<PathBuf>,
     #[command(flatten)]

@@ -12,17 +12,17 @@ use super::{BatchArgs, HostArgs, OutputArgs, TargetArgs, TestArgs};
 pub struct SearchArgs {
     #[command(flatten)]
     pub batch: BatchArgs,
-    /// Do not ask before a test that can change your own data
+    /// Skip the confirmation prompt for tests that could modify your data
     #[arg(long, help_heading = "Search")]
     pub yes: bool,
-    /// Seed of the first test; the others have later ones [default: random]
+    /// Seed for the first test; subsequent tests use higher seeds [default: random]
     #[arg(long, help_heading = "Search")]
     pub seed: Option<u64>,
     #[command(flatten, next_help_heading = None::<&str>)]
     pub target: TargetArgs,
     #[command(flatten)]
     pub test: TestArgs,
-    /// Test the nodes of another build of this program
+    /// Run the nodes from a different build of this binary
     #[arg(long, value_name = "FILE", help_heading = "Test")]
     pub executable: Option<PathBuf>,
     #[command(flatten)]
@@ -49,13 +49,13 @@ pub(super) fn with_drawn_defaults(command: clap::Command) -> clap::Command {
     command.mut_args(|flag| {
         let Some(setting) = Setting::find(flag.get_id().as_str()) else { return flag };
         let default = match setting.spec.name {
-            // A search always draws.
+            // A search is always randomized.
             "randomize" => return flag.hide(true),
-            "time-limit" => "8s for each test, or what a slow system needs",
-            "workload" => "the target file's; sampled for a built-in target",
-            "nodes" => "as in the target file; sampled if it names none",
-            "burst-period" => "sampled for each test",
-            name if DRAWN.contains(&name) => "the target file's, or sampled for each test",
+            "time-limit" => "8s per test, or longer for slow systems",
+            "workload" => "from the target file, or randomized for built-in targets",
+            "nodes" => "from the target file if set, otherwise randomized",
+            "burst-period" => "randomized per test",
+            name if DRAWN.contains(&name) => "from the target file, or randomized per test",
             _ => return flag,
         };
         flag.help(super::settings::help(setting, Some(default)))

@@ -138,7 +138,7 @@ pub(super) fn help(setting: &Setting, default: Option<&str>) -> String {
     }
 }
 
-/// A plan with those of these settings that were given.
+/// Builds a plan from whichever of these settings were specified.
 fn plan(matches: &ArgMatches, settings: impl Iterator<Item = &'static Setting>) -> Result<TestPlan, Error> {
     let mut plan = TestPlan::default();
     for setting in settings {

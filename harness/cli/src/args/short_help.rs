@@ -4,7 +4,7 @@ use clap::Command;
 
 /// The commands that have too many options for one screen, each with its common flags.
 const COMMON_FLAGS: [(&str, &str); 7] = [
-    ("run", "workload nodes time-limit rate faults schedule claim seed repeat deterministic bug json"),
+    ("run", "workload nodes time-limit rate faults schedule claim seed replay deterministic bug json"),
     ("search", "workload nodes faults claim budget jobs deterministic bug junit json"),
     ("sim", "workload nodes time-limit faults seeds seed budget fail-fast shrink bug junit json"),
     ("compare", "workload nodes time-limit concurrency rate faults seeds budget by sim runs json"),
@@ -16,7 +16,7 @@ const COMMON_FLAGS: [(&str, &str); 7] = [
 /// Hides the uncommon flags of each command.
 pub(super) fn shorten(mut program: Command) -> Command {
     for (name, common) in COMMON_FLAGS {
-        let hint = format!("`{} {name} --help` lists all options, with examples.", program.get_name());
+        let hint = format!("See `{} {name} --help` for all options and examples.", program.get_name());
         program = program.mut_subcommand(name, |command| {
             command.after_help(hint).mut_args(|flag| {
                 let is_common = flag.get_long().is_none_or(|long| common.split(' ').any(|name| name == long));

@@ -9,15 +9,16 @@ use super::{DisplayArgs, LimitArgs};
 /// The arguments of `shrink`.
 #[derive(Debug, Args)]
 pub struct ShrinkArgs {
-    /// Directory of an invalid run
+    /// Directory of the invalid run to shrink
     #[arg(default_value = "results/latest")]
     pub run: PathBuf,
     #[command(flatten)]
     pub limits: LimitArgs,
-    /// Do not ask before running the programs of a run that was not made here, or before a test that can change your own data
+    /// Skip the confirmation prompt when executing programs from a run recorded elsewhere or running a test
+    /// that could modify your data
     #[arg(long)]
     pub yes: bool,
-    /// The other build whose nodes the run has tested
+    /// Binary that the original run used for its nodes, if it was a different build
     #[arg(long, value_name = "FILE")]
     pub executable: Option<PathBuf>,
     #[command(flatten, next_help_heading = "Output")]

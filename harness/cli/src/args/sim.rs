@@ -16,7 +16,8 @@ pub struct SimArgs {
     pub target: TargetArgs,
     #[command(flatten)]
     pub test: TestArgs,
-    /// Run one test for each seed from A to B, B excluded. With --budget, A.. runs as many as fit [default: 0..100; with --budget, 0..]
+    /// Run one test per seed from A up to but not including B. With --budget, an open-ended range (A..) runs
+    /// as many seeds as time allows [default: 0..100, or 0.. with --budget]
     #[arg(
         long,
         value_name = "A..B",
@@ -25,27 +26,27 @@ pub struct SimArgs {
         help_heading = "Seeds"
     )]
     pub seeds: Option<Range<u64>>,
-    /// Run one seed, and store its trace and report
+    /// Run a single seed and store its trace and report
     #[arg(long, conflicts_with_all = ["replay", "budget", "junit", "shard", "on"], help_heading = "Seeds")]
     pub seed: Option<u64>,
-    /// Repeat a stored simulated run exactly; give its directory or its sim.json
+    /// Replay a simulated run exactly, given its run directory or sim.json file
     #[arg(long, value_name = "RUN", conflicts_with_all = ["budget", "junit", "shard", "on"], help_heading = "Seeds")]
     pub replay: Option<PathBuf>,
-    /// Count the sweep as unknown if its runs did not reach every coverage point of the nodes
+    /// Report an unknown verdict unless the sweep reaches every coverage point in the node code
     #[arg(long, conflicts_with_all = ["seed", "replay"], help_heading = "Seeds")]
     pub require_coverage: bool,
-    /// Run each seed twice and compare all events
+    /// Run each seed twice and verify that both runs produce identical events
     #[arg(long, help_heading = "Seeds")]
     pub check_determinism: bool,
     #[command(flatten)]
     pub batch: BatchArgs,
-    /// Shrink the test of --replay or --seed if it fails, as a sweep does
+    /// Shrink the test selected by --replay or --seed if it fails (multi-seed sweeps do this automatically)
     #[arg(long, help_heading = "Failures")]
     pub shrink: bool,
-    /// Time limit for shrinking the first failing test; 1ms disables shrinking
+    /// Time limit for shrinking the first failing test (use 1ms to disable shrinking)
     #[arg(long, value_name = "TIME", default_value = "10m", value_parser = span::parse, help_heading = "Failures")]
     pub shrink_time: Duration,
-    /// Run the shrunk test this many times with real processes
+    /// Number of times to rerun the minimized test against real processes
     #[arg(long, value_name = "TIMES", default_value_t = 0, conflicts_with_all = ["shard", "on"], help_heading = "Failures")]
     pub real: u32,
     #[command(flatten)]

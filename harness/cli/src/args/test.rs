@@ -12,9 +12,10 @@ use super::TestArgs;
 /// A target, its planted bugs and its options.
 #[derive(Clone, Debug, Default, Args)]
 pub struct TargetArgs {
-    /// System under test: a name from `list targets`, or a file such as my-kv.toml or compose.yaml; with it, --help lists its options
+    /// System under test: a name from `list targets`, or a file such as my-kv.toml or compose.yaml. Pass a
+    /// target together with --help to see its options
     pub target: String,
-    /// Plant this bug in the target; can be repeated; see `list bugs`
+    /// Plant a bug from `list bugs` in the target (may be repeated)
     #[arg(long = "bug", value_name = "NAME", help_heading = "Test")]
     pub bugs: Vec<String>,
     /// The target's own options.
@@ -29,13 +30,13 @@ impl TargetArgs {
         TestPlan { target, bugs, options, ..test.plan(mode) }
     }
 
-    /// Checks that the command line names no other target than that of the stored run that it repeats.
+    /// Checks that the target on the command line matches the run being replayed.
     ///
     /// # Errors
-    /// Fails if it names one that is not the default.
+    /// Fails if the target is neither the stored run's target nor the default.
     pub fn check_is(&self, stored: &str, default: &str) -> Result<(), Failure> {
         let why =
-            || format!("--replay takes one run, and uses its target {stored}; leave out {}", self.target);
+            || format!("--replay accepts a single run and uses that run's target, {stored}; omit {}", self.target);
         if self.target == stored || self.target == default { Ok(()) } else { Err(Failure::usage(why())) }
     }
 
@@ -50,8 +51,8 @@ impl TargetArgs {
         match without_limits == alone {
             true => Ok(()),
             false => Err(Failure::usage(
-                "--replay uses the settings of the stored run; leave out all other settings, or name the target with \
-                 --schedule RUN/schedule.json to keep only its faults",
+                "--replay uses the stored run's settings; omit all other settings, or specify the \
+                 target and pass --schedule RUN/schedule.json to reuse only the faults",
             )),
         }
     }
@@ -61,7 +62,7 @@ impl TargetArgs {
 #[derive(Clone, Debug, Args)]
 #[command(next_help_heading = "Output")]
 pub struct OutputArgs {
-    /// Directory for stored runs
+    /// Directory where runs are stored
     #[arg(long, value_name = "DIR", default_value = "results")]
     pub results: PathBuf,
     #[command(flatten)]
@@ -75,7 +76,7 @@ pub struct DisplayArgs {
     /// Print the result as JSON
     #[arg(long)]
     pub json: bool,
-    /// Print plain lines, no live progress
+    /// Print plain text instead of the live progress display
     #[arg(long)]
     pub plain: bool,
 }

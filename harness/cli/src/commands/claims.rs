@@ -20,7 +20,7 @@ pub fn list(catalog: &Catalog, list: &ListArgs) -> Outcome {
     let mut rows = claims::read(catalog, args.results())?;
     rows.retain(|row| list.includes(row.target.info.name));
     if rows.iter().any(|row| row.tested.is_none()) {
-        note!("some claims have no results in {}; `bench claims` tests them", args.results().display());
+        note!("some claims have no results in {}; run `bench claims` to test them", args.results().display());
     }
     let text = if args.markdown { claims::markdown(catalog.program(), &rows) } else { text(&rows) };
     write!(stdout(), "{text}")?;

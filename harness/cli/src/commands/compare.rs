@@ -143,7 +143,7 @@ fn curve_cases(curves: &Curves) -> Vec<TestCase> {
     with_whole(cases, curves.verdict)
 }
 
-/// Adds a test case for the whole comparison if its verdict is worse than those of all sides.
+/// Adds a test case for the whole comparison if its verdict is worse than every side's.
 fn with_whole(mut cases: Vec<TestCase>, verdict: Verdict) -> Vec<TestCase> {
     if verdict != Verdict::Valid && cases.iter().all(|case| case.verdict < verdict) {
         let mut whole = TestCase::new("comparison", 0.0);
@@ -204,7 +204,8 @@ fn text(comparison: &Comparison) -> String {
     lines.extend(comparison.notes.iter().map(|note| format!("note        {}", one_line(note))));
     if !comparison.undecided().is_empty() {
         lines.push(
-            "hint        a longer --budget, without --seeds, adds seeds until these metrics are decided"
+            "hint        pass a longer --budget without --seeds to add seeds until these metrics are \
+             conclusive"
                 .to_owned(),
         );
     }
@@ -220,9 +221,9 @@ fn conditions(conditions: &Conditions) -> String {
     let clients = many(conditions.concurrency, "client");
     let rate = match conditions.rate {
         Some(rate) => format!("{rate} operations per second"),
-        None => "as much as they can".to_owned(),
+        None => "as much load as they can".to_owned(),
     };
-    format!("test        {}, {mode}, {nodes}, {clients} that offer {rate}", conditions.workload)
+    format!("test        {}, {mode}, {nodes}, {clients} offering {rate}", conditions.workload)
 }
 
 /// The title of a metric, and each side's median with its difference from the first side.

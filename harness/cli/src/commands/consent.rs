@@ -24,7 +24,7 @@ pub fn ask_unless_made_here(
     if RunDirectory::open(run)?.was_made_here() {
         return Ok(());
     }
-    note!("{} was not made by you in this directory, or has changed since. It runs:", run.display());
+    note!("{} was not created by you in this directory, or has since been modified. It runs:", run.display());
     // The command in `run.json` is only a text, and need not be what its settings execute.
     note!("    {}", plan.command(catalog.program()));
     if TestPlan::is_file(&plan.target) {
@@ -56,7 +56,7 @@ pub fn ask_before_judging(run: &RunDirectory, programs: &Programs, yes: bool) ->
         return Ok(());
     }
     note!(
-        "{} was not made by you in this directory, or has changed since. It is judged by:",
+        "{} was not created by you in this directory, or has since been modified. Checking it runs:",
         run.root().display()
     );
     for program in programs.judges() {
@@ -74,11 +74,11 @@ pub fn ask_about_hazards(test: &mut RealTest, yes: bool) -> Result<(), Failure> 
     if hazards.is_empty() {
         return Ok(());
     }
-    note!("This test can change your own data:");
+    note!("This test could modify your data:");
     for hazard in hazards {
         note!("    {hazard}");
     }
-    confirm(yes, "if that data may be changed or removed")?;
+    confirm(yes, "if that data can safely be modified or deleted")?;
     test.allow_hazards();
     Ok(())
 }
@@ -89,7 +89,7 @@ fn show_target_file(catalog: &Catalog, name: &str) -> Result<(), Failure> {
     // The run may name a pipe, or a private file that the message of a parser would quote.
     if !file.is_file() || catalog.startable(name).is_err() {
         return Err(Failure::usage(format!(
-            "{name}: expected the run's target file; `target check` says what is wrong with one"
+            "{name}: cannot load the run's target file; use `target check` to diagnose the problem"
         )));
     }
     note!("with the commands in {}:", file.display());

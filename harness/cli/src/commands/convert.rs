@@ -42,8 +42,8 @@ fn warn_about_nil_reads(recorded: &Recorded) {
     let nils = recorded.events.iter().filter(is_nil).count();
     if recorded.format == Format::Edn && nils > 0 {
         note!(
-            "ordalia: {} of nil written as null. If the initial value is not nil, check the EDN file instead: \
-             there the result of such a read counts as unknown, as in Knossos",
+            "ordalia: {} of nil written as null. If the initial value is not nil, check the EDN file \
+             instead, where the result of a nil read is treated as unknown, as in Knossos",
             many(nils, "read")
         );
     }
@@ -58,7 +58,8 @@ fn by_name(path: &Path) -> Result<Written, Failure> {
         Some("jsonl" | "json" | "ndjson") => Ok(Written::Jsonl),
         Some("edn") => Ok(Written::Edn),
         _ => Err(Failure::usage(format!(
-            "{}: expected a name that ends in .jsonl or .edn (also with .gz or .zst), or the format with --to",
+            "{}: expected a file name ending in .jsonl or .edn (optionally followed by .gz or .zst); \
+             otherwise specify the format with --to",
             path.display()
         ))),
     }

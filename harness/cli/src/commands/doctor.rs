@@ -40,10 +40,10 @@ pub fn doctor(catalog: &Catalog) -> Outcome {
             runtime()?.block_on(doctor::proxies()),
         ),
         ("--network userns", of(Injector::PacketFilter), runtime()?.block_on(doctor::namespaces())),
-        ("packet queue of userns", of(Injector::PacketQueue), runtime()?.block_on(doctor::packet_queue())),
+        ("userns packet queue", of(Injector::PacketQueue), runtime()?.block_on(doctor::packet_queue())),
         (
             "--deterministic",
-            "all faults of nodes on this machine".to_owned(),
+            "all faults for local nodes".to_owned(),
             ordalia::deterministic::probe().map_err(|failure| failure.to_string().into()),
         ),
     ];
@@ -54,7 +54,7 @@ pub fn doctor(catalog: &Catalog) -> Outcome {
     });
     let systems = catalog.systems().iter().map(|system| {
         let missing = system.missing();
-        row(missing.is_none(), &system.info().name, missing.unwrap_or_else(|| "it can be started".to_owned()))
+        row(missing.is_none(), &system.info().name, missing.unwrap_or_else(|| "ready to run".to_owned()))
     });
     write!(stdout(), "{}", table(mechanisms.chain(systems), &[]))?;
     Ok(None)

@@ -86,7 +86,7 @@ pub fn explain(catalog: &Catalog, name: &str) -> Outcome {
         FaultKind::ALL
             .iter()
             .filter(|kind| kind.name() == name)
-            .map(|kind| format!("The evidence of its effect: {}.", kind.evidence())),
+            .map(|kind| format!("Evidence that the fault took effect: {}.", kind.evidence())),
     );
     texts.extend(rows(name));
     let target = catalog.infos().find(|target| target.name == name);

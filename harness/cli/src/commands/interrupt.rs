@@ -1,4 +1,4 @@
-//! Ctrl-C: the first one stops the command cleanly, the second one exits at once.
+//! Ctrl-C handling: the first press stops the command cleanly, and the second exits immediately.
 
 use std::time::Duration;
 
@@ -41,7 +41,7 @@ pub fn on_interrupt(what: &'static str, stop: impl FnOnce() + Send + 'static) ->
     let wait = move || {
         runtime.block_on(async {
             interrupts.recv().await;
-            note!("interrupted: {what}; press Ctrl-C again to exit at once");
+            note!("interrupted: {what}; press Ctrl-C again to exit immediately");
             stop();
             if interrupts.recv().await.is_some() {
                 exit();

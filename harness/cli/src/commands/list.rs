@@ -29,7 +29,7 @@ pub fn list(catalog: &Catalog, args: &ListArgs) -> Outcome {
         Listing::Bugs => bugs(catalog, args),
         _ if !args.targets.is_empty() => {
             return Err(Failure::usage(
-                "only bugs and claims are listed by target; `explain TARGET` describes one",
+                "only bugs and claims can be listed by target; use `explain TARGET` to describe a target",
             ));
         }
         Listing::Targets => targets(catalog),
@@ -41,7 +41,7 @@ pub fn list(catalog: &Catalog, args: &ListArgs) -> Outcome {
     };
     write!(stdout(), "{}", table(rows.into_iter().map(|(name, about)| [name, about]), &[]))?;
     if args.what == Listing::Targets {
-        note!("`{} explain TARGET` lists the options of a target.", catalog.program());
+        note!("Run `{} explain TARGET` to see a target's options.", catalog.program());
     }
     Ok(None)
 }
@@ -52,11 +52,11 @@ pub fn described(catalog: &Catalog) -> Vec<(&'static str, String, String)> {
         info.bugs.iter().map(move |bug| (bug.name.to_owned(), format!("in {}, {}", info.name, bug.about)))
     });
     let lists = [
-        ("The checker", checkers(catalog)),
-        ("The model", models()),
-        ("The workload", workloads(catalog)),
-        ("The fault", faults()),
-        ("The planted bug", bugs.collect()),
+        ("Checker", checkers(catalog)),
+        ("Model", models()),
+        ("Workload", workloads(catalog)),
+        ("Fault", faults()),
+        ("Planted bug", bugs.collect()),
     ];
     lists
         .into_iter()
@@ -105,7 +105,7 @@ fn workload_claims(catalog: &Catalog) -> Vec<(String, String)> {
 
     let mut listing = Vec::new();
     for (names, claims) in groups.into_iter().filter(|(_, claims)| !claims.is_empty()) {
-        listing.push(("Values of --claim for:".to_owned(), names.join(", ")));
+        listing.push(("Values of --claim, by workload:".to_owned(), names.join(", ")));
         listing.extend(claims);
     }
     listing
@@ -113,10 +113,10 @@ fn workload_claims(catalog: &Catalog) -> Vec<(String, String)> {
 
 /// The headings of the groups of workloads, each with the requests that its workloads may need. The last group has all others.
 const WORKLOAD_GROUPS: [(&str, &[&str]); 4] = [
-    ("For any system that can read and write", &["read", "write"]),
-    ("With compare-and-set or delete", &["read", "write", "cas", "delete"]),
-    ("With transactions", &["read", "write", "txn"]),
-    ("With other requests; see `list requests`", &[]),
+    ("For any system that supports reads and writes", &["read", "write"]),
+    ("For systems with compare-and-set or delete", &["read", "write", "cas", "delete"]),
+    ("For systems with transactions", &["read", "write", "txn"]),
+    ("For systems with other requests (see `list requests`)", &[]),
 ];
 
 /// The position of the first group that has all of these requests.
@@ -139,7 +139,7 @@ fn checkers(catalog: &Catalog) -> Vec<(String, String)> {
     let [linearizable, of_runs @ ..] = ordalia_checker::CHECKERS;
     let properties = catalog.checkers().map(|checker| (checker.name, checker.about));
     let of_runs = of_runs.into_iter().chain(ordalia_judge::JUDGEMENTS);
-    let of_runs = of_runs.map(|(name, about)| (name.to_owned(), format!("only in runs: {about}")));
+    let of_runs = of_runs.map(|(name, about)| (name.to_owned(), format!("live runs only: {about}")));
     rows(std::iter::once(linearizable).chain(properties))
         .into_iter()
         .chain(of_runs)
@@ -151,7 +151,7 @@ fn checkers(catalog: &Catalog) -> Vec<(String, String)> {
 fn invariants(catalog: &Catalog) -> BTreeMap<String, String> {
     let invariants = catalog.targets().iter().flat_map(|target| (target.topology.invariants)());
     let row = |info: InvariantInfo| {
-        (info.name.to_owned(), format!("only in runs, inside the nodes: {} ({})", info.about, info.source))
+        (info.name.to_owned(), format!("node invariant, live runs only: {} ({})", info.about, info.source))
     };
     invariants.map(row).collect()
 }
@@ -172,7 +172,7 @@ fn missing_programs(catalog: &Catalog, target: &Declaration) -> Option<String> {
 
 /// Describes a target with its options, for `explain`.
 pub fn describe_target(catalog: &Catalog, target: &Declaration) -> String {
-    let mut text = format!("The target {}: {}", target.name, target.about);
+    let mut text = format!("Target {}: {}", target.name, target.about);
     if let Some(why) = missing_programs(catalog, target) {
         text += &format!("\nIt is not installed: {why}");
     }
@@ -201,8 +201,8 @@ fn requests(catalog: &Catalog) -> Result<Vec<(String, String)>, Failure> {
         rows.push((info.name.clone(), info.about.clone()));
         for request in types.iter().filter(|request| request.target == info.name) {
             let made_by = match request.made_by.as_slice() {
-                [] if request.name == Reconfigure::TYPE => "the fault membership".to_owned(),
-                [] => "no workload makes it".to_owned(),
+                [] if request.name == Reconfigure::TYPE => "the membership fault".to_owned(),
+                [] => "not used by any workload".to_owned(),
                 workloads => workloads.join(", "),
             };
             rows.push((format!("  {}", request.name), made_by));
@@ -224,11 +224,11 @@ fn bugs(catalog: &Catalog, args: &ListArgs) -> Vec<(String, String)> {
 fn faults() -> Vec<(String, String)> {
     let head = |text: &str| [(format!("{text}:"), String::new())];
     let group = |kind: FaultKind| match kind {
-        _ if kind.is_of_links() || kind == FaultKind::ClientCut => "Of the network",
-        _ => "Of nodes",
+        _ if kind.is_of_links() || kind == FaultKind::ClientCut => "Network faults",
+        _ => "Node faults",
     };
     let mut listing = Vec::new();
-    for name in ["Of nodes", "Of the network"] {
+    for name in ["Node faults", "Network faults"] {
         listing.extend(head(name));
         for kind in FaultKind::ALL.iter().filter(|kind| group(**kind) == name) {
             listing.push((format!("  {kind}"), kind.about().to_owned()));
@@ -239,11 +239,12 @@ fn faults() -> Vec<(String, String)> {
         }
     }
     let sets = [
-        ("all", "every kind that the target claims to tolerate"),
-        ("none", "no fault"),
+        ("all", "every fault kind that the target claims to tolerate"),
+        ("none", "no faults"),
         (
             "KIND:GROUP",
-            "aims a kind at a group of nodes, such as a role of a target file; :one, :minority, :majority, :all or :leader may follow",
+            "restricts a fault kind to a group of nodes, such as a role in a target file; optionally \
+             followed by :one, :minority, :majority, :all or :leader",
         ),
     ];
     let sets = sets.into_iter().chain(Preset::ALL.map(|preset| (preset.name(), preset.about())));

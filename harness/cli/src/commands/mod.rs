@@ -84,7 +84,7 @@ pub fn execute(catalog: &Catalog, command: Command) -> Outcome {
     }
 }
 
-/// Tells the user that the speed which a command reports is not that of an installed program.
+/// Warns that the reported speed is not representative of an installed binary.
 fn note_if_unoptimised() {
     if !is_optimised() {
         note!("note: {UNOPTIMISED_NOTE}");

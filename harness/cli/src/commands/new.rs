@@ -25,9 +25,9 @@ pub fn section(catalog: &Catalog, file: &Path) -> Outcome {
     let starter = (catalog.files()?.add_section)(file).map_err(Failure::usage)?;
     let next = format!("{program} target check {path}\n  {program} run {path}");
     let advice = if starter.has_protocol {
-        "It is a guess from the images and ports, so read it"
+        "It was inferred from the images and ports, so review it"
     } else {
-        "The protocol of these services is not known, so replace `unknown` first"
+        "The services' protocol could not be detected, so replace `unknown` first"
     };
     writeln!(stdout(), "{}\nadded this to {path}. {advice}. Then:\n  {next}", starter.text)?;
     Ok(None)
@@ -43,12 +43,13 @@ pub fn target(catalog: &Catalog, name: &str) -> Outcome {
     }
     let path = format!("{name}.toml");
     if !create(Path::new(&path), files.template)? {
-        return Err(Failure::usage(format!("{path} exists already; choose another name")));
+        return Err(Failure::usage(format!("{path} already exists; choose another name")));
     }
     create(&Path::new(&path).with_file_name(SCHEMA_FILE), files.schema)?;
     writeln!(
         stdout(),
-        "wrote {path}. Edit its command and its requests. Then:\n  {program} target check {path}\n  {program} run {path}"
+        "wrote {path}. Edit the command and the requests, then run:\n  {program} target check \
+         {path}\n  {program} run {path}"
     )?;
     Ok(None)
 }

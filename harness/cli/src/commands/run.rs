@@ -141,10 +141,10 @@ fn open_original(args: &RunArgs, plan: &TestPlan) -> Result<Option<Original>, Fa
     let Some(original) = Original::open(directory, plan)? else { return Ok(None) };
     let changes = original.changes();
     if changes.is_empty() {
-        note!("the programs, the libraries and the processor are those of the stored run");
+        note!("the programs, libraries and processor match the stored run");
         return Ok(Some(original));
     }
-    note!("this may not repeat the stored run exactly, because of {}:", many(changes.len(), "change"));
+    note!("the replay may not match the stored run exactly, because of {}:", many(changes.len(), "change"));
     for change in changes.iter().take(MAX_SHOWN) {
         note!("  {change}");
     }
@@ -154,7 +154,7 @@ fn open_original(args: &RunArgs, plan: &TestPlan) -> Result<Option<Original>, Fa
     Ok(Some(original))
 }
 
-/// Repeats a deterministic run up to a time, and prints what the nodes have left.
+/// Replays a deterministic run up to a given time, and prints what the nodes left behind.
 fn stop(
     original: Option<Original>,
     at: StopAt,
@@ -162,14 +162,14 @@ fn stop(
     interrupted: &watch::Receiver<bool>,
 ) -> Outcome {
     let original = original
-        .ok_or_else(|| Failure::usage("--stop-at: expected a run that was made with --deterministic"))?;
-    let view = View::new("the repeat", is_plain);
+        .ok_or_else(|| Failure::usage("--stop-at: expected a run recorded with --deterministic"))?;
+    let view = View::new("replay", is_plain);
     let stopped = original.stop(at, &view, interrupted)?;
     drop(view);
     let mut out = stdout();
     writeln!(
         out,
-        "stopped     {:.6} s after the start of the load; the run has repeated exactly until then",
+        "stopped     {:.6} s into the load phase; the replay was exact up to that point",
         stopped.at.as_secs_f64()
     )?;
     writeln!(out, "files       {}", stopped.directory.join("nodes").display())?;
@@ -178,7 +178,7 @@ fn stop(
         let command = Command::new(["gdb", &program, &core.display().to_string()]);
         writeln!(out, "{:12}{command}", if position == 0 { "debug" } else { "" })?;
     }
-    writeln!(out, "note        these files are not masked: they contain any secrets that the nodes had")?;
+    writeln!(out, "note        these files are not redacted: they contain any secrets that the nodes held")?;
     Ok(None)
 }
 
@@ -190,7 +190,8 @@ fn print_dry_run(catalog: &Catalog, mut test: RealTest) -> Outcome {
             test = calibrated;
         } else {
             note!(
-                "a run calibrates the system first, so its faults, its rate and its length will differ from these"
+                "an actual run calibrates the system first, so its faults, rate and duration will \
+                 differ from those shown here"
             );
             calibration = Some(test.calibration_schedule()?);
         }
@@ -206,7 +207,7 @@ fn print_dry_run(catalog: &Catalog, mut test: RealTest) -> Outcome {
     }
     if calibration.is_some() {
         // The full command would fix the timeouts that the calibration is meant to choose.
-        writeln!(out, "Nothing was done. To run the test, leave out --dry-run")?;
+        writeln!(out, "Nothing was done. To run the test, omit --dry-run")?;
     } else {
         writeln!(out, "Nothing was done. To run the test: {}", test.settings().command)?;
     }
@@ -238,7 +239,7 @@ fn run_one(
     }
 
     let mut view = View::new(&test.settings().plan.target_words(), args.output.display.plain);
-    // A fault by hand would come at a moment that no seed repeats.
+    // No seed could reproduce the timing of an interactively injected fault.
     if !test.settings().plan.deterministic {
         view = view.with_keys().with_live_check();
     }
@@ -265,7 +266,7 @@ fn run_one(
 /// Prints a calibration that has found a violation like any other invalid run.
 pub fn show_calibration(catalog: &Catalog, invalid: &InvalidCalibration, json: bool) -> Outcome {
     // The Python package reads the directory from this line.
-    note!("the calibration found a violation, so the result is its run in {}", invalid.run.display());
+    note!("the calibration found a violation; reporting the calibration run in {}", invalid.run.display());
     note!("to reproduce it: {}", invalid.command);
     show(catalog, &RunDirectory::open(&invalid.run)?, &invalid.verdict, json)?;
     Ok(Some(Verdict::Invalid))
@@ -274,7 +275,7 @@ pub fn show_calibration(catalog: &Catalog, invalid: &InvalidCalibration, json: b
 /// Prints the command that shrinks an invalid run.
 pub fn note_shrink(catalog: &Catalog, run: &Path) {
     note!(
-        "to show which faults it needs: {}",
+        "to find out which faults trigger it: {}",
         Command::new([catalog.program(), "shrink", &run.display().to_string()])
     );
 }

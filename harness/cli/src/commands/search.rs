@@ -136,7 +136,7 @@ fn text(searched: &Searched) -> String {
         lines.push(format!("profiles    {}", counted(&searched.profiles)));
         lines.extend(batch::describe_coverage(&searched.coverage).lines().map(str::to_owned));
         for what in &searched.left_out {
-            lines.push(format!("left out    {}", one_line(what)));
+            lines.push(format!("skipped     {}", one_line(what)));
         }
         for tested in searched.unknown.iter().take(LISTED) {
             let why = shorten(tested.why.as_deref().unwrap_or_default(), 300);
@@ -144,11 +144,11 @@ fn text(searched: &Searched) -> String {
             lines.push(format!("unknown     seed {}: {why}{run}", tested.seed));
         }
         for name in &searched.not_awaited {
-            lines.push(format!("note        no fault has waited for the trigger {}", one_line(name)));
+            lines.push(format!("note        no fault waited for the {} trigger", one_line(name)));
         }
     }
     for name in &searched.never_fired {
-        lines.push(format!("note        the trigger {} never fired", one_line(name)));
+        lines.push(format!("note        the {} trigger never fired", one_line(name)));
     }
     lines.join("\n") + "\n"
 }

@@ -18,7 +18,7 @@ use crate::commands::{consent, interrupt};
 use crate::exit::Outcome;
 use crate::streams::{note, print_json, stdout, wrapped};
 
-/// The most faults of a test whose numbers are printed.
+/// The maximum number of fault numbers printed per test.
 const LISTED: usize = 4;
 
 /// Shrinks a run. The verdict is invalid if its finding has come again, and otherwise unknown.
@@ -39,7 +39,7 @@ pub fn shrink(catalog: &Catalog, args: &ShrinkArgs) -> Outcome {
     let interrupted = interrupt::flag("keeping the smallest test so far")?;
     let (checker, kind) = shrink.finding();
     note!(
-        "shrinking {}; a test fails if it has the same finding ({checker}: {})",
+        "shrinking {}; a test counts as failing if it produces the same finding ({checker}: {})",
         run.root().display(),
         shorten(kind, 80)
     );
@@ -72,16 +72,18 @@ fn show(progress: Progress<'_>, elapsed: Duration, budget: Duration) {
                 _ => format!(" (faults for {})", span::text(fault_time)),
             };
             note!(
-                "test {count}: {size}{origin}, try {tries}: {outcome} · {elapsed} so far, up to {left} left"
+                "test {count}: {size}{origin}, attempt {tries}: {outcome} · {elapsed} so far, up to \
+                 {left} left"
             )
         }
         Progress::Blaming { size, estimate } => {
             let estimate = span::text(Duration::from_secs(estimate.as_secs()));
             note!(
-                "repeating the smallest test, {size}, and then without each fault; this needs about {estimate}"
+                "rerunning the smallest test ({size}), then removing each fault in turn; this takes \
+                 about {estimate}"
             )
         }
-        Progress::Confirming => note!("trying the smallest test with ordinary processes"),
+        Progress::Confirming => note!("trying the smallest test under native execution"),
     }
 }
 
@@ -91,7 +93,7 @@ fn print(catalog: &Catalog, shrunk: &Shrunk, original: &Path) -> Result<(), Fail
     let smallest = RunDirectory::open(run)?;
     let mut lines = vec![match experiment.smallest {
         Some(_) => format!("shrunk      from {before} to {after} ({trials})"),
-        None => format!("not shrunk  no smaller test than {before} has failed ({trials})"),
+        None => format!("not shrunk  no test smaller than {before} failed ({trials})"),
     }];
     if experiment.smallest.is_some() {
         for Control { fault, label, at_ms, for_ms, .. } in &experiment.faults {
@@ -99,7 +101,7 @@ fn print(catalog: &Catalog, shrunk: &Shrunk, original: &Path) -> Result<(), Fail
                 "            at {at_ms} ms for {for_ms} ms: {label}; fault {fault} of the run"
             ));
             if let Some(origin) = origins.get(fault).filter(|origin| *origin != label) {
-                lines.push(format!("            there it was: {origin}"));
+                lines.push(format!("            originally: {origin}"));
             }
         }
     }
@@ -115,10 +117,10 @@ fn print(catalog: &Catalog, shrunk: &Shrunk, original: &Path) -> Result<(), Fail
         .to_string()
     };
     if *end != End::Complete {
-        let why = if *end == End::Interrupted { "it was interrupted" } else { "the time is over" };
-        lines.push(format!("unfinished  {why}; to go on: {}", command(&["shrink"], original)));
+        let why = if *end == End::Interrupted { "it was interrupted" } else { "the time budget ran out" };
+        lines.push(format!("unfinished  {why}; to continue: {}", command(&["shrink"], original)));
     }
-    lines.push(format!("repeat      {}", command(&["run", "--replay"], run)));
+    lines.push(format!("reproduce   {}", command(&["run", "--replay"], run)));
     lines.push(format!("report      {}\n", smallest.report().join("index.html").display()));
     write!(stdout(), "{}", wrapped(&lines.join("\n")))?;
     print_script(catalog, &smallest)

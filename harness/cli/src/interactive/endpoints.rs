@@ -1,4 +1,5 @@
-//! `POST /client_request` and `GET /status` of a node. The controller answers them, so each request is in the history.
+//! A node's `POST /client_request` and `GET /status` endpoints. The controller serves them, so every request
+//! appears in the history.
 
 use std::sync::Arc;
 
@@ -36,7 +37,7 @@ async fn check_host(request: Request, next: Next) -> Response {
     match names_loopback(request.headers()) {
         true => next.run(request).await,
         false => {
-            refusal(StatusCode::FORBIDDEN, "expected localhost or a loopback address in the header Host")
+            refusal(StatusCode::FORBIDDEN, "expected localhost or a loopback address in the Host header")
         }
     }
 }
@@ -52,7 +53,7 @@ fn refusal(status: StatusCode, why: &str) -> Response {
 async fn status(State((operator, node)): Node) -> Response {
     let state = operator.states().await.unwrap_or_default().into_iter().find(|state| state.node == node);
     let Some(status) = state.and_then(|state| state.status) else {
-        return refusal(StatusCode::SERVICE_UNAVAILABLE, &format!("{node} does not answer"));
+        return refusal(StatusCode::SERVICE_UNAVAILABLE, &format!("{node} is not responding"));
     };
     let mut body = json!({"node_id": node, "state": status.role, "term": status.term, "leader": status.leader, "fields": status.fields});
     match operator.remote.ask(Order::Inspect(node)).await {
@@ -64,7 +65,7 @@ async fn status(State((operator, node)): Node) -> Response {
         Err(why) => {
             return refusal(
                 StatusCode::SERVICE_UNAVAILABLE,
-                &format!("{node} does not show its data: {why}"),
+                &format!("cannot read the data on {node}: {why}"),
             );
         }
     }
@@ -73,7 +74,7 @@ async fn status(State((operator, node)): Node) -> Response {
 
 async fn client_request(State((operator, node)): Node, headers: HeaderMap, body: Bytes) -> Response {
     if headers.contains_key(header::ORIGIN) {
-        return refusal(StatusCode::FORBIDDEN, "web pages may not send requests");
+        return refusal(StatusCode::FORBIDDEN, "requests from web pages are not allowed");
     }
     let Some(op) = serde_json::from_slice(&body).ok().and_then(|body| operation(&body)) else {
         return refusal(StatusCode::BAD_REQUEST, FORMS);

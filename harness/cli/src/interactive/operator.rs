@@ -22,14 +22,14 @@ const ELECTION: Duration = Duration::from_secs(10);
 /// The deepest nesting of a value. JSON readers have a limit, and each message adds levels of its own.
 const MAX_DEPTH: usize = 32;
 
-/// The answer to an [`Action`].
+/// The response to an [`Action`].
 #[derive(Serialize, Deserialize)]
 pub enum Reply {
     Text(String),
     Completed(Event),
     /// A row for each node, and the faults in force.
     Status(Vec<[String; 5]>, Vec<String>),
-    /// The file that has the answer.
+    /// The file that contains the response.
     File(PathBuf),
 }
 
@@ -105,7 +105,7 @@ impl Operator {
     }
 
     async fn file(&self, name: &str) -> Result<Reply, String> {
-        // The files exist when the test answers.
+        // The files exist by the time the test responds.
         self.states().await?;
         Ok(Reply::File(self.directory.get().ok_or("the run has no directory")?.join(name)))
     }
@@ -141,7 +141,7 @@ impl Operator {
                     .into_iter()
                     .chain(others)
                     .find(|node| self.serving.contains(node))
-                    .ok_or("no node is up and connected; --node asks one anyway")?
+                    .ok_or("no node is up and connected; use --node to send the request anyway")?
             }
         };
         self.order(node, Op { f, key: Some(at.key.as_str().into()), value })
@@ -154,7 +154,7 @@ impl Operator {
             return Err(format!("expected a value with at most {MAX_DEPTH} levels of nesting"));
         }
         if op.f == "write" && value.is_null() || op.f == "cas" && (value[0].is_null() || value[1].is_null()) {
-            return Err("expected a value, found null, which means that a key is absent; put creates a key"
+            return Err("expected a value, found null, which denotes an absent key; use put to create a key"
                 .to_owned());
         }
         Ok(Order::Call(node, Op { value, ..op }))
@@ -180,7 +180,7 @@ impl Operator {
                     .ok_or_else(|| unknown("node", name, known));
             }
         };
-        found.ok_or_else(|| format!("no node is {name} now; see `cluster status`"))
+        found.ok_or_else(|| format!("no node currently matches {name}; see `cluster status`"))
     }
 
     /// The leader and the others among the nodes that are up and not cut off. Waits for an election if they are a majority.

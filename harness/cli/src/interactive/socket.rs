@@ -26,13 +26,14 @@ fn path_in(directory: &File) -> String {
 pub struct Socket(File);
 
 impl Socket {
-    /// Opens the socket, and answers its requests in the current runtime.
+    /// Opens the socket and serves requests on the current runtime.
     pub fn open(results: &Path, operator: Arc<Operator>) -> Result<Self, Failure> {
         let name = || results.display().to_string();
         let directory = fs::create_dir_all(results).and_then(|()| File::open(results)).with_context(name)?;
         if directory.try_lock().is_err() {
             return Err(Failure::usage(format!(
-                "a cluster is up in {} already; stop it with `cluster down`, or use another --results",
+                "a cluster is already running in {}; stop it with `cluster down`, or use a different \
+                 --results directory",
                 name()
             )));
         }
@@ -70,11 +71,12 @@ async fn answer(mut stream: tokio::net::UnixStream, operator: Arc<Operator>) -> 
 /// Sends an action to the cluster of this results directory, and returns its reply.
 pub fn ask(results: &Path, action: &Action) -> Result<Reply, Failure> {
     let stream = File::open(results).and_then(|directory| UnixStream::connect(path_in(&directory))).map_err(|_| {
-        Failure::usage(format!("no cluster of yours is up in {}; start one with `up` in another terminal, in the same directory", results.display()))
+        Failure::usage(format!("you have no cluster running in {}; start one with `cluster up` from another terminal in \
+             the same directory", results.display()))
     })?;
     serde_json::to_writer(&stream, action)?;
     stream.shutdown(std::net::Shutdown::Write)?;
     let reply: Result<Reply, String> = serde_json::from_reader(std::io::BufReader::new(stream))
-        .context("the cluster ended before it answered")?;
+        .context("the cluster shut down before responding")?;
     reply.map_err(Failure::usage)
 }

@@ -15,9 +15,9 @@ const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; script-src 
 pub(super) async fn guard(State(site): State<Arc<Site>>, request: Request, next: Next) -> Response {
     let refusal = match &site.token {
         Some(token) => (!shows(&request, token))
-            .then_some("Use the address with the token that `results serve` has printed."),
+            .then_some("Use the URL printed by `results serve`, including its token."),
         None => (!names_loopback(request.headers()))
-            .then_some("Use the address that `results serve` has printed."),
+            .then_some("Use the URL printed by `results serve`."),
     };
     if let Some(why) = refusal {
         return Problem(StatusCode::FORBIDDEN, why.to_owned()).into_response();

@@ -11,7 +11,7 @@ use super::layout::{encoded, frame, pages, table};
 use super::{Asked, Page, Site};
 
 const ROWS: usize = 200;
-/// The most lines that one request searches, and the most bytes of a line that are read.
+/// The maximum number of lines searched per request, and of bytes read per line.
 const SEARCHED: usize = 2_000_000;
 const LINE_BYTES: u64 = 1 << 16;
 
@@ -26,7 +26,7 @@ pub(super) fn page(site: &Site, asked: &Asked) -> Page {
         form.filters role="search" {
             input type="hidden" name="name" value=(run.name);
             label { "From event " input type="number" name="from" min="0" value=(from); }
-            label { "With the words " input type="search" name="q" value=(words) placeholder="k7 ok n3"; }
+            label { "Containing " input type="search" name="q" value=(words) placeholder="k7 ok n3"; }
             button { "Show" }
         }
         (pages(asked, (from > 0 && words.is_empty()).then(|| from.saturating_sub(ROWS)), next))
@@ -71,7 +71,7 @@ pub(super) fn rows(lines: &[String]) -> Markup {
     let row = |line: &String| match serde_json::from_str(line) {
         Ok(event) => cells(&event),
         Err(_) => {
-            html! { td.no colspan="6" { "damaged, half written or very long: " code { (abridge(line, 200)) } } }
+            html! { td.no colspan="6" { "corrupt, incomplete or too long: " code { (abridge(line, 200)) } } }
         }
     };
     table("events", &["event", "time", "process", "node", "type", "operation"], lines.iter().map(row))

@@ -26,7 +26,7 @@ impl<E: Display> From<E> for Problem {
 
 impl IntoResponse for Problem {
     fn into_response(self) -> Response {
-        (self.0, Html(frame("This cannot be shown", &html! { p.missing { (self.1) } }).into_string()))
+        (self.0, Html(frame("Cannot display this page", &html! { p.missing { (self.1) } }).into_string()))
             .into_response()
     }
 }
@@ -85,7 +85,7 @@ pub(super) fn pill(state: &str) -> Markup {
     html! { span.pill.state.(state) { (state) } }
 }
 
-/// The links to the rows before and after those of a page.
+/// Renders links to the previous and next pages of rows.
 pub(super) fn pages(asked: &Asked, previous: Option<usize>, next: Option<usize>) -> Markup {
     html! {
         p.links {

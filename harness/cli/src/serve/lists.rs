@@ -43,7 +43,7 @@ pub(super) fn runs(site: &Site, asked: &Asked) -> Page {
             button { "Filter" }
         }
         form #live action="/side-by-side" {
-            p.links { span.quiet { (many(stored_runs.len(), "run")) " in all" } button { "Show A and B side by side" } }
+            p.links { span.quiet { (many(stored_runs.len(), "run")) " in total" } button { "Show A and B side by side" } }
             (table("runs", &["verdict", "run", "seed", "started (UTC)", "A", "B"], rows))
             (links)
         }

@@ -110,7 +110,7 @@ impl Site {
         let name =
             root.as_ref().and_then(|root| root.strip_prefix(&self.results).ok()?.to_str()?.split_once('/'));
         name.map(|(test, directory)| StoredRun::at(&self.results, test, directory))
-            .ok_or_else(|| Problem::missing("run, or it has links and special files"))
+            .ok_or_else(|| Problem::missing("run, or it contains links or special files"))
     }
 }
 

@@ -46,9 +46,9 @@ pub(super) fn page(site: &Site, asked: &Asked) -> Page {
             (head(site, &run))
             h2 { "Nodes" }
             (nodes(&run))
-            h2 { "Last faults" }
+            h2 { "Recent faults" }
             (faults(&run))
-            @if !events.is_empty() { h2 { "Last events" } (history::rows(&events)) }
+            @if !events.is_empty() { h2 { "Recent events" } (history::rows(&events)) }
         }
     };
     Ok(frame(&run.name, &content))
@@ -72,13 +72,13 @@ pub(super) fn head(site: &Site, run: &StoredRun) -> Markup {
             (_, Ok(verdict), _) => @for (name, judgement) in &verdict.checkers {
                 @if let Some(reason) = judgement.main_finding() { p.reason { b { (name) } ": " (shorten(&reason.to_string(), 500)) } }
             },
-            (.., "running") => p.quiet { "This page follows the run." },
-            (.., "unfinished") => p.missing { "The run ended without a verdict. The command " code { "results report" } " checks what was recorded." },
+            (.., "running") => p.quiet { "This page updates as the run progresses." },
+            (.., "unfinished") => p.missing { "The run ended without a verdict. Use " code { "results report" } " to check what was recorded." },
             (_, Err(error), _) => p.missing { (error) },
         }
         @match info {
             Ok(info) => {
-                @if info.version != env!("CARGO_PKG_VERSION") { p.missing { "Version " (info.version) " has made this run." } }
+                @if info.version != env!("CARGO_PKG_VERSION") { p.missing { "Version " (info.version) " recorded this run." } }
                 pre { (info.command) }
             },
             Err(Problem(_, why)) => p.missing { (why) },
@@ -108,10 +108,10 @@ fn nodes(run: &StoredRun) -> Markup {
     let rows = newest.into_values().map(|StatusSample { time: at, node, status, .. }| {
         html! {
             th scope="row" { (node) }
-            td { (status.as_ref().map_or("no answer", |status| &status.role)) }
+            td { (status.as_ref().map_or("no response", |status| &status.role)) }
             td { @if let Some(term) = status.and_then(|status| status.term) { (term) } }
             td { (time(at)) }
-            td { (link(run, &format!("nodes/{node}/log"), &format!("log of {node}"))) }
+            td { (link(run, &format!("nodes/{node}/log"), &format!("{node} log"))) }
         }
     });
     table("nodes", &["node", "role", "term", "at", "log"], rows)

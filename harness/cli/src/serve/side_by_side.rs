@@ -30,7 +30,7 @@ pub(super) fn page(site: &Site, asked: &Asked) -> Page {
             },
             Err(why) => p.missing { (why) },
         }
-        @if !are_small { p.quiet { "A history is too large for this page. The command " code { "results diff" } " compares the metrics." } }
+        @if !are_small { p.quiet { "One of the histories is too large for this page. Use " code { "results diff" } " to compare the metrics." } }
     };
     Ok(frame("Side by side", &content))
 }

@@ -15,7 +15,8 @@ pub fn is_url(results: &Path) -> bool {
     results.to_string_lossy().contains("://")
 }
 
-/// The directory for work in progress and for merged results: that of `--results`, or the default if it is a bucket.
+/// Returns the directory for work in progress and merged results: `--results`, or the default if that is a
+/// bucket.
 pub fn local(results: &Path) -> &Path {
     if is_url(results) { Path::new("results") } else { results }
 }
@@ -26,7 +27,8 @@ pub fn expect_directory(results: &Path) -> Result<(), Failure> {
         return Ok(());
     }
     Err(Failure::usage(format!(
-        "--results {}: expected a directory; only --shard and --on write to a bucket, and --shard 1/1 runs all tests",
+        "--results {}: expected a directory; only --shard and --on can write to a bucket (use --shard \
+         1/1 to run all tests)",
         results.display()
     )))
 }

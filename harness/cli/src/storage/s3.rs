@@ -22,7 +22,7 @@ const SIGNED_FOR: Duration = Duration::from_secs(15 * 60);
 /// The time limit for connecting, and for each read or write.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The pauses before a request is sent again. S3 answers with status 503 when many workers write at once.
+/// The delays between retries. S3 returns status 503 when many workers write concurrently.
 const PAUSES_MS: [u64; 4] = [100, 500, 2_000, 5_000];
 
 /// Reads a variable of the environment.
@@ -44,13 +44,15 @@ impl S3 {
             |names: &[&str]| names.iter().find_map(|name| variables(name).filter(|value| !value.is_empty()));
         let (name, prefix) = location.split_once('/').unwrap_or((location, ""));
         if name.is_empty() || !name.chars().all(|c| c.is_ascii_alphanumeric() || "-._".contains(c)) {
-            return Err("expected s3://BUCKET/PREFIX, with letters, digits, hyphens and dots in the name of the bucket".to_owned());
+            return Err("expected s3://BUCKET/PREFIX, where the bucket name consists of letters, digits, \
+                 hyphens and dots".to_owned());
         }
         let (key, secret) =
             first(&["AWS_ACCESS_KEY_ID"]).zip(first(&["AWS_SECRET_ACCESS_KEY"])).ok_or_else(|| {
                 format!(
-                    "s3://{location}: expected credentials in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; \
-                 `aws configure export-credentials --format env` prints those of a profile"
+                    "s3://{location}: expected credentials in AWS_ACCESS_KEY_ID and \
+                     AWS_SECRET_ACCESS_KEY; `aws configure export-credentials --format env` prints a \
+                     profile's credentials"
                 )
             })?;
         let credentials = match first(&["AWS_SESSION_TOKEN"]) {
@@ -94,9 +96,9 @@ impl S3 {
         let host = self.bucket.base_url().authority();
         match error {
             // Its text has the signed URL.
-            ureq::Error::BadUri(_) => format!("{host} is no address; check AWS_ENDPOINT_URL"),
+            ureq::Error::BadUri(_) => format!("{host} is not a valid address; check AWS_ENDPOINT_URL"),
             _ => format!(
-                "no answer from {host}: {error}; check AWS_ENDPOINT_URL, AWS_REGION and AWS_CA_BUNDLE"
+                "no response from {host}: {error}; check AWS_ENDPOINT_URL, AWS_REGION and AWS_CA_BUNDLE"
             ),
         }
     }
@@ -129,7 +131,8 @@ fn bucket(name: &str, region: String, endpoint: Option<String>) -> Result<Bucket
     Bucket::new(endpoint, style, name.to_owned(), region).map_err(|error| wrong(error.to_string()))
 }
 
-/// A client that trusts the authorities in a PEM file, or else those of browsers.
+/// Creates a client that trusts the certificate authorities in a PEM file, or by default the ones that
+/// browsers trust.
 fn agent(authorities: Option<String>) -> Result<Agent, String> {
     let roots = authorities.map_or(Ok(RootCerts::WebPki), |path| {
         let pem = std::fs::read(&path).map_err(|error| format!("AWS_CA_BUNDLE: {path}: {error}"))?;
@@ -150,7 +153,8 @@ fn agent(authorities: Option<String>) -> Result<Agent, String> {
     Ok(config.timeout_connect(timeout).timeout_per_read(timeout).timeout_per_write(timeout).build().into())
 }
 
-/// Describes an error of the server, with a remedy. The rest of the body may repeat the credentials, so it is left out.
+/// Describes a server error and suggests a fix. The rest of the body is omitted because it may echo the
+/// credentials.
 fn refusal(status: StatusCode, body: &[u8]) -> String {
     let body = String::from_utf8_lossy(body);
     let element = |name: &str| Some(body.split_once(&format!("<{name}>"))?.1.split_once('<')?.0);
@@ -158,14 +162,14 @@ fn refusal(status: StatusCode, body: &[u8]) -> String {
     let message = element("Message").unwrap_or("no message");
     let remedy = match (status.as_u16(), code) {
         (_, "NoSuchBucket") => "; create the bucket",
-        (301 | 307, _) => "; set AWS_REGION to the region of the bucket",
+        (301 | 307, _) => "; set AWS_REGION to the bucket's region",
         (401 | 403, _) => {
-            "; check the credentials, and that they may list, get and put objects below this prefix"
+            "; check the credentials and their permission to list, get and put objects under this prefix"
         }
-        (507, _) | (_, "QuotaExceeded" | "XMinioAdminBucketQuotaExceeded") => "; make room in the bucket",
+        (507, _) | (_, "QuotaExceeded" | "XMinioAdminBucketQuotaExceeded") => "; free up space in the bucket",
         _ => "",
     };
-    format!("the server answered {status} ({code}): {}{remedy}", message.trim_end_matches('.'))
+    format!("the server returned {status} ({code}): {}{remedy}", message.trim_end_matches('.'))
 }
 
 impl Storage for S3 {
@@ -258,6 +262,6 @@ mod tests {
     fn a_refusal_has_the_reason_but_not_the_credentials() {
         let body = b"<Error><Code>InvalidToken</Code><Message>It is malformed.</Message><Token-0>hidden</Token-0></Error>";
         let text = refusal(StatusCode::BAD_REQUEST, body);
-        assert_eq!(text, "the server answered 400 Bad Request (InvalidToken): It is malformed");
+        assert_eq!(text, "the server returned 400 Bad Request (InvalidToken): It is malformed");
     }
 }

@@ -1,4 +1,4 @@
-//! Draws the board. Each colour repeats what a word or a letter says, so nothing is lost without colours.
+//! Draws the board. Colour only reinforces the text, so no information is lost without it.
 
 use ordalia_history::verdict::text::{count, duration, many, one_line, shorten};
 use ordalia_nemesis::{FaultKind, Injection};
@@ -29,7 +29,7 @@ pub(super) fn all(frame: &mut Frame<'_>, board: &Board) {
             .or(board.tally.as_ref().map(Tally::line))
             .unwrap_or_default();
         let text =
-            format!("The terminal is too small; the view needs {}x{}. q ends.\n{now}", LEAST.0, LEAST.1);
+            format!("The terminal is too small; the view needs {}x{}. Press q to quit.\n{now}", LEAST.0, LEAST.1);
         frame.render_widget(Paragraph::new(text).wrap(Wrap { trim: true }), area);
     } else {
         parts(frame, board);
@@ -61,7 +61,7 @@ fn parts(frame: &mut Frame<'_>, board: &Board) {
     if !board.events.is_empty() {
         let lines: Vec<Line<'_>> =
             board.events.iter().take(room).map(|text| shorten(text, events.width.into()).into()).collect();
-        frame.render_widget(Paragraph::new(lines).block(part("last events")), events);
+        frame.render_widget(Paragraph::new(lines).block(part("recent events")), events);
     }
     let keys = board.keys().iter().flat_map(|(key, does)| [key.bold().cyan(), format!(" {does}  ").into()]);
     frame.render_widget(Line::from_iter(keys), foot);
@@ -81,7 +81,7 @@ fn tally(frame: &mut Frame<'_>, area: Rect, tally: &Tally) {
     let mut findings = Vec::from_iter(&tally.findings);
     findings.sort_by_key(|(_, number)| std::cmp::Reverse(**number));
     let head = if findings.is_empty() {
-        "no finding so far".green()
+        "no findings so far".green()
     } else {
         format!("{} of finding:", many(findings.len(), "kind")).into()
     };
@@ -117,7 +117,7 @@ fn run(frame: &mut Frame<'_>, area: Rect, board: &Board, now: &Progress) {
     frame.render_widget(Paragraph::new(rules).wrap(Wrap { trim: true }).block(part("links")), links);
     let [ok, fail, info] = [now.ok, now.fail, now.info].map(count);
     let slowest = if now.slowest.is_zero() {
-        "no answer".to_owned()
+        "no response".to_owned()
     } else {
         format!("up to {}", duration(now.slowest.as_nanos() as u64))
     };

@@ -23,7 +23,7 @@ impl Board {
                 ("space", "freeze"),
                 ("q", "end"),
             ],
-            None => &[("space", "freeze"), ("q", "end, with the results so far")],
+            None => &[("space", "freeze"), ("q", "quit and keep the results")],
         }
     }
 

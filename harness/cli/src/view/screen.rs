@@ -25,7 +25,7 @@ pub(super) struct Screen {
 }
 
 impl Screen {
-    /// Starts the thread that draws the board. `None` if there is no terminal that can be taken.
+    /// Starts the thread that draws the board. Returns `None` if no terminal is available.
     pub fn open(board: Arc<Mutex<Board>>) -> Option<Self> {
         let taken = terminal::take()?;
         let is_over = Arc::new(AtomicBool::new(false));
@@ -78,7 +78,7 @@ fn show(board: &Mutex<Board>, is_over: &AtomicBool) -> io::Result<()> {
             board.event(note.trim_end());
         }
         if is_frozen {
-            "frozen; the test goes on".clone_into(&mut shown.phase)
+            "frozen; the test continues".clone_into(&mut shown.phase)
         } else {
             shown.clone_from(&board)
         }

@@ -87,7 +87,7 @@ fn every_deadlock_is_ended_before_a_request_times_out() {
 #[second_tier]
 #[test]
 fn the_page_of_findings_is_made_from_the_stored_results() {
-    let page = fs::read_to_string(Path::new(ROOT).join("harness/docs/appendix/findings.md")).unwrap();
+    let page = fs::read_to_string(Path::new(ROOT).join("results/measurements/claims.md")).unwrap();
     assert_eq!(run_in(Path::new(ROOT), "list claims --markdown", 0), page);
 }
 
@@ -97,7 +97,7 @@ fn claims_are_tested_stored_and_listed() {
     let list = |more: &str, expected| run_in(directory.path(), &format!("list claims ring {more}"), expected);
     assert!(list("", 0).contains("not tested"));
     run_in(directory.path(), "bench claims ring --seeds 0..2", 0);
-    assert!(list("", 0).contains("holds in 2 seeds  fails with partitions"));
+    assert!(list("", 0).contains("holds for 2 seeds  fails with partitions"));
     fs::write(directory.path().join("results/claims.json"), "[{").unwrap();
     assert!(list("", 255).contains("claims.json"));
 }
@@ -121,21 +121,21 @@ fn curves_show_the_counts_of_theory() {
 #[test]
 fn what_an_algorithm_cannot_do_is_refused() {
     for (command, reason) in [
-        ("sim ring -n 1", "one node is not a ring"),
+        ("sim ring -n 1", "a single node cannot form a ring"),
         ("sim ring -n 3 --ring n1,n2,n2", "each of n1 to n3 once"),
-        ("run dht -n 3", "one more than --replicas"),
+        ("run dht -n 3", "larger than --replicas"),
         ("run ricart-agrawala --faults kill", "--beyond-assumptions"),
-        ("sim dht --faults kill:all", "more nodes than this target tolerates"),
+        ("sim dht --faults kill:all", "more nodes than the target tolerates"),
         ("sim pbft -n 3", "4 nodes"),
-        ("sim pbft -n 4 --byzantine-nodes 5", "at most the 4 nodes"),
+        ("sim pbft -n 4 --byzantine-nodes 5", "at most 4 (the cluster size)"),
         ("sim pbft -n 4 --byzantine-nodes 2", "tolerates 1 of 4"),
         ("sim paxos --faults byzantine", "--beyond-assumptions"),
         ("run block-store --block-size 99999999999999", "block-size"),
-        ("sim gossip --detector swim", "option of gossip"),
+        ("sim gossip --detector swim", "gossip option"),
         ("run gossip -n 100", "at most 99 real processes"),
         ("sim bully --invariant one-token", "one-coordinator"),
-        ("compare bully ring --sim --by threshold=1,2", "setting for --by"),
-        ("compare bully ring --sim --by nodes=1,3", "one node is not a ring"),
+        ("compare bully ring --sim --by threshold=1,2", "--by setting"),
+        ("compare bully ring --sim --by nodes=1,3", "a single node cannot form a ring"),
     ] {
         let output = run(command, 254);
         assert!(output.contains(reason), "{command}: {output}");

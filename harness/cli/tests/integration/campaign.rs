@@ -261,7 +261,7 @@ fn errors_in_the_file_are_reported_with_line_and_suggestion() {
     refused(&unsupported, &["toml:5", "disk faults are not supported"]);
     let impossible =
         format!("{good}target = \"raft-kv\"\nmode = \"real\"\nnodes = 1\nfaults = \"partition\"");
-    refused(&impossible, &["toml:3", "no fault of \"partition\" is possible with 1 node"]);
+    refused(&impossible, &["toml:3", "no fault in \"partition\" is possible with 1 node"]);
     refused("", &["toml:1", "the matrix is empty"]);
     refused(&format!("{good}target = []"), &["toml:3", "the matrix is empty"]);
     refused("[matrix]\nseeds = \"5..5\"\ntarget = \"raft-kv\"", &["toml:2", "is empty"]);

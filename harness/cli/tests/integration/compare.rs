@@ -29,8 +29,8 @@ fn wrong_sides_are_reported_before_the_first_run() {
         &["side \"raft-kv --reeds lease\"", "reeds", "did you mean \"reads\"?"],
     );
     refused(&["raft-kv", "raft-kv --reads dirty"], &["dirty", "read-index, lease, local"]);
-    refused(&["raft-kv", "raft-kv --bug typo"], &["unknown bug of raft-kv \"typo\""]);
-    refused(&["raft-kv", "raft-kv 'open"], &["a quote is not closed"]);
+    refused(&["raft-kv", "raft-kv --bug typo"], &["unknown raft-kv bug \"typo\""]);
+    refused(&["raft-kv", "raft-kv 'open"], &["unterminated quote"]);
     refused(&["raft-kv", "raft-kv --executable /no/such"], &["/no/such", "no such file"]);
     refused(&["raft-kv", "zookeeper", "--sim"], &["side \"zookeeper\"", "only runs as real processes"]);
     refused(&["raft-kv", "raft-kv --bug stale-lease", "--seeds", "5..5"], &["did you mean 5..6?"]);
@@ -113,7 +113,7 @@ fn the_error_says_why_stored_runs_cannot_be_compared() {
     let other = make("f", &json!({}), &kill(5));
     fs::remove_file(Path::new(&other).join("verdict.json")).unwrap();
     of(&[&other], &["has no verdict yet", "ordalia results report"]);
-    of(&["/no/such/run"], &["/no/such/run holds no run"]);
+    of(&["/no/such/run"], &["/no/such/run is not a run directory"]);
 }
 
 #[test]
@@ -230,7 +230,7 @@ fn the_sides_of_a_simulated_comparison_have_the_same_faults() {
     }
     assert!(made.join("runs/seed-1-side-3/report/index.html").exists());
     let page = fs::read_to_string(made.join("index.html")).unwrap();
-    for part in ["raft-kv --reads local", "id=\"seed-1\"", "undecided", "after kill began"] {
+    for part in ["raft-kv --reads local", "id=\"seed-1\"", "undecided", "after kill started"] {
         assert!(page.contains(part), "{part}");
     }
 

@@ -53,7 +53,7 @@ fn an_unknown_output_format_is_reported_before_anything_is_written() {
     let path = directory.path().join("history.txt");
     let output = ordalia_with(&["history", "convert", "/no/such/file", path.to_str().unwrap()]);
     assert_eq!(status(&output), 254, "{}", stderr_of(&output));
-    assert!(stderr_of(&output).contains("a name that ends in .jsonl or .edn"));
+    assert!(stderr_of(&output).contains("a file name ending in .jsonl or .edn"));
     let output =
         ordalia_with(&["history", "convert", "/no/such/file", path.to_str().unwrap(), "--to", "edn"]);
     assert_eq!(status(&output), 254, "{}", stderr_of(&output));

@@ -208,7 +208,7 @@ const WILD: &[(&str, &[&str], i32, &str)] = &[
     ("05_", &["--model", "register"], 0, "sorted"),
     ("06_", &[], 0, "--plain-keys"),
     ("07a_", &[], 2, "bank"),
-    ("07c_", &[], 2, "name the model"),
+    ("07c_", &[], 2, "specify the model"),
     ("09c_", &[], 254, "expected a history"),
     ("10a_", &["--model", "register"], 1, "ever wrote 2"),
     ("10b_", &["--model", "register"], 1, "ever wrote 3"),
@@ -295,7 +295,7 @@ fn histories_of_other_tools_can_be_checked() {
     let unwritten = lost.replace(":ok :f :write", ":info :f :write");
     let (status, stderr) = checked(&unwritten, &["--initial", "0"]);
     assert_eq!(status, 2, "nothing was observed: {stderr}");
-    assert!(stderr.contains("the result of 1 read of nil counts as unknown"), "{stderr}");
+    assert!(stderr.contains("the result of 1 read of nil is treated as unknown"), "{stderr}");
 }
 
 #[test]

@@ -231,8 +231,8 @@ fn a_closed_range_that_the_budget_cuts_short_is_unknown() {
 fn an_open_range_needs_a_budget() {
     let directory = results();
     write_thin_campaign(directory.path(), "0..", "");
-    expect_in(directory.path(), "campaign thin.toml", 254, "need a budget");
-    expect_in(directory.path(), "sim raft-kv --seeds 0..", 254, "needs a --budget");
+    expect_in(directory.path(), "campaign thin.toml", 254, "requires a budget");
+    expect_in(directory.path(), "sim raft-kv --seeds 0..", 254, "requires --budget");
 }
 
 #[test]
@@ -253,7 +253,7 @@ fn a_dry_run_lists_the_requirements() {
 #[test]
 fn a_load_without_room_for_each_requested_fault_is_refused() {
     let command = "run raft-kv --faults kill,pause,delay --fault-duration 2s -t 4s";
-    expect_in(results().path(), command, 254, "it needs --time-limit");
+    expect_in(results().path(), command, 254, "; use --time-limit");
 }
 
 #[nightly]

@@ -39,16 +39,16 @@ fn latest(directory: &Path, file: &str) -> String {
 fn a_finding_is_proven_and_its_repeat_has_the_same_history_and_logs() {
     let directory = results();
     let here = directory.path();
-    let output = expect_in(here, STALE_READ, 1, "repeated exactly");
+    let output = expect_in(here, STALE_READ, 1, "reproduced exactly");
     assert!(output.contains("stopped soon after the violation"), "{output}");
     let records = || ["history.jsonl", "nodes/n1/log"].map(|file| latest(here, file));
     let first = records();
     let merged = latest(here, "report/merged.log");
     assert!([" n1 ", " c0 ", " fault "].iter().all(|source| merged.contains(source)), "{merged}");
     assert!(latest(here, "trace.jsonl").contains("\"received\""), "the trace has the traffic between nodes");
-    assert!(latest(here, "report/index.html").contains("repeated exactly"));
+    assert!(latest(here, "report/index.html").contains("reproduced exactly"));
 
-    expect_in(here, "run --replay results/latest --plain", 1, "repeated exactly");
+    expect_in(here, "run --replay results/latest --plain", 1, "reproduced exactly");
     assert_eq!(records(), first);
 }
 
@@ -62,7 +62,7 @@ fn a_repeat_stops_at_the_finding_with_a_core_file_of_each_node() {
         here,
         "run --replay results/latest --stop-at finding",
         0,
-        "has repeated exactly until then",
+        "the replay was exact up to that point",
     );
     assert_eq!(output.matches(".core").count(), 3, "{output}");
 }
@@ -73,7 +73,7 @@ fn a_power_loss_takes_unsynced_writes_inside_of_the_engine() {
     let directory = log_kv();
     let command = "run log-kv.toml --faults power-loss --fault-duration 200ms --failover-time none -t 3s -r 30 --seed 1 --deterministic";
     let output = expect_in(directory.path(), command, 1, "acknowledged writes at risk");
-    assert!(output.contains("repeated exactly") && output.contains("also seen natively"), "{output}");
+    assert!(output.contains("reproduced exactly") && output.contains("also seen natively"), "{output}");
 }
 
 #[needs("python3 namespaces")]
@@ -95,8 +95,8 @@ fn a_run_that_does_not_repeat_is_unknown_and_names_the_first_difference() {
     prepend(here, "import os; print(os.access('marker', os.F_OK), flush=True)");
     expect_in(here, "run log-kv.toml --faults none -t 2s -r 30 --seed 1 --deterministic", 0, "VALID");
     fs::write(here.join("marker"), "").unwrap();
-    let output = expect_in(here, "run --replay results/latest", 2, "the run did not repeat");
-    assert!(output.contains("(n1, thread") && output.contains("calls write"), "{output}");
+    let output = expect_in(here, "run --replay results/latest", 2, "the run was not reproducible");
+    assert!(output.contains("(n1, thread") && output.contains("called write"), "{output}");
 }
 
 #[needs("python3 namespaces")]
@@ -120,7 +120,7 @@ fn a_node_that_fails_after_a_refused_call_names_the_call_and_the_engine() {
     let directory = log_kv();
     prepend(directory.path(), "import ctypes; exit(ctypes.CDLL(None).unshare(0))");
     let command = "run log-kv.toml --faults none -t 1s --seed 1 --deterministic";
-    expect_in(directory.path(), command, 255, "in the deterministic engine, which refused unshare");
+    expect_in(directory.path(), command, 255, "in the deterministic engine, which rejected unshare");
 }
 
 #[needs("python3 namespaces")]
@@ -130,7 +130,7 @@ fn a_search_stops_a_test_that_outlasts_its_budget() {
     let directory = log_kv();
     prepend(directory.path(), "import time\nwhile True: sum(range(10**6)); time.sleep(0)");
     let command = "search log-kv.toml --failover-time none --budget 1s --jobs 1 --deterministic";
-    expect_in(directory.path(), command, 2, "the budget is used up");
+    expect_in(directory.path(), command, 2, "the budget is exhausted");
 }
 
 #[needs("python3 namespaces")]

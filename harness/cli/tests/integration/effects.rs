@@ -22,7 +22,7 @@ fn a_fault_without_effect_is_named_in_simulated_and_real_runs() {
         let stdout = String::from_utf8_lossy(&output.stdout);
         assert_eq!(status(&output), 2, "{command}: {stdout}{}", stderr_of(&output));
         let reason =
-            "not tested: fault 1 (pause n2); it had no effect, because the load ended before it could begin";
+            "not tested: fault 1 (pause n2); it had no effect, because the load phase ended before it could start";
         assert!(stdout.contains(reason), "{command}: {stdout}");
         assert!(!stdout.contains("fault 0"), "{command}: {stdout}");
     }

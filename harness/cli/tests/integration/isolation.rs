@@ -34,7 +34,7 @@ fn a_phantom_violates_serializability_but_not_repeatable_read() {
 fn each_version_that_explains_an_absent_row_is_tried() {
     let rows = "0 ok [insert 5 1]; 0 ok [r 5 1] [delete 5]; 0 ok [r 5 nil] [insert 5 2]";
     let late = Case::serial(&format!("{rows}; 1 ok [rp true {{}}]"));
-    proved(&late, "strict-serializable", "", "saw key 5 as T4 deleted it");
+    proved(&late, "strict-serializable", "", "saw key 5 after T4 deleted it");
     late.expect("check h --level strong-session-serializable --certificate c", 0, "valid");
     late.expect("history verify h c --level strong-session-serializable", 0, "verified");
     Case::serial(&format!("{rows}; 1 ok [rp true {{5 2}}]")).expect("check h", 0, "valid");
@@ -85,7 +85,7 @@ fn commit_timestamps_order_the_writes_of_a_key() {
     let case = stamped(":commit-ts 20", ":commit-ts 10");
     let check = "check h --level serializable --map commit=commit-ts";
     case.expect("check h --level serializable", 0, "--map commit=commit-ts");
-    proved(&case, "serializable", "--map commit=commit-ts", "T4 has the commit timestamp 10, and T3 has 20");
+    proved(&case, "serializable", "--map commit=commit-ts", "T4 has commit timestamp 10, and T3 has 20");
     stamped(":commit-ts 1700000000.000000002", ":commit-ts 1700000000.000000001").expect(
         check,
         1,

@@ -62,7 +62,7 @@ fn without_a_verdict_lost_output_is_a_failure_but_a_closed_pipe_is_not() {
     }
     assert_eq!(statuses(&["frobnicate"]), [254, 254]);
     let said = ordalia().args(["list", "models"]).stdout(full()).stderr(Stdio::piped()).output().unwrap();
-    assert!(stderr_of(&said).contains("the standard output cannot be written"), "{}", stderr_of(&said));
+    assert!(stderr_of(&said).contains("cannot write to standard output"), "{}", stderr_of(&said));
 }
 
 #[test]

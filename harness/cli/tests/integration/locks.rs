@@ -41,7 +41,7 @@ fn a_run_under_way_is_neither_judged_nor_removed_and_keeps_its_history() {
     for args in [&["results", "report", name][..], &["results", "--results", directory, "rm", name]] {
         let refused = ordalia_with(args);
         assert_eq!(status(&refused), 254, "{args:?}: {}", stderr_of(&refused));
-        assert!(stderr_of(&refused).contains("is still under way"), "{args:?}: {}", stderr_of(&refused));
+        assert!(stderr_of(&refused).contains("is still in progress"), "{args:?}: {}", stderr_of(&refused));
     }
     // The history still grows, so neither command has replaced its file.
     let events = || fs::read_to_string(run.join("history.jsonl")).unwrap().lines().count();

@@ -52,9 +52,9 @@ fn errors_for_unknown_names_list_the_known_ones() {
     refused(
         &["sim", "raft-kv", "--faults", "disk:wipe"],
         254,
-        &["the disks of the simulator", "ordalia run"],
+        &["simulated disks", "ordalia run"],
     );
-    refused(&["run", "--bug", "typo"], 254, &["unknown bug of raft-kv \"typo\"", "ack-before-commit"]);
+    refused(&["run", "--bug", "typo"], 254, &["unknown raft-kv bug \"typo\"", "ack-before-commit"]);
     refused(&["run", "--executable", "/no/such/ordalia"], 254, &["/no/such/ordalia: no such file"]);
     refused(&["run", "--reads", "dirty"], 254, &["dirty", "read-index, lease, local"]);
     refused(&["check", "x.jsonl", "--model", "bag"], 254, &["bag", "cas-register"]);
@@ -98,8 +98,8 @@ fn errors_for_impossible_numbers_say_what_is_possible() {
     refused(&["run", "--rate=-1"], 254, &["expected operations per second from 0"]);
     refused(&["run", "--seed", "x"], 254, &["x"]);
     refused(&["run", "--snapshot-every", "many"], 254, &["expected a number"]);
-    refused(&["run", "--check-memory", "1 parrot"], 254, &["expected bytes such as"]);
-    let one_node = ["no fault of \"partition\" is possible with 1 node"];
+    refused(&["run", "--check-memory", "1 parrot"], 254, &["expected a size such as"]);
+    let one_node = ["no fault in \"partition\" is possible with 1 node"];
     refused(&["run", "-n", "1", "--faults", "partition"], 254, &one_node);
     refused(&["bench", "sim", "--rounds", "0"], 254, &["--rounds"]);
     refused(&["sim", "--jobs", "65535"], 254, &["65535", "1..=256"]);
@@ -143,7 +143,7 @@ fn an_impossible_schedule_is_reported_before_the_test_starts() {
     let flip =
         r#"{"id":0,"at_ms":10,"for_ms":10,"kind":"disk","targets":{"nodes":["n1","n2"]},"fault":"flip"}"#;
     let file = schedule(results.path(), &format!("{{{head},\"faults\":[{flip}]}}"));
-    run(&file, 254, &["fault 0 is a disk", "damaged on up to 2 of 3 nodes"]);
+    run(&file, 254, &["fault 0 is a disk", "corrupt data on up to 2 of 3 nodes"]);
     let cut = r#"{"id":0,"at_ms":10,"for_ms":10,"trigger":"message","kind":"partition","shape":"one-way","links":[["n1","n2"]]}"#;
     let file = schedule(results.path(), &format!("{{{head},\"faults\":[{cut}]}}"));
     run(&file, 254, &["fault 0 waits for message", "ordalia sim"]);
@@ -164,7 +164,7 @@ fn a_target_without_a_leader_refuses_faults_that_need_one() {
     ] {
         let file = schedule(results.path(), &format!(r#"{{"version":1,"nodes":3,"faults":[{fault}]}}"#));
         for command in ["run", "sim"] {
-            refused(&[command, "echo", "--schedule", &file], 254, &["fault 0 is a kill: it needs a leader"]);
+            refused(&[command, "echo", "--schedule", &file], 254, &["fault 0 is a kill: this fault requires a leader"]);
         }
     }
 }
@@ -213,7 +213,7 @@ fn errors_in_histories_name_the_file_and_the_line() {
     refused(&["check", file], 255, &["history.jsonl:1", "expected an invocation"]);
     refused(&["check", "/no/such/file"], 254, &["/no/such/file"]);
     refused(&["check", file, "--initial", "{"], 254, &["expected JSON"]);
-    refused(&["results", "report", directory.path().to_str().unwrap()], 254, &["holds no run", "run.json"]);
+    refused(&["results", "report", directory.path().to_str().unwrap()], 254, &["is not a run directory", "run.json"]);
 }
 
 #[test]
@@ -245,12 +245,12 @@ fn a_run_in_the_format_of_another_version_is_an_error() {
     let other = r#"{"format":99,"version":"99.0.0","settings":[]}"#;
     fs::write(directory.path().join("run.json"), other).unwrap();
     for command in [&["run", "--replay", run][..], &["results", "report", run], &["compare", "--runs", run]] {
-        refused(command, 254, &["run.json: this run is in another format", "Ordalia 99.0.0"]);
+        refused(command, 254, &["run.json: this run was written by Ordalia 99.0.0 in a different format"]);
     }
     assert_eq!(fs::read_to_string(directory.path().join("run.json")).unwrap(), other);
     // In the format of this program, the file is damaged.
     fs::write(directory.path().join("run.json"), other.replace(":99,", ":1,")).unwrap();
-    refused(&["results", "report", run], 255, &["run.json", "expected the settings of a run"]);
+    refused(&["results", "report", run], 255, &["run.json", "expected run settings"]);
 }
 
 #[test]

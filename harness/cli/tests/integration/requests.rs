@@ -15,7 +15,7 @@ fn every_request_each_target_is_made_by_a_workload() {
     for line in text.lines() {
         if !line.starts_with(' ') {
             target = line.split(' ').next().unwrap_or_default();
-        } else if line.contains("no workload") {
+        } else if line.contains("not used by any workload") {
             uncovered.push(format!("{target}: {}", line.trim()));
         }
     }

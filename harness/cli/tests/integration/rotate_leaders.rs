@@ -10,7 +10,7 @@ fn each_node_leads_and_the_history_has_the_cuts() {
     let results = results();
     // Among five nodes, only the chosen one reaches a majority.
     let command = "run raft-kv -n 5 -w set --faults none -t 1s -r 50 --rotate-leaders --seed 1 --results .";
-    expect_in(results.path(), command, 0, "answered under 5 of 5 nodes");
+    expect_in(results.path(), command, 0, "5 of 5 nodes served the final reads as leader");
     let run = latest(results.path());
     assert_eq!(json(&run.join("run.json"))["final_leaders"].as_array().map(Vec::len), Some(5));
     let history = std::fs::read_to_string(run.join("history.jsonl")).unwrap();
@@ -23,7 +23,7 @@ fn each_node_leads_and_the_history_has_the_cuts() {
 #[test]
 fn final_transactions_that_only_read_are_repeated_too() {
     let command = "run raft-kv -n 5 -w list-append --faults none -t 2s -r 50 --rotate-leaders --seed 1";
-    expect_in(results().path(), command, 0, "answered under 5 of 5 nodes");
+    expect_in(results().path(), command, 0, "5 of 5 nodes served the final reads as leader");
 }
 
 #[needs("python3")]
@@ -38,18 +38,18 @@ fn a_run_whose_leader_is_never_replaced_is_unknown() {
     }
     let command =
         "run monarch.toml -n 3 -w set --faults none -t 1s -r 50 --client-timeout 10s --rotate-leaders";
-    expect_in(results.path(), command, 2, "n1 stayed the leader, so no other node has shown its state");
+    expect_in(results.path(), command, 2, "n1 remained the leader, so no other node's state was read");
 }
 
 #[second_tier]
 #[test]
 fn clusters_that_cannot_replace_a_leader_are_refused() {
     for (target, expected) in [
-        ("echo", "a target with a leader"),
-        ("raft-kv -n 2", "at least 3 nodes"),
-        ("raft-kv --direct", "proxies"),
+        ("echo", "expected a target with a leader"),
+        ("raft-kv -n 2", "expected at least 3 nodes"),
+        ("raft-kv --direct", "requires proxies"),
     ] {
         let command = format!("run {target} --faults none --rotate-leaders");
-        expect_in(results().path(), &command, 254, &format!("--rotate-leaders: expected {expected}"));
+        expect_in(results().path(), &command, 254, &format!("--rotate-leaders: {expected}"));
     }
 }

@@ -97,7 +97,7 @@ fn stale_local_reads_are_found_and_explained() {
     let text = String::from_utf8_lossy(&output.stdout);
     assert_eq!(status(&output), 1, "{text}");
     // The violation is a stale read, or an operation that depends on one.
-    assert!(text.contains("(linearizable)") && text.contains("happened    Key"), "{text}");
+    assert!(text.contains("(linearizable)") && text.contains("observed    Key"), "{text}");
     assert_same_verdict_again(&latest(results.path()));
     let page = fs::read_to_string(latest(results.path()).join("report/index.html")).unwrap();
     assert!(page.contains("INVALID") || page.contains("invalid"));
@@ -208,7 +208,7 @@ fn a_stored_run_is_repeated_with_the_same_settings_and_faults() {
     }
     assert_eq!(json(&run.join("schedule.json")), json(&repeated.join("schedule.json")));
     let more = ordalia_with(&["run", "--replay", run.to_str().unwrap(), "-n", "5"]);
-    assert_eq!((status(&more), stderr_of(&more).contains("leave out")), (254, true));
+    assert_eq!((status(&more), stderr_of(&more).contains("omit")), (254, true));
 }
 
 #[second_tier]

@@ -56,7 +56,7 @@ fn the_same_seed_gives_the_same_run() {
     for command in ["run", "sim"] {
         let other = ordalia_with(&[command, "paxos", repeat[0], repeat[1]]);
         assert!(
-            status(&other) == 254 && stderr_of(&other).contains("leave out paxos"),
+            status(&other) == 254 && stderr_of(&other).contains("omit paxos"),
             "{}",
             stderr_of(&other)
         );
@@ -122,7 +122,7 @@ fn a_planted_bug_is_found_shrunk_and_repeated() {
         stderr_of(&output)
     );
     assert!(
-        stderr_of(&output).contains("to repeat it exactly: ordalia sim --replay"),
+        stderr_of(&output).contains("to replay it exactly: ordalia sim --replay"),
         "{}",
         stderr_of(&output)
     );
@@ -256,5 +256,5 @@ fn impossible_values_are_wrong_usage_and_no_finding() {
 #[test]
 fn an_impossible_mix_is_rejected_beside_possible_faults() {
     let command = "sim gossip --faults kill,triggers --seed 1";
-    expect_in(results().path(), command, 254, r#"no fault of "triggers" is possible"#);
+    expect_in(results().path(), command, 254, r#"no fault in "triggers" is possible"#);
 }

@@ -26,5 +26,5 @@ fn a_deposed_leader_is_asked_for_what_its_successor_has_written() {
 #[test]
 fn a_run_without_such_a_read_says_so() {
     let command = "run raft-kv -w set --faults none -t 1s -r 50 --targeted-reads --results .";
-    expect_in(results().path(), command, 0, "no read was aimed");
+    expect_in(results().path(), command, 0, "no targeted reads were sent");
 }

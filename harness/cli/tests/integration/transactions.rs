@@ -242,7 +242,7 @@ fn steps_can_be_renamed() {
     let case = Case::serial("0 ok [:w :x 1]; 1 ok [:put :x 2]; 2 ok [:r :x 2]");
     case.expect("check h", 2, "--rename");
     case.expect("check h --rename put=w", 0, "valid");
-    case.expect("check h --rename set=w", 2, "no txn has such a step");
+    case.expect("check h --rename set=w", 2, "no operation, outcome or micro-operation has that name");
     Case::serial(r#"0 ok {:op "put" :key 1 :value 2}; 1 ok {:op "get" :key 1 :value 2}"#).expect(
         "check h --rename put=w,get=r",
         0,

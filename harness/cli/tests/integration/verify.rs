@@ -78,7 +78,7 @@ fn the_certificate_of_a_valid_history_holds_only_for_it() {
     fs::write(&files.certificate, honest).unwrap();
     fs::write(&files.history, history("w1 r1 w2 r2 r2")).unwrap();
     let (status, text) = verified(&files);
-    assert!(status == 255 && text.contains("another history: expected 4 operations"), "{text}");
+    assert!(status == 255 && text.contains("a different history: expected 4 operations"), "{text}");
 }
 
 #[test]
@@ -134,7 +134,7 @@ fn wrong_certificates_are_errors() {
     let (files, ..) = checked(&history("w1 r1"));
     for (text, words) in [
         ("{", "certificate.json: line 1: expected a certificate"),
-        ("{\"ordalia_certificate\": 7}", "expected a certificate of version 1, found version 7"),
+        ("{\"ordalia_certificate\": 7}", "expected certificate version 1, found version 7"),
         ("[]", "expected a certificate"),
     ] {
         fs::write(&files.certificate, text).unwrap();
@@ -152,11 +152,11 @@ fn the_flags_of_the_check_are_asked_for() {
     let case =
         Case::new("start,end,commit_ts,ops\n1,5,10,[[:w 1 1]]\n1,5,20,[[:w 1 2]]\n6,7,30,[[:r 1 1]]\n");
     case.expect("check h --map commit=commit_ts --certificate c", 1, "invalid");
-    case.expect("history verify h c", 255, "flags for reading the file");
+    case.expect("history verify h c", 255, "used input flags");
     case.expect("history verify h c --map commit=commit_ts", 1, "verified");
     let case = Case::of_operations(r#"0 write 1 1; 0 read null "1""#);
     case.expect("check h --coerce --certificate c", 0, "valid");
-    case.expect("history verify h c", 255, "flags for reading the file");
+    case.expect("history verify h c", 255, "used input flags");
     let case = Case::of_operations("0 enqueue 1 1; 0 dequeue null 1");
     case.expect("check h --model fifo-queue --certificate c", 0, "valid");
     assert!(

@@ -1,7 +1,8 @@
-"""Tests of distributed systems under faults, with your own workload and model.
+"""Test distributed systems under faults, using a custom workload and model.
 
-Write a `Client`, a workload and a `Model` or a `Checker`, and pass them to `run`. If you have a harness already, record its
-operations with a `Recorder`, and pass that to `check`. The guide is harness/docs/how-to/python.md in the repository of Ordalia.
+Write a `Client`, a workload, and a `Model` or `Checker`, and pass them to `run`. If you already have a test harness,
+record its operations with a `Recorder` and pass the recorder to `check`. For a guide, see harness/docs/how-to/python.md
+in the Ordalia repository.
 """
 
 from ._calls import check, run

@@ -1,4 +1,4 @@
-"""`run` and `check`, which call the program.
+"""`run` and `check`, which invoke the `ordalia` binary.
 
 Each client is a process that imports this package, and starts again after a timeout. So modules that only these functions need
 are imported when they are called.
@@ -39,24 +39,26 @@ def run(
     """Starts a cluster, runs a workload under faults, and checks the history.
 
     Args:
-        node: The command of a node, with placeholders such as {listen}, {peers} and {data}. Or a whole target file, as a path that
-            ends in .toml or as a dict. A command and a dict are relative to the directory of the calling file.
-        client: Performs the operations.
-        workload: A `Workload`, a generator function like its `operations` or its `script`, or the name of a built-in
-            workload on registers.
-        model: The model by which the history must be linearizable.
-        checkers: Further properties of the history. An own workload needs a model or a checker.
-        seed: Decides the operations and the faults. By default it is random.
-        name: The name of the test in `results`. The default is that of the calling file.
-        results: The directory that keeps the runs.
-        flags: Flags of `ordalia run`, such as nodes=5, faults="kill,partition", time_limit="10s", rate=200, concurrency=10 and
-            client_timeout="500ms", and the options of the target file. `schedule` can also be a list of `Fault`.
+        node: The command that starts a node, with placeholders such as {listen}, {peers} and {data}. Alternatively, a
+            complete target file, passed as a .toml path or a dict. Paths in a command or dict are relative to the
+            calling file's directory.
+        client: The client that performs the operations.
+        workload: A `Workload`, a generator function with the same parameters as `Workload.operations` or
+            `Workload.script`, or the name of a built-in register workload.
+        model: The model to check linearizability against.
+        checkers: Additional checkers to run on the history. A custom workload requires a model or a checker.
+        seed: The seed that determines the operations and faults. Defaults to a random seed.
+        name: The name under which the test is stored in `results`. Defaults to the calling file's name.
+        results: The directory in which runs are stored.
+        flags: Target file options and `ordalia run` flags, such as nodes=5, faults="kill,partition", time_limit="10s",
+            rate=200, concurrency=10 or client_timeout="500ms". `schedule` also accepts a list of `Fault` objects.
 
     Returns:
-        The result, whatever its verdict is. `Result.assert_valid` raises unless that is valid.
+        The result, regardless of the verdict. Call `Result.assert_valid` to raise an exception unless it is valid.
 
     Raises:
-        OrdaliaError: There is no verdict, for example because the model has raised or a node does not start.
+        OrdaliaError: The test produced no verdict, for example because the model raised an exception or a node failed
+            to start.
     """
     from . import _program, _target
 
@@ -83,15 +85,16 @@ def check(
     """Checks a recorded history.
 
     Args:
-        history: A `Recorder`; the path of a file in any format of `ordalia check`; or events such as
-            {"process": 0, "type": "invoke", "f": "put", "key": "a", "value": 1}, in the order in which they happened.
-        model: The model by which the history must be linearizable, or the name of a built-in one.
-        checkers: Further properties of the history.
-        results: The directory that keeps the history and its report.
-        flags: Flags of `ordalia check`, such as check_time="5m".
+        history: A `Recorder`, the path to a file in any format that `ordalia check` supports, or a chronological
+            sequence of events such as {"process": 0, "type": "invoke", "f": "put", "key": "a", "value": 1}.
+        model: The model to check linearizability against, or the name of a built-in model.
+        checkers: Additional checkers to run on the history.
+        results: The directory in which the history and its report are stored.
+        flags: Flags for `ordalia check`, such as check_time="5m".
 
     Raises:
-        OrdaliaError: There is no verdict, for example because the model has raised or the history is malformed.
+        OrdaliaError: The check produced no verdict, for example because the model raised an exception or the history is
+            malformed.
     """
     import tempfile
 

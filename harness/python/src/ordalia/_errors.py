@@ -1,21 +1,22 @@
-"""The exceptions of a client, and that of the package."""
+"""Exceptions raised by clients and by this package."""
 
 
 class DefiniteError(Exception):
-    """Raise it in a client if the operation has certainly had no effect, and never will. Its outcome is "fail".
+    """Raised by a client when an operation definitely has not taken effect and never will. The outcome is "fail".
 
-    If in doubt, do not: a write that is wrongly called a failure leads to a false alarm.
+    Raise this only if you are certain: reporting a successful write as failed causes a false alarm.
     """
 
 
 class IndefiniteError(Exception):
-    """Raise it in a client if the operation may have had an effect. Its outcome is "info", as with any other exception."""
+    """Raised by a client when an operation may have taken effect. The outcome is "info", as for any other exception."""
 
 
 class OrdaliaError(Exception):
-    """There is no verdict, because the test is wrong or the machine has failed. It says nothing about the system.
+    """Raised when an error in the test or its environment prevents a verdict.
 
-    `status` is the exit status of the program: 254 for a mistake in the test, such as a model that raises, and 255 otherwise.
+    This does not indicate a bug in the system under test. `status` is the `ordalia` binary's exit status: 254 for an
+    error in the test, such as an exception in the model, and 255 otherwise.
     """
 
     def __init__(self, message: str, status: int = 254) -> None:

@@ -5,7 +5,7 @@ from typing import Any
 
 
 class Fault:
-    """One step of a fault script. Pass a list of them to `run` as `schedule`.
+    """A step in a fault script. Pass a list of steps as the `schedule` argument of `run`.
 
         schedule=[
             Fault("partition:leader", after="5s", until="new-leader"),
@@ -13,9 +13,11 @@ class Fault:
         ]
 
     Args:
-        name: The kind of the fault, with a variant, a role or both, as in `--faults`.
-        duration: How long the fault lasts at most; the key `for` of a script. By default it outlasts a failover.
-        keys: The other keys of a step, such as after="5s", until="new-leader", wait="recovery", overlap=True and nodes=["n2"].
+        name: The fault kind, optionally with a variant, a role or both, in the same syntax as `--faults`.
+        duration: The fault's maximum duration (the `for` key in a fault script). The default is long enough to outlast
+            a failover.
+        keys: Any other step keys, such as after="5s", until="new-leader", wait="recovery", overlap=True or
+            nodes=["n2"].
     """
 
     def __init__(self, name: str, *, duration: str | None = None, **keys: Any) -> None:

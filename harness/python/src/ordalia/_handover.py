@@ -55,8 +55,8 @@ def _pickle(name: str, part: Any, modules: set[str]) -> bytes:
 def _pickle_by_value(name: str, part: Any, error: Exception) -> bytes:
     if not importlib.util.find_spec("cloudpickle"):
         raise OrdaliaError(
-            f"the {name} runs in another process, but cannot be handed over: {error}. "
-            "Define it at the top level of a file; or install cloudpickle, which can also take it from a function or a notebook"
+            f"cannot pickle the {name} to run it in a separate process: {error}; "
+            "define it at the top level of a file, or install cloudpickle, which supports definitions in functions and notebooks"
         ) from None
     return bytes(importlib.import_module("cloudpickle").dumps(part))
 
@@ -70,7 +70,7 @@ class _Unpickler(pickle.Unpickler):
         file, module = self.files.get(module), SCRIPT if module == "__main__" else module
         if file and module not in sys.modules and not _is_importable(module):
             spec = importlib.util.spec_from_file_location(module, file)
-            assert spec and spec.loader, f"{file} is no module"
+            assert spec and spec.loader, f"{file} is not a Python module"
             sys.modules[module] = importlib.util.module_from_spec(spec)
             spec.loader.exec_module(sys.modules[module])
         return super().find_class(module, name)

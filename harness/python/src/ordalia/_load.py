@@ -1,4 +1,4 @@
-"""Answers the requests to a workload: from one stream of operations, or from a script for each client."""
+"""Handles workload requests, using either a single operation stream or one script per client."""
 
 import inspect
 import itertools
@@ -28,7 +28,7 @@ def has_scripts(workload: Any) -> bool:
     has_script = cls.script is not Workload.script
     if has_operations == has_script:
         found = "both" if has_script else "neither"
-        raise TypeError(f"expected either `operations` or `script` in the workload {cls.__name__}, found {found}")
+        raise TypeError(f"expected either `operations` or `script` in the {cls.__name__} workload, found {found}")
     return has_script
 
 
@@ -51,7 +51,7 @@ class Load:
             case "final":
                 ops = self.workload.final(request["keys"]) if isinstance(self.workload, Workload) else ()
                 return {"type": "final_ok", "operations": _all_fields(ops)}
-        raise ValueError(f"expected a request to a workload, found {request}")
+        raise ValueError(f"expected a workload request, found {request}")
 
     def start(self, request: Message) -> Message:
         is_class = isinstance(self.workload, Workload)
@@ -87,7 +87,7 @@ class Script:
             return self.step_fields(self.resume(outcome))
         except Exception as error:
             after = "" if outcome is None else f", after {outcome!r}"
-            error.add_note(f"in the script of client {self.client}{after}")
+            error.add_note(f"in the script for client {self.client}{after}")
             raise
 
     def resume(self, outcome: Outcome | None) -> Any:
@@ -99,11 +99,11 @@ class Script:
         for _ in range(MAX_EMPTY_RUNS):
             running = self.function(self.rng, self.client)
             if not isinstance(running, Generator):
-                raise TypeError(f"expected that a script is a generator, with `outcome = yield Op(...)`, but it returned {running!r}")
+                raise TypeError(f"a script must be a generator that uses `outcome = yield Op(...)`, but it returned {running!r}")
             self.running = running
             for step in running:
                 return step
-        raise RuntimeError(f"expected an operation or a wait, but the script has ended {MAX_EMPTY_RUNS:,} times without one")
+        raise RuntimeError(f"expected an operation or a wait, but the script returned {MAX_EMPTY_RUNS:,} times in a row without yielding")
 
     def step_fields(self, step: Any) -> Message:
         if isinstance(step, Op):
@@ -111,7 +111,7 @@ class Script:
         if isinstance(step, Wait) and isinstance(step.seconds, (int, float)) and 0 <= step.seconds < 2**32:
             return {"type": "wait", "ms": math.ceil(step.seconds * 1_000)}
         expected = "a wait of 0 or more seconds" if isinstance(step, Wait) else "an ordalia.Op or an ordalia.Wait"
-        hint = "; another generator needs `yield from`" if isinstance(step, Generator) else ""
+        hint = "; use `yield from` to delegate to another generator" if isinstance(step, Generator) else ""
         error = TypeError(f"expected {expected}, but the script yielded {step!r}{hint}")
         # If the error is raised in the script, its traceback has the line of the `yield`.
         assert self.running is not None

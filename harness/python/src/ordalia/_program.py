@@ -1,4 +1,4 @@
-"""Finds and calls the program `ordalia`."""
+"""Locates and invokes the `ordalia` binary."""
 
 import inspect
 import os
@@ -32,14 +32,14 @@ def find() -> str:
     scripts = [sysconfig.get_path("scripts", sysconfig.get_preferred_scheme(kind)) for kind in ("prefix", "user")]
     if found := shutil.which("ordalia", path=os.pathsep.join([*scripts, os.environ.get("PATH", "")])):
         return found
-    raise OrdaliaError("the program `ordalia` is not installed; install the wheel, or name it in $ORDALIA_PROGRAM", 255)
+    raise OrdaliaError("cannot find the `ordalia` binary; install the wheel, or set $ORDALIA_PROGRAM to the binary's path", 255)
 
 
 def call(arguments: list[str]) -> subprocess.CompletedProcess[str]:
     """Runs a command that has a verdict."""
     said = _run_while_alive([find(), *arguments])
     if said.returncode not in VERDICTS:
-        raise OrdaliaError(said.stderr.strip() or f"the program has ended with the status {said.returncode}", said.returncode)
+        raise OrdaliaError(said.stderr.strip() or f"`ordalia` exited with status {said.returncode}", said.returncode)
     return said
 
 
@@ -103,4 +103,4 @@ def file_name(text: str) -> str:
 def demand_outer_process() -> None:
     """A process that serves a client or a model imports its file. If that began the test again, it would never end."""
     if _handover.is_serving:
-        raise OrdaliaError('this file is imported by each client and model, so put its test below `if __name__ == "__main__":`')
+        raise OrdaliaError('every client and model process imports this file; guard the test with `if __name__ == "__main__":`')

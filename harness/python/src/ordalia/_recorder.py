@@ -1,4 +1,4 @@
-"""Records a history in a harness of your own."""
+"""Records a history from an existing test harness."""
 
 import json
 import threading
@@ -15,11 +15,11 @@ class Call:
     """An operation in progress."""
 
     result: Any = None
-    """Set it to what the operation has returned."""
+    """The operation's return value. Set this inside the `with` block."""
 
 
 class Recorder:
-    """Records the operations of any number of threads or tasks, for `ordalia.check`.
+    """Records operations from any number of threads or tasks, for use with `ordalia.check`.
 
         with recorder.record("get", key="a") as call:
             call.result = store.get("a")
@@ -34,9 +34,10 @@ class Recorder:
 
     @contextmanager
     def record(self, f: str, value: Any = None, *, key: Any = None) -> Iterator[Call]:
-        """Records the operation that its block performs.
+        """Records the operation performed inside the `with` block.
 
-        The outcome is "fail" after a `DefiniteError`, and "info" after any other exception. Exceptions are passed on.
+        The outcome is "fail" if the block raises `DefiniteError`, and "info" if it raises any other exception.
+        Exceptions are re-raised.
         """
         with self._lock:
             process = self._idle.pop() if self._idle else self._processes
@@ -60,6 +61,6 @@ class Recorder:
                 self._idle.append(event["process"])
 
     def events(self) -> list[dict[str, Any]]:
-        """The events so far, in the order in which they happened."""
+        """Returns the events recorded so far, in chronological order."""
         with self._lock:
             return [_values.decode(line) for line in self._lines]

@@ -13,22 +13,25 @@ if TYPE_CHECKING:
 
 
 class Result:
-    """A verdict with its findings, its history and its report. A notebook shows it as that report."""
+    """A verdict, along with its findings, history and report. Notebooks display the report inline."""
 
     verdict: str
-    """"valid", "invalid", or "unknown" if the test has shown too little to pass."""
+    """The verdict: "valid", "invalid", or "unknown" if the test produced too little evidence to pass."""
     findings: list[dict[str, Any]]
-    """The violations, and then the reasons for an unknown verdict, as in verdict.json. Each has a "property" and a "kind"."""
+    """The findings from verdict.json: violations first, followed by any reasons for an unknown verdict.
+
+    Each finding has "property" and "kind" keys.
+    """
     summary: str
-    """The verdict and its reasons, for people."""
+    """A human-readable summary of the verdict and the reasons for it."""
     history: Path
-    """The file with the history."""
+    """The path to the history file."""
     report: Path
-    """The HTML file of the report."""
+    """The path to the HTML report."""
     directory: Path | None = None
-    """The directory of the run, for `ordalia shrink` and `ordalia results report`. None for a check."""
+    """The run directory, for use with `ordalia shrink` and `ordalia results report`. None for results from `check`."""
     seed: int | None = None
-    """The seed of the run. None for a check."""
+    """The run's seed. None for results from `check`."""
 
     def __init__(self, verdict: dict[str, Any], summary: str, history: Path, report: Path) -> None:
         self.verdict = {True: "valid", False: "invalid"}.get(verdict["valid"], "unknown")
@@ -38,14 +41,14 @@ class Result:
 
     @classmethod
     def of_run(cls, summary: str, progress: str) -> Result:
-        """The result of `ordalia run`, from its output and its standard error."""
+        """Builds a result from the standard output and standard error of `ordalia run`."""
         from pathlib import Path
 
         # An invalid calibration takes the place of the test.
-        prefixes = ("recording to ", "the calibration found a violation, so the result is its run in ")
+        prefixes = ("recording to ", "the calibration found a violation; reporting the calibration run in ")
         named = [line.removeprefix(prefix) for line in progress.splitlines() for prefix in prefixes if line.startswith(prefix)]
         if not named:
-            raise OrdaliaError(f"the program has recorded no run: {progress}")
+            raise OrdaliaError(f"`ordalia` did not record a run: {progress}")
         run = Path(named[-1])
         verdict, info = (json.loads((run / name).read_text(encoding="utf-8")) for name in ("verdict.json", "run.json"))
         result = cls(verdict, summary.strip(), run / "history.jsonl", run / "report" / "index.html")
@@ -54,7 +57,7 @@ class Result:
 
     @classmethod
     def of_check(cls, output: str, history: str, report: str) -> Result:
-        """The result of `ordalia check --json`."""
+        """Builds a result from the output of `ordalia check --json`."""
         from pathlib import Path
 
         verdict = json.loads(output)
@@ -64,15 +67,15 @@ class Result:
         return result
 
     def assert_valid(self) -> None:
-        """Raises an AssertionError with the finding and the path of the report, unless the verdict is valid."""
+        """Raises an AssertionError unless the verdict is valid. The message includes the finding and report path."""
         __tracebackhide__ = True
         if self.verdict != "valid":
             raise AssertionError(self.summary)
 
     def operations(self) -> list[dict[str, Any]]:
-        """The operations of the clients as plain records, in order of invocation, such as for `pandas.DataFrame`.
+        """Returns the client operations as dicts in invocation order, suitable for `pandas.DataFrame`.
 
-        Each has process, f, key, value, result, outcome, error, node, invoked_ns and completed_ns.
+        Each dict contains process, f, key, value, result, outcome, error, node, invoked_ns and completed_ns.
         """
         from . import _program
 
@@ -92,7 +95,7 @@ class Result:
         return operations
 
     def __bool__(self) -> NoReturn:
-        raise TypeError("a verdict is valid, invalid or unknown; call assert_valid(), or compare `verdict`")
+        raise TypeError("cannot use a Result as a bool, because it may be valid, invalid or unknown; call assert_valid() or check `verdict`")
 
     def __repr__(self) -> str:
         return self.summary

@@ -1,4 +1,4 @@
-"""The classes from which the parts of a test derive."""
+"""Base classes for the components of a test."""
 
 from __future__ import annotations
 
@@ -13,114 +13,135 @@ if TYPE_CHECKING:
 
 
 class Node(NamedTuple):
-    """A node of the cluster, as a client reaches it."""
+    """A cluster node's name and client address."""
 
     name: str
-    """Its name, such as "n1"."""
+    """The node's name, such as "n1"."""
     host: str
-    """Its IP address."""
+    """The node's IP address."""
     port: int
-    """Its port for clients."""
+    """The port on which the node accepts client connections."""
 
 
 class Client(ABC):
-    """Performs operations at one node, one at a time, in a process of its own. The process is killed if an operation times out."""
+    """Performs operations against a single node, one at a time.
+
+    Each client runs in its own process, which is killed if an operation times out.
+    """
 
     def open(self, node: Node) -> None:
-        """Connects to a node before the first operation, and again after each exception.
+        """Connects to a node. Called before the first operation, and again after each exception.
 
-        An exception here is a definite failure, because the operation was not begun.
+        An exception raised by this method is a definite error, because the operation has not started yet.
         """
 
     @abstractmethod
     def invoke(self, op: Op) -> Any:
-        """Performs an operation once, without retries, and returns its result, which JSON must be able to express.
+        """Performs an operation once, without retrying, and returns a JSON-serializable result.
 
-        A refusal because of the data, such as a failed condition, is a result too: return False, for example. Raise
-        `DefiniteError` if the node was unable and certainly did nothing. After any other exception the outcome is unknown.
-        A failed `assert` is also a finding.
+        If the system rejects the operation because of its current state, as with a failed precondition, return a result
+        such as False. Raise `DefiniteError` if the node could not process the operation and it definitely had no
+        effect. Any other exception makes the operation indeterminate. A failed `assert` is also reported as a finding.
         """
 
     def close(self) -> None:
-        """Releases what `open` has made, after an exception in `invoke`."""
+        """Releases the resources acquired by `open`. Called after `invoke` raises an exception."""
 
 
 class Workload:
-    """The operations of a test. Define either `operations`, or `script` if they depend on results.
+    """Generates a test's operations. Define `operations`, or define `script` if they depend on earlier results.
 
-    If you need no final operations, a generator function with the arguments of one of these two will do instead.
+    If you do not need final operations, you can instead use a generator function with the same parameters as either
+    method.
     """
 
     rare: Collection[str] = ()
-    """The names of the operations that need not succeed in each run. All others must, also at each node after the faults."""
+    """The names of operations that are not required to succeed in every run.
+
+    All other operations must succeed in every run, including on every node after the faults are healed.
+    """
 
     clients: int
-    """The number of concurrent clients. It is set before `operations` or `script` is called, as are `nodes` and `keys`."""
+    """The number of concurrent clients. Like `nodes` and `keys`, it is set before `operations` or `script` is called."""
     nodes: int
     """The number of nodes."""
     keys: int | None
-    """The number of keys that `--keys` or a search asks for, if any."""
+    """The number of keys requested by `--keys` or by a search, if any."""
 
     def operations(self, rng: Random) -> Iterable[Op]:
-        """Yields operations without end. Take all random choices from `rng`, so that a seed repeats them.
+        """Yields an infinite stream of operations. Use `rng` for all random choices so that they are reproducible.
 
-        They are fetched ahead and given to any free client, so they cannot depend on results.
+        Operations are prefetched and dispatched to any idle client, so they cannot depend on earlier results.
         """
         raise NotImplementedError
 
     def script(self, rng: Random, client: int) -> Generator[Op | Wait, Any, object]:
-        """What one client does. `outcome = yield Op(...)` gives the `Outcome` of an operation, and `yield Wait(seconds)` pauses.
+        """Generates the operations for a single client.
 
-        Each client runs this with its number, from 0, and with an `rng` of its own. A script that ends is started again, with
-        the same `rng`. All scripts take turns in one thread, so they can share attributes without a lock, and must not block.
+        `outcome = yield Op(...)` performs an operation and returns its `Outcome`, and `yield Wait(seconds)` pauses the
+        client. Each client runs the script with its zero-based index and its own `rng`. When a script returns, it is
+        restarted with the same `rng`. All scripts run cooperatively on one thread, so they can share attributes without
+        locking but must not block.
         """
         raise NotImplementedError
 
     def final(self, keys: Sequence[Any]) -> Iterable[Op]:
-        """The operations that show the final state after all faults are healed. `keys` has each key that was used.
+        """Returns the operations that observe the final state after all faults are healed.
 
-        They may run at the same time, and one that fails is repeated. If all are named `read`, `get` or `scan`, every serving
-        node gets each of them, possibly several times. If there are none and the test has a model, each key
-        gets one of its earlier operations again, a read if possible.
+        `keys` contains every key that the test used. Final operations may run concurrently and are retried on failure.
+        If they are all named `read`, `get` or `scan`, each is sent to every node that serves clients, possibly more
+        than once. If there are no final operations and the test has a model, Ordalia reissues one earlier operation per
+        key, preferring a read.
         """
         return ()
 
 
 class Model(ABC):
-    """What one object does if it gets one operation at a time. The history must be linearizable by it, for each key."""
+    """The sequential specification of an object. Each key's history must be linearizable with respect to the model."""
 
     reads: Collection[str] = ()
-    """The names of the operations that never change the state. This makes the search faster, and findings smaller."""
+    """The names of read-only operations. Declaring them speeds up the search and produces smaller findings."""
 
     refusals: Collection[str] = ()
-    """For histories of other tools: the operations that `step` also gets if they failed because of the state, such as a cas."""
+    """The names of operations, such as cas, that are passed to `step` even if the object's state made them fail.
+
+    Use this for histories recorded by other tools.
+    """
 
     needs: Collection[str] = ()
-    """Which of "key", "process" and "time" the operations must have. Each makes the check slower."""
+    """The extra operation attributes that the model requires: "key", "process" or "time". Each slows down checking."""
 
     def init(self) -> Any:
-        """The state before the first operation. States must be equal if they mean the same, and `repr` must tell others apart."""
+        """Returns the initial state.
+
+        Equivalent states must compare equal, and distinct states must have distinct `repr` strings.
+        """
         return None
 
     @abstractmethod
     def step(self, state: Any, op: Operation) -> tuple[bool, Any]:
-        """Whether `op` can have its result in `state`, and the state after it.
+        """Returns whether `op` and its result are legal in `state`, together with the next state.
 
-        It must be a pure function that changes neither argument. The search also tries orders that never happened.
-        An operation whose outcome is unknown has the result `UNKNOWN`. Compare it with ==, and both answers are tried.
+        This method must be pure and must not mutate its arguments. The search also calls it for orderings that never
+        occurred. An indeterminate operation's result is `UNKNOWN`; if you compare it using ==, both outcomes of the
+        comparison are explored.
         """
 
 
 class Checker(ABC):
-    """A property of the whole history. The first paragraph of the docstring of your class says what the system promises."""
+    """Checks a property of the entire history.
+
+    The first paragraph of your subclass's docstring should state the guarantee being checked.
+    """
 
     @abstractmethod
     def check(self, history: Sequence[Operation]) -> Iterable[Finding]:
-        """Yields the violations. `history` has the operations with all outcomes, in order of invocation."""
+        """Yields any violations. `history` contains every operation, regardless of outcome, in invocation order."""
 
     @abstractmethod
     def observes(self, op: Operation) -> bool:
-        """Whether the result of an "ok" operation shows the effect of another one.
+        """Returns whether the result of an "ok" operation reflects the effect of another operation.
 
-        Without such an operation the verdict is unknown. Otherwise a system that stores nothing would pass.
+        If no operation observes another, the verdict is unknown. This prevents a system that stores nothing from
+        passing.
         """

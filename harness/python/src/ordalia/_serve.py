@@ -29,10 +29,11 @@ UNAVAILABLE, CRASH, NO_KEY, MISMATCH = 11, 13, 20, 22
 
 
 def serve(part: Any, arguments: Sequence[str] | None = None) -> None:
-    """Answers the requests of the program `ordalia` for a model, a checker, a workload or a client, or for its class.
+    """Serves requests from the `ordalia` binary using a model, checker, workload or client (an instance or a class).
 
-    Call it at the end of a file for `ordalia check --model ./model.py`, or for a command in a target file. A client takes the
-    arguments `{id} {client}` from the command line. `run` and `check` do not need it.
+    Call this at the end of a script that you pass to `ordalia check --model ./model.py` or use as a command in a target
+    file. Clients read the `{id} {client}` arguments from the command line. You do not need to call this when using
+    `run` or `check`.
     """
     requests, answers = protect_output()
     faulthandler.register(signal.SIGQUIT, all_threads=False)
@@ -181,7 +182,7 @@ def _operation(request: Message) -> Op:
             return Op("cas", [old, new], request["key"])
         case {"type": "read" | "write", "key": key}:
             return Op(request["type"], request.get("value"), key)
-    raise ValueError(f"of the built-in requests, a Client takes only read, write and cas of a key; found {request}")
+    raise ValueError(f"a Client supports only the built-in read, write and cas requests on a key; found {request}")
 
 
 def _success(kind: str, result: Any) -> Message:
@@ -190,7 +191,7 @@ def _success(kind: str, result: Any) -> Message:
             json.dumps(result, allow_nan=False)
         except (TypeError, ValueError) as error:
             # No answer has this type, so the run ends, and nothing is held against the system.
-            return {"type": "mistake", "text": f"Client.invoke must return what JSON can express: {error}"}
+            return {"type": "mistake", "text": f"Client.invoke must return a JSON-serializable value: {error}"}
         return {"type": "invoke_ok", "result": _values.encode(result)}
     if kind == "cas" and not isinstance(result, bool):
         return {"type": "mistake", "text": f"for a cas, Client.invoke must return True or False, not {result!r}"}

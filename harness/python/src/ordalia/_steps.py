@@ -32,23 +32,23 @@ class Steps:
         if type(state) in IMMUTABLE and known == state:
             return name
         if repr(UNKNOWN) in name:
-            raise TypeError(f"the state {name} contains a result that is unknown; test `op.result is ordalia.UNKNOWN` in step")
+            raise TypeError(f"the state {name} contains an unknown result; check `op.result is ordalia.UNKNOWN` in step")
         if type(state).__eq__ is object.__eq__ and not isinstance(state, enum.Enum):  # type: ignore[comparison-overlap]
             raise TypeError(f"the state {name} has no __eq__; use a tuple, a dict or a dataclass")
         if known is not state and known != state:
             self.demand_unchanged([name])
-            raise TypeError(f"two states that are not equal both print as {name}; their repr must tell them apart")
+            raise TypeError(f"two unequal states have the same repr, {name}; distinct states must have distinct reprs")
         return name
 
     def demand_unchanged(self, names: list[str]) -> None:
         for name in names:
             if (now := repr(self.states[name])) != name:
-                raise self.changed(f"the state {name} to {now}")
+                raise self.changed(f"the state from {name} to {now}")
 
     def changed(self, what: str) -> Exception:
         code = self.model.step.__code__
         place = f"{type(self.model).__name__}.step ({code.co_filename}, line {code.co_firstlineno})"
-        return RuntimeError(f"{place} has changed {what}; it must return a new state, and change neither argument")
+        return RuntimeError(f"{place} mutated {what}; it must return a new state without modifying its arguments")
 
     def step_without_result(self, state: Any, op: Operation) -> tuple[bool, Any]:
         """The effect that an operation has with some result. No effect is always possible, because the search may leave it out."""
@@ -128,13 +128,13 @@ class Steps:
 def _depends_on_result(effects: list[Any]) -> Exception:
     return ValueError(
         f"the effect of this operation depends on its result, which is unknown: {effects}; "
-        "test `op.result is ordalia.UNKNOWN` in step, and return one state that stands for all of them"
+        "check `op.result is ordalia.UNKNOWN` in step, and return a single state that represents every possibility"
     )
 
 
 def _checked(answer: Any) -> tuple[bool, Any]:
     if type(answer) is not tuple or len(answer) != 2 or type(answer[0]) is not bool:
-        raise TypeError(f"step must return a pair of a bool and a state, but returned {answer!r}")
+        raise TypeError(f"step must return a (bool, state) tuple, but returned {answer!r}")
     return answer
 
 
@@ -153,7 +153,7 @@ def _traceback(error: Exception) -> str:
     # The first frame is ours.
     text = "".join(traceback.format_exception(type(error), error, error.__traceback__ and error.__traceback__.tb_next))
     if isinstance(error, AttributeError) and isinstance(error.obj, Operation):
-        text += 'A model gets "key", "process" and "time" only if it lists them in `needs`.'
+        text += 'A model can access "key", "process" and "time" only if it lists them in `needs`.'
     if isinstance(error, AttributeError) and error.obj is UNKNOWN:
-        text += "This operation has no result; test `op.result is ordalia.UNKNOWN` first."
+        text += "This operation has no result; check `op.result is ordalia.UNKNOWN` first."
     return text

@@ -63,7 +63,7 @@ class Parts:
         self.name, self.roles = name, roles
         self.checkers = {_checker_name(checker): _checked("checker", checker, Checker) for checker in checkers}
         if len(self.checkers) < len(checkers):
-            raise OrdaliaError("a checker is named after its class, so each needs a class of its own")
+            raise OrdaliaError("checkers are named after their classes, so each checker must have a distinct class name")
         own = {role: _checked(role, part, ROLES[role]) for role, part in roles.items() if not isinstance(part, str | None)}
         self.own = own | {f"checker-{name}": checker for name, checker in self.checkers.items()}
         self.directory = Path(results, "python").absolute()
@@ -84,7 +84,7 @@ class Parts:
     def write_target(self, keys: dict[str, Any]) -> Path:
         """Writes a target file with these keys, and with the parts in place of its own client and workload."""
         if isinstance(self.roles["model"], str) or "model" in self.own and "workload" not in self.own:
-            raise OrdaliaError("a built-in workload comes with its model; expected both of your own, or the name of a workload alone")
+            raise OrdaliaError("built-in workloads provide their own model; pass either a custom workload and a custom model, or only a workload name")
         keys = {"name": self.name} | {key: value for key, value in keys.items() if key not in ("requests", "errors", "workload")}
         kept = {key: value for key, value in keys.get("client", {}).items() if key == "followers_refuse"}
         keys["client"] = {**kept, "protocol": "exec", "command": [*self.command("client"), "{id}", "{client}"]}
@@ -121,7 +121,7 @@ def _checked(role: str, part: Any, base: type) -> Any:
         hint = "; pass the generator function itself, without calling it" if hasattr(part, "__next__") else ""
         raise OrdaliaError(f"expected an ordalia.{base.__name__} as the {role}, found {part!r}{hint}")
     if missing := getattr(part, "__abstractmethods__", None):
-        raise OrdaliaError(f"the {role} {part.__name__} lacks {', '.join(sorted(missing))}")
+        raise OrdaliaError(f"the {role} {part.__name__} does not implement {', '.join(sorted(missing))}")
     if role == "workload":
         try:
             _load.has_scripts(part)

@@ -1,4 +1,7 @@
-"""The fixture `ordalia_run`, and the flags --ordalia-seed and --ordalia-results. pytest finds them by itself."""
+"""Provides the `ordalia_run` fixture and the --ordalia-seed and --ordalia-results flags.
+
+pytest loads this plugin automatically.
+"""
 
 import contextlib
 import os
@@ -17,13 +20,13 @@ PROGRESS_PERIOD = 10
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     group = parser.getgroup("ordalia")
-    group.addoption("--ordalia-seed", type=int, metavar="SEED", help="use this seed in each test, to repeat its operations and faults")
-    group.addoption("--ordalia-results", default="results", metavar="DIRECTORY", help="where runs are kept (default: results)")
+    group.addoption("--ordalia-seed", type=int, metavar="SEED", help="use this seed for every test, to reproduce its operations and faults")
+    group.addoption("--ordalia-results", default="results", metavar="DIRECTORY", help="directory in which to store runs (default: results)")
 
 
 @pytest.fixture
 def ordalia_run(request: pytest.FixtureRequest) -> Callable[..., Result]:
-    """Like `ordalia.run`, but the test fails unless the verdict is `expect`, which is "valid" by default."""
+    """Runs a test like `ordalia.run`, and fails it unless the verdict matches `expect` ("valid" by default)."""
 
     def run_and_judge(node: Any, *, expect: str = "valid", **settings: Any) -> Result:
         if (seed := request.config.getoption("--ordalia-seed")) is not None:
@@ -33,12 +36,12 @@ def ordalia_run(request: pytest.FixtureRequest) -> Callable[..., Result]:
         try:
             result = run(node, **(usual | settings))
         except OrdaliaError as error:
-            problem = f"the test has no verdict:\n{error}"
+            problem = f"the test did not produce a verdict:\n{error}"
         else:
             if result.verdict == expect:
                 return result
-            repeat = shlex.join(["pytest", _test_argument(request), f"--ordalia-seed={result.seed}"])
-            problem = f"expected {expect}, found {result.verdict}\n\n{result.summary}\nrepeat      {repeat}"
+            command = shlex.join(["pytest", _test_argument(request), f"--ordalia-seed={result.seed}"])
+            problem = f"expected {expect}, found {result.verdict}\n\n{result.summary}\nreproduce   {command}"
         finally:
             _program.on_progress.reset(token)
         pytest.fail(problem, pytrace=False)

@@ -1,4 +1,4 @@
-//! The findings, each with the command that repeats it.
+//! The findings, each with the command that reproduces it.
 
 use maud::{Markup, html};
 use ordalia_campaign::{DistinctFinding, Summary};
@@ -6,7 +6,7 @@ use ordalia_campaign::{DistinctFinding, Summary};
 use super::runs::report_of;
 use crate::markup::appearance;
 
-/// The most seeds listed for a finding.
+/// The maximum number of seeds listed per finding.
 const LISTED: usize = 24;
 
 /// The section with the findings, the worst first.

@@ -9,7 +9,7 @@ use super::runs::report_of;
 use crate::format;
 use crate::markup::appearance;
 
-/// The most characters in the tooltip of a square.
+/// The maximum length of a square's tooltip, in characters.
 const MAX_TITLE: usize = 300;
 
 /// The section with the grid.
@@ -30,8 +30,9 @@ pub(super) fn section(summary: &Summary) -> Markup {
                 }
             }
             p.note {
-                "Each square is a run, labelled with its seed. A square with a border links to the report of the run. Of the \
-                 simulated runs only those that are not valid are stored, at most 20 per cell."
+                "Each square is a run, labelled with its seed. Squares with a border link to the run's \
+                 report. Simulated runs are stored only if they are invalid or unknown, up to 20 per \
+                 cell."
             }
         }
     }

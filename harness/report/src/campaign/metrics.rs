@@ -35,8 +35,9 @@ pub(super) fn section(summary: &Summary) -> Markup {
             @else {
                 (scrolling(&table(summary, &columns)))
                 p.note {
-                    "The median over the runs of a cell, with its 95 % confidence interval below. Simulated and deterministic \
-                     runs use virtual time, so their metrics do not measure this machine."
+                    "Each value is the median across a cell's runs, with its 95 % confidence interval \
+                     below. Simulated and deterministic runs use virtual time, so their metrics do not \
+                     reflect this machine's performance."
                 }
             }
         }

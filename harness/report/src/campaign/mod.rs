@@ -94,7 +94,7 @@ fn banner(summary: &Summary) -> Markup {
 fn because(summary: &Summary) -> String {
     if summary.cells.iter().any(|cell| cell.cell.expected_violation().is_some()) {
         let passed = summary.cells.iter().filter(|cell| cell.verdict == Verdict::Valid).count();
-        return format!("{passed} of {} showed what they expect.", format::many(summary.cells.len(), "cell"));
+        return format!("{passed} of {} had the expected result.", format::many(summary.cells.len(), "cell"));
     }
     let Totals { jobs, done, unknown, invalid, .. } = summary.totals;
     let worst =
@@ -108,14 +108,14 @@ fn because(summary: &Summary) -> String {
     let runs = |count: u64| format::many(count, "run");
     let left = match (&summary.stopped, jobs - done) {
         (_, 0) => String::new(),
-        (Some(why), left) => format!(" The campaign ended early, {why}: {} not started.", runs(left)),
+        (Some(why), left) => format!(" The campaign stopped early ({why}): {} not started.", runs(left)),
         (None, left) => format!(" {} left.", runs(left)),
     };
     match (invalid, unknown) {
         (1.., _) => format!("{} invalid.{found}{left}", runs(invalid)),
         (0, 1..) => format!("{} undecided.{found}{left}", runs(unknown)),
         (0, 0) if summary.totals.thin > 0 && summary.verdict == Verdict::Valid => {
-            "No run found a violation, and the runs of each cell together meet its requirements.".to_owned()
+            "No run found a violation, and each cell's runs collectively meet its requirements.".to_owned()
         }
         (0, 0) if summary.totals.thin > 0 => {
             format!("No run found a violation, but evidence is missing.{left}")

@@ -13,10 +13,10 @@ use crate::plots::comparison::ink;
 use crate::plots::curve::{self, Point, Scale, Series};
 use crate::{ReportError, format};
 
-/// Writes the page of curves.
+/// Writes the page that plots a comparison's curves.
 ///
 /// # Errors
-/// Fails if the page cannot be written, or if a plot cannot be drawn.
+/// Fails if the page cannot be written or a plot cannot be rendered.
 pub fn render_curves(curves: &Curves, path: &ConfinedPath) -> Result<(), ReportError> {
     let title = format!("{}, by {}", format::shorten(&curves.sides.join(" vs "), 160), curves.setting);
     let body = html! {
@@ -45,8 +45,9 @@ fn verdicts(curves: &Curves) -> Markup {
     html! {
         p.outcome {
             span class={ "pill " (curves.verdict) } { (curves.verdict) }
-            " For each seed and value, all sides had the same faults. A dot is the median over the seeds, and its bar "
-            "goes from the minimum to the maximum. Dashed lines show the theory."
+            " For each seed and value, all sides saw the same faults. Each dot is the median across \
+             seeds, and its bar "
+            "spans the minimum to the maximum. Dashed lines show theoretical values."
         }
         @for (side, name) in curves.sides.iter().enumerate() {
             @let runs = of_side(side);
@@ -74,7 +75,7 @@ fn section(curves: &Curves, curve: &Curve) -> Result<Markup, ReportError> {
         Better::Neither => "",
     };
     let caption =
-        format!("Horizontal: {}.{better} Its name for --trade-off: “{}”.", curves.setting, curve.metric);
+        format!("Horizontal axis: {}.{better} Metric name for --trade-off: “{}”.", curves.setting, curve.metric);
     Ok(html! {
         section id=(curve.metric) {
             (figure(curves, &curve.title, &svg, &caption))
@@ -115,7 +116,7 @@ fn trade_off(curves: &Curves) -> Result<Markup, ReportError> {
     let across: Vec<f64> = series.iter().flat_map(|series| &series.points).map(|point| point.x).collect();
     let svg = curve::render(&series, &Scale::around(&across, x.unit), y.unit)?;
     let caption = format!(
-        "Horizontal: {}. Vertical: {}. The number at a dot is its {}.",
+        "Horizontal axis: {}. Vertical axis: {}. Each dot is labelled with its {} value.",
         x.title, y.title, curves.setting
     );
     Ok(

@@ -19,11 +19,11 @@ use crate::statistics::Statistics;
 /// The plots of further seeds would only make the page slow.
 const MAX_PLOTTED_SEEDS: usize = 10;
 
-/// Writes the page of a comparison. Each run is given with the position of its side and its seed. Runs that cannot be
-/// read are left out of the plots.
+/// Writes a comparison page. Each run is passed with its side's index and its seed. Unreadable runs are
+/// omitted from the plots.
 ///
 /// # Errors
-/// Fails if the page cannot be written, or if a plot cannot be drawn.
+/// Fails if the page cannot be written or a plot cannot be rendered.
 pub fn render(
     comparison: &Comparison,
     runs: &[((usize, u64), RunDirectory)],

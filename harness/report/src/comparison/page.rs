@@ -112,16 +112,20 @@ fn reading(comparison: &Comparison) -> Markup {
         p.note {
             "Each side is compared with the first one, the baseline. The runs are paired by seed: both runs of a pair have the "
             "same operations and the same faults at the same times. A difference is the mean over "
-            (format::many(pairs, "pair")) ", followed by its confidence interval. The intervals of all headline metrics hold "
-            "together with 95 % confidence, even if seeds were added after a look at the results. Equivalent means within 5 %, "
-            "or within one percentage point for a share."
+            (format::many(pairs, "pair")) ", followed by its confidence interval. The intervals for all headline metrics hold "
+            "jointly with 95 % confidence, even if seeds were added after inspecting the results. \
+             “Equivalent” means within 5 %, "
+            "or within one percentage point for a proportion."
         }
         p.note {
-            "Each cell shows the median of the side's runs, then the minimum and the maximum. Unavailable is the total time in "
-            "which clients waited and none got an answer for at least 100 ms. Messages, bytes and fsyncs are those of the whole "
-            "cluster per ok operation."
+            "Each cell shows the median of the side's runs, followed by the minimum and maximum. \
+             Unavailability is the total length of the periods in "
+            "which clients were waiting and none received a response for at least 100 ms. Messages, \
+             bytes and fsyncs are counted across the whole "
+            "cluster, per ok operation."
             @if comparison.runs.iter().any(|run| run.metrics.fsyncs_at_least) {
-                " The number of fsyncs is a lower bound, because a killed process loses the end of its count."
+                " The number of fsyncs is a lower bound, because a killed process may not report its \
+                 last few."
             }
         }
     }
@@ -148,7 +152,8 @@ fn plots(comparison: &Comparison, seeds: &BTreeMap<u64, Vec<Picture>>) -> Markup
                     }
                 }
             }
-            p.note { "All sides have the same fault schedule. The labels name the nodes that it hit on the first side." }
+            p.note { "All sides use the same fault schedule. The labels show which nodes were affected on \
+                 the first side." }
         }
     }
 }
@@ -159,12 +164,14 @@ fn after_faults(comparison: &Comparison) -> Markup {
         section #recovery {
             h2 { "Recovery" }
             figure {
-                h3 { "Time to the first answer after a fault or heal" }
+                h3 { "Time to first response after a fault or heal" }
                 div.plot role="region" tabindex="0" aria-label="recoveries" { (picture) }
                 figcaption {
                     "Each dot is a fault or a heal in one seed; the vertical bar is the median; the axis is logarithmic. The "
-                    "time ends with the first answer to an operation that was invoked after the fault or heal. After a heal it "
-                    "starts when no fault is active any more. If the next fault came first, there is no value."
+                    "measurement ends at the first response to an operation invoked after the fault or \
+                     heal. For a heal, it "
+                    "starts once no faults remain active. No value is shown if the next fault started \
+                     first."
                 }
             }
             h3 { "Unavailability and recovery time" }
@@ -214,9 +221,9 @@ pub(super) fn command(command: &str) -> Markup {
     html! {
         section #settings {
             h2 { "Settings" }
-            p.note { "This command repeats the comparison:" }
+            p.note { "To reproduce this comparison, run:" }
             div.command { code #repeat { (command) } button data-copy="repeat" { "copy" } }
         }
-        footer { a href="compare.json" { "compare.json" } " holds the data of this page." }
+        footer { a href="compare.json" { "compare.json" } " contains the data behind this page." }
     }
 }

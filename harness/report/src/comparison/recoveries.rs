@@ -24,7 +24,7 @@ struct Strip {
     side: usize,
     /// The times in milliseconds, with their tooltips.
     dots: Vec<(f64, String)>,
-    /// How many have no time, because the next fault came before an answer.
+    /// How many have no recovery time, because the next fault started before any response.
     without: usize,
 }
 
@@ -102,7 +102,7 @@ fn groups(comparison: &Comparison) -> Vec<Group> {
             Strip { side, without: own.len() - dots.len(), dots }
         };
         let title = match mark {
-            Mark::Start => format!("after {kind} began"),
+            Mark::Start => format!("after {kind} started"),
             Mark::Heal => format!("after {kind} was healed"),
         };
         Group { title, strips: (0..comparison.sides.len()).map(strip).collect() }

@@ -105,7 +105,7 @@ impl<'a> Explanation<'a> {
             text.extend(self.new_leader(first));
         }
         if let others @ 1.. = earlier.saturating_sub(clauses.len()) {
-            text += &format!(" The run had {} until then.", format::many(others, "other fault"));
+            text += &format!(" The run had {} up to that point.", format::many(others, "other fault"));
         }
         if self.loaded.info.as_ref().is_some_and(|info| !info.beyond_assumptions.is_empty()) {
             text += " The target does not claim to tolerate this, so the finding is expected.";
@@ -124,7 +124,7 @@ impl<'a> Explanation<'a> {
         let groups = self.loaded.info.as_ref().map(|info| info.groups.as_slice()).unwrap_or_default();
         let around = Surroundings { nodes: &nodes, groups, leader };
         let clause = injection.map(|injection| injection.clause(&around));
-        format::shorten(&clause.unwrap_or_else(|| format!("the fault “{}” was in force", fault.label)), 110)
+        format::shorten(&clause.unwrap_or_else(|| format!("the fault “{}” was active", fault.label)), 110)
     }
 
     /// The sentence for a finding that no fault can have caused.
@@ -134,12 +134,13 @@ impl<'a> Explanation<'a> {
             let number = format::many(earlier.len(), "fault");
             let gap = self.loaded.span(self.start_ns.saturating_sub(healed));
             return format!(
-                "None while this happened. The run had {number} before; the last was healed {gap} earlier."
+                "None active at the time. The run had {number} before this point; the last was healed \
+                 {gap} earlier."
             );
         }
         match self.loaded.windows.iter().find(|fault| fault.start_ns > self.end_ns) {
             Some(first) => format!(
-                "None until then. The first came at {}: {}.",
+                "None up to that point. The first was injected at {}: {}.",
                 self.loaded.moment(first.start_ns),
                 self.clause(first)
             ),
@@ -153,7 +154,7 @@ impl<'a> Explanation<'a> {
         let now = self.leader_at(self.end_ns)?;
         (then != now).then(|| {
             format!(
-                " Since that fault began, the leadership had passed {}to {}.",
+                " Since that fault started, leadership had passed {}to {}.",
                 if then.0 == now.0 { "back " } else { "" },
                 now.0
             )
@@ -177,7 +178,8 @@ impl<'a> Explanation<'a> {
             .iter()
             .filter(|operation| end(operation) <= start)
             .max_by_key(|operation| end(operation));
-        // A kill is healed only when a probe has seen the node, so a client can get an answer a little earlier.
+        // A kill is healed only once a probe reaches the node, so a client can receive a response slightly
+        // earlier.
         let is_after_restart = |operation: &Operation| {
             let is_at_victim =
                 fault.nodes.iter().any(|node| operation.node.as_deref() == Some(node.as_str()));
@@ -203,7 +205,7 @@ impl<'a> Explanation<'a> {
                     [healed.saturating_sub(start), self.start_ns - healed].map(|ns| self.loaded.span(ns));
                 format!("{lasting}for {length}, until {gap} before {first}")
             }
-            _ if start <= self.start_ns && healed >= self.end_ns => format!("{lasting}while this happened"),
+            _ if start <= self.start_ns && healed >= self.end_ns => format!("{lasting}at the time"),
             (_, Some(operation), _) if start < operation.invoked_ns && healed < end(operation) => {
                 format!("{lasting}for the first part of {}", self.short(operation))
             }
@@ -212,7 +214,7 @@ impl<'a> Explanation<'a> {
             }
             (_, Some(operation), _) => format!("during {}", self.short(operation)),
             (Some(before), None, Some(after)) if before.f == after.f => {
-                format!("between one {} and the other", before.f)
+                format!("between the two {} operations", before.f)
             }
             (Some(before), None, Some(after)) => format!("between {} and {}", noun(before), noun(after)),
             _ => format!("at {}", self.loaded.moment(start)),
@@ -227,5 +229,5 @@ fn only_kills(fault: &FaultWindow) -> bool {
 /// `the read`. Not every name of an operation can be used as a noun.
 fn noun(operation: &Operation) -> String {
     let is_noun = operation.f == "cas" || !operation.f.ends_with('s') && !operation.f.ends_with("ed");
-    if is_noun { format!("the {}", operation.f) } else { format!("the operation “{}”", operation.f) }
+    if is_noun { format!("the {}", operation.f) } else { format!("the “{}” operation", operation.f) }
 }

@@ -50,13 +50,13 @@ impl Explanation<'_> {
         let group_of = |node| self.loaded.info.as_ref()?.group_of(node);
         let table = html! {
             table.moments {
-                thead { tr { th { "node" } th { "last known role" } th { "its log until about then" } } }
+                thead { tr { th { "node" } th { "last known role" } th { "recent log lines" } } }
                 tbody { @for node in &nodes {
                     @let logs = self.logs(*node, &moments, &files);
                     @for (nth, at) in moments.iter().enumerate() {
                         tr {
                             th scope="row" { (node) @if let Some(group) = group_of(*node) { " (" (group) ")" } div.quiet { (format::precise_time(*at)) } }
-                            td { (self.statuses_at(*at).get(node).map_or("–".to_owned(), |status| status.map_or("no answer".to_owned(), role))) }
+                            td { (self.statuses_at(*at).get(node).map_or("–".to_owned(), |status| status.map_or("no response".to_owned(), role))) }
                             td { @if logs[nth].is_empty() { span.quiet { "nothing new" } } @else { pre { (logs[nth]) } } }
                         }
                     }
@@ -65,8 +65,8 @@ impl Explanation<'_> {
         };
         let messages = self.messages().join("\n");
         html! {
-            @if !nodes.is_empty() { h3 { "The nodes at those moments" } (scrolling(&table)) }
-            @if !messages.is_empty() { h3 { "Their last messages" } pre { (messages) } }
+            @if !nodes.is_empty() { h3 { "Node state at the time" } (scrolling(&table)) }
+            @if !messages.is_empty() { h3 { "Recent messages" } pre { (messages) } }
         }
     }
 

@@ -1,4 +1,5 @@
-//! The first thing in the report of an invalid run: what was promised, what happened, and under which faults.
+//! The opening section of an invalid run's report: what was expected, what was observed, and under which
+//! faults.
 //!
 //! It works for every checker, because a [`Finding`] has its operations, nodes, times and faults as data.
 
@@ -23,7 +24,7 @@ pub use story::Story;
 use crate::load::Loaded;
 use crate::{Reporter, claim, format, violation};
 
-/// The most operations that are shown.
+/// The maximum number of operations shown.
 const MAX_OPERATIONS: usize = 7;
 /// The longest sentence of a story, in characters.
 const MAX_CHARACTERS: usize = 480;
@@ -47,8 +48,8 @@ fn end(operation: &Operation) -> u64 {
     operation.completed_ns.unwrap_or(operation.invoked_ns)
 }
 
-/// The operations that a finding cites. If a history is not linearizable for no simple reason, those of the minimal history
-/// are needed too.
+/// Returns the operations that a finding cites. If a linearizability violation has no simple explanation, the
+/// minimal history's operations are included too.
 fn core<'a>(loaded: &'a Loaded, finding: &Finding) -> Vec<&'a Operation> {
     let cited = finding.facts.wrong.iter().chain(&finding.facts.operations);
     let is_unexplained = finding.kind == Failure::UNEXPLAINED;
@@ -108,13 +109,14 @@ impl<'a> Explanation<'a> {
 
     /// What the checker demands, as a sentence.
     pub fn promise(&self, reporter: &Reporter<'_>) -> String {
-        // The name of a checker does not tell the claim: that of linearizability judges ordered and unordered queues.
+        // A checker's name does not identify the claim: the linearizability checker handles both ordered and
+        // unordered queues.
         if let Some(claim) = claim::of_checker(self.loaded, self.checker)
             && claim.name != self.checker
             && self.checker != Isolation::NAME
         {
             return format::sentence(&format!(
-                "the claim {}: {} ({})",
+                "the {} claim: {} ({})",
                 claim.name, claim.about, self.checker
             ));
         }
@@ -122,10 +124,11 @@ impl<'a> Explanation<'a> {
         let object = self.judgement.get::<CheckedModel>().and_then(|model| model.object);
         let text = match (self.checker, object.as_deref().or(shown), self.judgement.get()) {
             (violation::CHECKER, Some(object), _) => format!(
-                "the cluster behaves like one single {object}: each operation sees all that completed before it began"
+                "the cluster behaves like a single {object}: each operation sees the effects of every \
+                 operation that completed before it began"
             ),
             (Isolation::NAME, _, Some(IsolationDetails { level, .. })) => {
-                format!("transactions are isolated at the level {level}")
+                format!("transactions satisfy the {level} isolation level")
             }
             _ => self.demand(reporter).unwrap_or("this property holds").to_owned(),
         };

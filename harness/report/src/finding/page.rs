@@ -9,7 +9,7 @@ use crate::Reporter;
 pub(crate) fn details(finding: &Explanation<'_>, reporter: &Reporter<'_>) -> Markup {
     html! {
         section #next {
-            h2 { "Repeat it, and look closer" }
+            h2 { "Reproduce and investigate" }
             @for (verb, command) in &reporter.commands {
                 @let id = verb.split(' ').next().unwrap_or_default();
                 div.command { b { "To " (verb) } code id=(id) { (command) } button type="button" data-copy=(id) { "copy" } }

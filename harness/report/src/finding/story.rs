@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::Explanation;
 use crate::{Reporter, format};
 
-/// The sentences with which the report of an invalid run begins.
+/// The summary of a finding that opens an invalid run's report.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Story {
     /// The name of the checker that reported the finding.
@@ -16,7 +16,7 @@ pub struct Story {
     /// The kind of anomaly, such as `lost-write`.
     #[serde(default)]
     pub kind: String,
-    /// What the checker demands, as a sentence.
+    /// A sentence describing the behaviour that the checker expects.
     pub promised: String,
     /// The first violation, as a sentence.
     pub happened: String,
@@ -31,7 +31,8 @@ pub struct Story {
 }
 
 impl Story {
-    /// The path of the story's JSON file in the directory of a run. Its readers need not load the history.
+    /// The path to this summary's JSON file within a run directory. Reading the file does not require loading
+    /// the history.
     pub const FILE: &str = "report/finding.json";
 
     pub(crate) fn new(finding: &Explanation<'_>, reporter: &Reporter<'_>) -> Self {
@@ -51,8 +52,8 @@ impl Render for Story {
     fn render(&self) -> Markup {
         html! {
             dl.story {
-                dt { "Promised" } dd { (self.promised) }
-                dt { "Happened" } dd { strong { (self.happened) } " " code { (self.kind) } }
+                dt { "Expected" } dd { (self.promised) }
+                dt { "Observed" } dd { strong { (self.happened) } " " code { (self.kind) } }
                 dt { "Fault" } dd { (self.fault) }
                 @if !self.logs.is_empty() { dt { "Logs" } dd { pre { (self.logs.join("\n")) } } }
                 @if let Some(weaker) = &self.weaker { dt { "Weaker" } dd { (weaker) } }
@@ -65,7 +66,7 @@ impl fmt::Display for Story {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         let [promised, happened, fault] =
             [&self.promised, &self.happened, &self.fault].map(|text| format::one_line(text));
-        writeln!(out, "promised    {promised}\nhappened    {happened}\nfault       {fault}")?;
+        writeln!(out, "expected    {promised}\nobserved    {happened}\nfault       {fault}")?;
         for (position, line) in self.logs.iter().enumerate() {
             writeln!(out, "{:12}{}", if position == 0 { "logs" } else { "" }, format::one_line(line))?;
         }

@@ -135,7 +135,7 @@ fn a_kill_before_a_lost_write_is_not_named() {
     let cause = Explanation::new(loaded).unwrap().cause();
     assert_eq!(
         cause,
-        "None while this happened. The run had 1 fault before; the last was healed 100 ms earlier."
+        "None active at the time. The run had 1 fault before this point; the last was healed 100 ms earlier."
     );
 }
 

@@ -48,7 +48,8 @@ pub(crate) fn render(finding: &Explanation<'_>) -> Plot {
         @for (nth, row) in rows.iter().enumerate() { (bar(row, [x(row.start), row.end.map_or(RIGHT, x)], nth as f64 * ROW, bottom)) }
     };
     let caption =
-        "Each bar goes from a beginning to an end, and a kill ends when the node is seen to be ready. Their order is exact; the distances are not to scale."
+        "Each bar spans from start to finish, and a kill lasts until the node is observed to be ready. \
+         The order is exact, but distances are not to scale."
             .to_owned();
     Plot {
         file: "violation.svg",

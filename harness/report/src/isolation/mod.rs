@@ -9,11 +9,11 @@ use crate::names::Names;
 use crate::{format, markup};
 
 const STYLE: &str = include_str!("style.css");
-/// The most transactions of an example, and the most operations of one that force no edge.
+/// The maximum number of transactions per example, and of operations per transaction that force no edge.
 const MAX: usize = 40;
 const MAX_OPERATIONS: usize = 12;
 
-/// A page for the judgement of the checker `isolation`. It is one file that loads nothing.
+/// Renders the `isolation` checker's result as a self-contained HTML page.
 pub fn isolation_page(title: &str, judgement: &Judgement) -> String {
     let level = judgement.get::<IsolationDetails>().map(|details| details.level).unwrap_or_default();
     let markup = html! {
@@ -58,7 +58,8 @@ fn picture(example: &Example, names: Names) -> Markup {
     let times = || transactions.iter().filter_map(|txn| txn.times).flatten();
     let span = [times().min().unwrap_or(0), times().max().unwrap_or(0)];
     html! {
-        p.because { @if cycle.is_empty() { (sentence) "." } @else { "Each of these transactions must come before the next, in a cycle. No order can do that." } }
+        p.because { @if cycle.is_empty() { (sentence) "." } @else { "Each of these transactions must precede the next, forming a cycle that no serial order \
+             can satisfy." } }
         div.txns.cycle[!cycle.is_empty()] {
             @for (at, txn) in transactions.iter().take(MAX).enumerate() {
                 (transaction(txn, span, names))
@@ -99,7 +100,7 @@ fn arrow(edge: &Arrow, from: &Shown, to: &Shown) -> Markup {
         div.edge.invalid[edge.kind == "rw"] {
             (text)
             @if !edge.reasons.is_empty() {
-                details { summary { "How is that order known?" } ul { @for reason in &edge.reasons { li { (reason) } } } }
+                details { summary { "How was this order inferred?" } ul { @for reason in &edge.reasons { li { (reason) } } } }
             }
         }
     }

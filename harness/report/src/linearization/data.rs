@@ -68,13 +68,13 @@ pub(crate) struct Fault {
 /// One entry per operation, in order of invocation.
 #[derive(Debug, Default, Serialize)]
 struct Columns {
-    /// The index of the invocation's event, minus that of the previous operation.
+    /// The invocation's event index, as a delta from the previous operation.
     invoke: Vec<u64>,
     /// The number of events from invocation to completion.
     events: Vec<i64>,
     /// For a checked file, the numbers of the invocation and the completion there, minus their indices. Otherwise it is empty.
     shifts: Vec<[i128; 2]>,
-    /// The time of the invocation, minus that of the previous operation.
+    /// The invocation time, as a delta from the previous operation.
     start: Vec<u64>,
     /// The time from invocation to completion.
     span: Vec<i64>,

@@ -21,7 +21,7 @@ use crate::names::Names;
 /// The file of the page on linearizability.
 pub(crate) const LINEARIZATION: &str = "linearization.html";
 
-/// The input of the page that shows a linearization.
+/// The data needed to render a linearization page.
 #[derive(Clone, Copy, Debug)]
 pub struct LinearizationPage<'a> {
     /// The name of the history, for the heading.
@@ -38,7 +38,7 @@ pub struct LinearizationPage<'a> {
     pub numbering: Option<&'a Numbering>,
     /// The address of the report that this page belongs to.
     pub back: Option<&'a str>,
-    /// Sentences on the flags with which the history would be valid.
+    /// Hints about flags that would make the history valid.
     pub hints: &'a [String],
 }
 

@@ -41,7 +41,7 @@ fn render(page: &LinearizationPage<'_>) -> Markup {
         section { h2 #table-title { (table_title(key)) } (table(page, key)) }
         footer {
             (origin(page)) " Each point is a possible linearization point of its operation; "
-            "the points of a key from left to right are one legal order."
+            "read from left to right, a key's points form one legal order."
         }
     };
     let scripts = html! {
@@ -58,11 +58,11 @@ fn render(page: &LinearizationPage<'_>) -> Markup {
 
 /// What the numbers of events and the times refer to.
 fn origin(page: &LinearizationPage<'_>) -> String {
-    let Some(numbering) = page.numbering else { return "Times count from the start of the load.".to_owned() };
+    let Some(numbering) = page.numbering else { return "Times are relative to the start of the load phase.".to_owned() };
     let by = match numbering.by {
         NumberedBy::Index => "their index in the file",
-        NumberedBy::Line => "their line in the file",
-        NumberedBy::Position => "their position in the file, from 0",
+        NumberedBy::Line => "their line number in the file",
+        NumberedBy::Position => "their zero-based position in the file",
     };
     let times = numbering.describe_times().map(|times| format!(", and {times}"));
     format!("Events are numbered by {by}{}.", times.unwrap_or_default())
@@ -103,7 +103,7 @@ fn scope(page: &LinearizationPage<'_>) -> String {
     }
     let drawn = drawn(page.visualization, page.operations).len();
     if drawn < operations {
-        scope.push(format!("{} drawn", format::many(drawn, "operation")));
+        scope.push(format!("{} shown", format::many(drawn, "operation")));
     }
     scope.join(" · ")
 }
@@ -175,7 +175,7 @@ fn picture(page: &LinearizationPage<'_>) -> Markup {
                 (button("all", "Whole history", "show the whole history (0)"))
                 (button("in", "+", "zoom in (+)"))
                 (button("out", "−", "zoom out (−)"))
-                (button("axis", "By event", "switch between equal distances of events and real time (T)"))
+                (button("axis", "By event", "switch between evenly spaced events and real time (T)"))
                 (button("core", "Minimal core", "show only the operations that prove the failure (M)"))
                 (button("others", "Other keys", "show the operations on other keys (O)"))
                 span.range #range {}
@@ -189,7 +189,7 @@ fn picture(page: &LinearizationPage<'_>) -> Markup {
             }
             div #legend {}
             p.note {
-                "Zoom with the wheel or " kbd { "+" } " " kbd { "−" } ", move by dragging or with " kbd { "←" } " " kbd { "→" } ". "
+                "Zoom with the mouse wheel or " kbd { "+" } " " kbd { "−" } ", and pan by dragging or with " kbd { "←" } " " kbd { "→" } ". "
                 kbd { "N" } " and " kbd { "P" } " step through the linearization, " kbd { "F" } " goes to the failure, "
                 kbd { "0" } " shows the whole history."
             }

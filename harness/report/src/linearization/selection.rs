@@ -5,7 +5,7 @@ use std::ops::Range;
 use ordalia_history::Operation;
 use ordalia_history::verdict::{KeyVisualization, Visualization};
 
-/// The most operations drawn.
+/// The maximum number of operations rendered.
 pub(super) const MAX_DRAWN: usize = 110_000;
 
 /// The positions of the operations to draw.

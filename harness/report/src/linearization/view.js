@@ -163,7 +163,7 @@ function listen(timeline) {
   try {
     data = await unpack($("data").textContent);
   } catch (error) {
-    $("status").textContent = `The timeline cannot be drawn, because its data cannot be unpacked: ${error.message}`;
+    $("status").textContent = `Cannot render the timeline because its data could not be unpacked: ${error.message}`;
     return;
   }
   $("status").textContent = "";

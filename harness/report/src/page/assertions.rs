@@ -27,7 +27,7 @@ pub(super) fn section(loaded: &Loaded) -> Markup {
     html! {
         section #assertions {
             h2 { "Assertions" }
-            p.note { "A sweep of the simulator shows which coverage points no run reaches." }
+            p.note { "Run a simulator sweep to see which coverage points are never reached." }
             (scrolling(&table))
         }
     }
@@ -38,6 +38,6 @@ fn outcome(assertion: Assertion) -> &'static str {
         _ if assertion.is_violated() => "violated",
         Some(missing) => missing,
         None if assertion.is_hit() => "reached",
-        None => "not reached, as it must be",
+        None => "not reached, as required",
     }
 }

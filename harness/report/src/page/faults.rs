@@ -12,7 +12,7 @@ use crate::markup::{or_dash, scrolling};
 use crate::summary::{Recovery, recoveries};
 use crate::{format, palette};
 
-/// The number of faults that have a row in any case, and the most rows of later faults.
+/// The number of faults that always get a row, and the maximum number of rows for later faults.
 const MAX_ROWS: usize = 500;
 
 /// A row for each fault. Of a long run, only the first faults and those with a problem are listed.
@@ -38,8 +38,8 @@ pub(super) fn section(loaded: &Loaded) -> Markup {
                 @if listed.len() < loaded.windows.len() {
                     p.note {
                         (format::count(listed.len() as u64)) " of " (format::many(loaded.windows.len(), "fault"))
-                        " are listed: the first " (MAX_ROWS) ", and as many later ones if they had an error or no effect. "
-                        a href="../faults.jsonl" { "faults.jsonl" } " has all."
+                        " are listed: the first " (MAX_ROWS) ", plus up to as many later faults that failed or had no effect. "
+                        a href="../faults.jsonl" { "faults.jsonl" } " contains the full list."
                     }
                 }
             }
@@ -64,7 +64,7 @@ fn healing(heal: &HealInfo) -> Markup {
     html! {
         @let problems: Vec<&String> = heal.problems.iter().chain(&heal.network_problems).collect();
         @if problems.is_empty() {
-            p.note { "The cluster had recovered " @if heal.took_ms == 0 { "at once" } @else { (took) } " after the last heal." }
+            p.note { "The cluster recovered " @if heal.took_ms == 0 { "immediately" } @else { (took) } " after the last heal." }
         } @else {
             div.warning {
                 "The cluster had not recovered " (took) " after all faults were healed:"

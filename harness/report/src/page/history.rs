@@ -12,7 +12,7 @@ use crate::markup::{STYLE, document};
 use crate::names::Names;
 use crate::{Plot, ReportError, Reporter, Story, format, isolation, palette, plots};
 
-/// A checked history that is not that of a run.
+/// The report for a history recorded outside an Ordalia run.
 #[derive(Debug)]
 pub struct HistoryReport<'a> {
     /// The heading of the page, such as the name of the test.
@@ -21,19 +21,20 @@ pub struct HistoryReport<'a> {
     pub history: History,
     /// What the checkers have concluded.
     pub verdict: TestVerdict,
-    /// Sentences on how the history was read, and on the settings with which it was checked.
+    /// Notes on how the history was parsed and which settings were used to check it.
     pub notices: &'a [String],
     /// The address of a [`LinearizationPage`](crate::LinearizationPage) of the history, if there is one.
     pub timeline: Option<&'a str>,
-    /// Whether the times of the history are only the positions of its events. Then no times or latencies are shown.
+    /// Whether the history uses event positions instead of timestamps, in which case no times or latencies
+    /// are shown.
     pub lacks_times: bool,
 }
 
 impl HistoryReport<'_> {
-    /// Renders the page as one HTML file that loads nothing.
+    /// Renders the page as a self-contained HTML file.
     ///
     /// # Errors
-    /// Fails if a plot cannot be drawn.
+    /// Fails if a plot cannot be rendered.
     pub fn render(self, reporter: &Reporter<'_>) -> Result<String, ReportError> {
         let loaded =
             Loaded { verdict: Some(self.verdict), lacks_times: self.lacks_times, ..Loaded::default() }

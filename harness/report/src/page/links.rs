@@ -19,7 +19,8 @@ pub(super) fn section(loaded: &Loaded) -> Markup {
             } @else {
                 (scrolling(&matrix(&loaded.links)))
                 p.note {
-                    "From the node of the row to the node of the column: messages (bold), bytes, messages dropped by faults "
+                    "Traffic from each row's node to each column's node: messages (bold), bytes, \
+                     messages dropped by faults "
                     "(−) and messages duplicated by faults (×2). A darker colour means more bytes."
                 }
             }

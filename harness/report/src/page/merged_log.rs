@@ -13,7 +13,7 @@ use crate::markup::scrolling;
 /// The file with all lines, beside the page.
 pub(crate) const FILE: &str = "merged.log";
 
-/// The most lines on the page, of logs and faults and of operations.
+/// The maximum number of log and fault lines on the page, and of operation lines.
 const MAX_LOG_LINES: usize = 60;
 const MAX_OPERATION_LINES: usize = 30;
 
@@ -41,7 +41,7 @@ pub(crate) fn lines(loaded: &Loaded) -> Vec<Line> {
             Happened::Fault { text, .. } => ("fault".to_owned(), text.clone()),
             Happened::Asked { node, thread, call, text } => {
                 requests.insert(*call, text);
-                (format!("c{thread}"), format!("asks {node}: {text}"))
+                (format!("c{thread}"), format!("request to {node}: {text}"))
             }
             Happened::Ended { thread, call, outcome, text, .. } => {
                 let request = requests.remove(call).map_or("", String::as_str);
@@ -103,9 +103,9 @@ pub(super) fn section(lines: &[Line], finding: Option<&Explanation<'_>>) -> Mark
         section #order {
             h2 { "Logs, operations and faults in their exact order" }
             p.note {
-                "The last " (MAX_LOG_LINES) " lines of logs and faults and the last " (MAX_OPERATION_LINES) " of clients "
+                "The last " (MAX_LOG_LINES) " log and fault lines and the last " (MAX_OPERATION_LINES) " client lines "
                 @if end_ns.is_some() { "up to the finding. " } @else { "of the run. " }
-                a href=(FILE) { (FILE) } " has all " (format::many(lines.len(), "line")) "."
+                a href=(FILE) { (FILE) } " contains all " (format::many(lines.len(), "line")) "."
             }
             (scrolling(&table))
         }

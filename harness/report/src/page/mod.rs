@@ -54,7 +54,7 @@ pub(crate) fn render(
         (verdict::banner(loaded, finding.as_ref().map(|finding| crate::Story::new(finding, reporter))))
         @if let Some(plot) = violation_plot { (plot.figure()) }
         @if let Some(judgement) = isolation { (crate::isolation::section(judgement, loaded.names())) }
-        // What a workload draws itself says more about it than the latency of its clients.
+        // A workload's own plots are more informative than client latency.
         @for section in sections { (section.markup()) }
         @if let Some(plot) = find(LATENCY_PLOT) { (plot.figure()) }
         @if loaded.info.as_ref().is_some_and(|info| info.unoptimised) {
@@ -121,7 +121,7 @@ fn contents(loaded: &Loaded, has_finding: bool, sections: &[Shown]) -> Markup {
         nav {
             a href="#verdict" { "Verdict" }
             @for section in sections { (section.link()) }
-            @if has_finding { a href="#next" { "Repeat" } }
+            @if has_finding { a href="#next" { "Reproduce" } }
             @if loaded.space_time && loaded.info.as_ref().is_some_and(|info| info.determinism.is_some()) { a href="#order" { "Merged log" } }
             @if violated { a href="#violation" { "Violation" } }
             a href="#why" { "Checkers" }
@@ -145,7 +145,7 @@ fn footer(loaded: &Loaded) -> Markup {
             @if let Some(info) = &loaded.info {
                 "Ordalia " (info.version) " · binary " code { (info.binary) } " · "
             }
-            "times count from the start of the load; the last recorded time is " (format::time(loaded.end_ns))
+            "times are relative to the start of the load phase; the last recorded time is " (format::time(loaded.end_ns))
         }
     }
 }

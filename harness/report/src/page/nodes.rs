@@ -14,7 +14,7 @@ use crate::terms::{Leadership, Outage, State, leaderships, outages, segments, te
 /// The number of lines shown from the end of a node's log.
 const LOG_LINES: usize = 12;
 
-/// The most terms that are listed for a node.
+/// The maximum number of terms listed per node.
 const MAX_TERMS: usize = 30;
 
 /// Leaders and terms over time, with a warning if two nodes led in one term.
@@ -102,7 +102,7 @@ fn row(node: NodeId, loaded: &Loaded, outages: &[Outage]) -> Markup {
             th scope="row" { (node) }
             td {
                 (or_dash(status.map(|status| status.role.clone())))
-                @if silent { " " span.quiet { "(no answer since)" } }
+                @if silent { " " span.quiet { "(no response since)" } }
             }
             td.number { (or_dash(status.and_then(|status| status.term).map(|term| term.to_string()))) }
             td { (fields(status)) }

@@ -1,4 +1,4 @@
-//! The settings, and the command that repeats the run.
+//! The settings, and the command that reproduces the run.
 
 use maud::{Markup, html};
 use ordalia_store::plan::span;
@@ -16,7 +16,7 @@ pub(super) fn section(loaded: &Loaded) -> Markup {
             @match &loaded.info {
                 None => p.absent { "The settings of this run cannot be read." },
                 Some(info) => {
-                    p.note { "This command repeats the run:" }
+                    p.note { "To reproduce this run:" }
                     div.command {
                         code #command { (info.command) }
                         button type="button" data-copy="command" { "copy" }
@@ -36,7 +36,7 @@ fn list(info: &RunInfo) -> Markup {
     let faults = match (info.plan.faults.as_deref(), info.plan.fault_interval) {
         (Some("none"), _) => "none".to_owned(),
         (Some(kinds), Some(interval)) => {
-            format!("{kinds}; one about every {}", milliseconds(span::in_ms(interval)))
+            format!("{kinds}; roughly one every {}", milliseconds(span::in_ms(interval)))
         }
         _ => "as in schedule.json".to_owned(),
     };
@@ -52,7 +52,7 @@ fn list(info: &RunInfo) -> Markup {
         ("Load duration", milliseconds(info.load_duration_ms())),
         ("Client timeout", milliseconds(info.client_timeout_ms())),
         ("Faults", faults),
-        ("Assumptions of the target", info.assumptions.clone().unwrap_or_else(|| "not recorded".to_owned())),
+        ("Target assumptions", info.assumptions.clone().unwrap_or_else(|| "not recorded".to_owned())),
         ("Network between nodes", network(info).to_owned()),
         ("Seed", info.seed.to_string()),
     ];
@@ -108,8 +108,8 @@ fn network(info: &RunInfo) -> &'static str {
         _ if info.namespaces && info.determinism.is_some() => "emulated, with an address for each node",
         _ if info.namespaces => "network namespaces, with a router between them",
         (false, true) if info.determinism.is_some() => "emulated, with a port for each link",
-        (false, true) => "through proxies of the harness",
-        _ if info.placed.is_some() => "that of their places",
+        (false, true) => "through Ordalia's proxies",
+        _ if info.placed.is_some() => "the deployment's own network",
         (false, false) => "direct connections",
     }
 }

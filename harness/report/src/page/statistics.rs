@@ -27,13 +27,15 @@ pub(super) fn section(loaded: &Loaded) -> Markup {
                 (scrolling(&latencies(tallies)))
                 p.note {
                     @if loaded.statistics.is_exact {
-                        "Exact quantiles by nearest rank, from the invocation to the completion."
+                        "Exact nearest-rank quantiles, measured from invocation to completion."
                     } @else {
-                        "From the invocation to the completion. The run is long, so all quantiles on this page come from histograms, "
-                        "and are within 0.4 %. Counts and maxima are exact."
+                        "Measured from invocation to completion. Because the run is long, all \
+                         quantiles on this page come from histograms "
+                        "and are accurate to within 0.4 %. Counts and maxima are exact."
                     }
                     @if tallies.values().any(|tally| tally.latency(Basis::Intended).is_some()) {
-                        " The latency from the intended start includes the wait for slow earlier operations."
+                        " Latency from the intended start includes time spent waiting for earlier, \
+                         slow operations."
                     }
                 }
             }

@@ -49,7 +49,7 @@ pub(super) fn banner(loaded: &Loaded, finding: Option<crate::Story>) -> Markup {
             @if let Some(determinism) = loaded.info.as_ref().and_then(|info| info.determinism.as_ref()) {
                 p.because #engine {
                     strong { "Deterministic engine, " (determinism) "." }
-                    " It cannot see " (ordalia_store::record::Determinism::LIMITS) "."
+                    " It does not model " (ordalia_store::record::Determinism::LIMITS) "."
                 }
             }
         }
@@ -79,7 +79,7 @@ fn tested(loaded: &Loaded) -> Markup {
                 h3 { "Tested" }
                 ul {
                     @for phrase in &phrases { li { (phrase) } }
-                    @if coverage.faults == 0 { li { "the load alone, without any fault" } }
+                    @if coverage.faults == 0 { li { "the workload alone, without faults" } }
                 }
             }
             @if !not_tested.is_empty() {
@@ -103,7 +103,7 @@ fn ended_early(loaded: &Loaded) -> Option<&String> {
 /// The first reason of the worst judgement, or a sentence if there is no reason.
 fn first_reason(loaded: &Loaded) -> String {
     let Some(verdict) = &loaded.verdict else {
-        return "The run was not judged yet. This page shows what was recorded so far.".to_owned();
+        return "The run has not been checked yet. This page shows what has been recorded so far.".to_owned();
     };
     let judgements = by_severity(verdict);
     let worst = judgements.iter().find(|(_, judgement)| judgement.valid == verdict.valid);
@@ -116,7 +116,7 @@ fn first_reason(loaded: &Loaded) -> String {
     }
 }
 
-/// The most metrics of the workload that lead the key numbers. A table has all of them.
+/// The maximum number of workload metrics at the start of the headline numbers. A table lists them all.
 const MAX_OWN_METRICS: usize = 4;
 
 /// The key numbers of the run, which are shown under the verdict.
@@ -173,7 +173,7 @@ pub(super) fn section(loaded: &Loaded, shown: Option<&Explanation<'_>>) -> Marku
                     // The cards of those that have passed say little at first sight, so they are folded away.
                     @if !passed.is_empty() {
                         details.passed {
-                            summary { "The numbers of the " (format::many(passed.len(), "checker")) " that passed" }
+                            summary { "Statistics for the " (format::many(passed.len(), "checker")) " that passed" }
                             @for (name, judgement) in passed {
                                 @if !held.contains(&name.as_str()) { (article(loaded, name, judgement, shown)) }
                             }
@@ -209,7 +209,7 @@ fn article(loaded: &Loaded, name: &str, judgement: &Judgement, shown: Option<&Ex
             h3 { (name) " " (pill(judgement.valid)) }
             @if let Some(own) = own {
                 p.reason {
-                    a href="#verdict" { "The finding at the top" } " is of the kind " code { (own.finding.kind) } "."
+                    a href="#verdict" { "The finding at the top" } " is classified as " code { (own.finding.kind) } "."
                     @if let Some(rule) = &own.finding.rule { " The rule is that " (rule) "." }
                 }
             }

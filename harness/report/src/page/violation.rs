@@ -23,7 +23,7 @@ pub(super) fn section(loaded: &Loaded) -> Markup {
                     (fact("Cannot be linearized", &describe(loaded, failing)))
                 }
                 @if !violation.states.is_empty() {
-                    (fact("State before it", &html! { code { (violation.states.join(" or ")) } }))
+                    (fact("Preceding state", &html! { code { (violation.states.join(" or ")) } }))
                 }
                 @if !violation.legal.is_empty() {
                     (fact("Legal results", &html! { (violation.legal.join("; ")) }))
@@ -115,6 +115,7 @@ fn order(loaded: &Loaded, violation: &Violation<'_>) -> Markup {
     html! {
         h3 { "End of the longest linearization" }
         (scrolling(&table))
-        p.note { "The longest order of this key's operations that agrees with real time and with the model." }
+        p.note { "The longest ordering of this key's operations that is consistent with both real time and \
+             the model." }
     }
 }

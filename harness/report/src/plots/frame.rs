@@ -48,12 +48,12 @@ pub struct Axis {
 }
 
 impl Axis {
-    /// An axis from `low` to `high`, which must differ.
+    /// Creates an axis from `low` to `high`, which must differ.
     pub fn new(low: f64, high: f64, ticks: Vec<f64>, label: impl Fn(f64) -> String + 'static) -> Self {
         Self { range: (low..high).into(), low, high, ticks, label: Rc::new(label) }
     }
 
-    /// An axis with ticks at round values, about `count` of them.
+    /// Creates an axis with about `count` ticks at round values.
     pub fn round(low: f64, high: f64, count: f64, label: impl Fn(f64) -> String + 'static) -> Self {
         let step = round_step((high - low) / count);
         let first = (low / step).ceil();
@@ -107,7 +107,8 @@ pub enum Mark {
     Triangle,
 }
 
-/// The most faults that shade a plot. More would hide it, so they get only bars above it.
+/// The maximum number of faults shaded on a plot. More would obscure it, so they appear only as bars above
+/// it.
 const MAX_SHADING: usize = 150;
 
 /// The geometry of one plot over time.
@@ -139,7 +140,8 @@ impl Frame {
         Self { across: Some(across), ..Self::new(0, 1, height, &[]) }
     }
 
-    /// A frame with a plotting area of `height` pixels and the faults that overlap its time.
+    /// Creates a frame with a plotting area `height` pixels tall, showing the faults that overlap its time
+    /// range.
     pub fn new(start_ns: u64, end_ns: u64, height: f64, faults: &[FaultWindow]) -> Self {
         let start_ns = start_ns as f64;
         let end_ns = (end_ns as f64).max(start_ns + 1.0);
@@ -159,7 +161,7 @@ impl Frame {
             }
             let interval = match fault.end_ns {
                 Some(end_ns) => format::interval(fault.start_ns, end_ns),
-                None => format!("from {} never healed", format::time(fault.start_ns)),
+                None => format!("from {}, never healed", format::time(fault.start_ns)),
             };
             let hint = format!("#{} {} {interval}", fault.fault, fault.label);
             let label = format::shorten(&fault.label, 40);
@@ -175,18 +177,18 @@ impl Frame {
         frame
     }
 
-    /// The horizontal position of a time, in pixels. Times outside the plot are placed at the nearer edge.
+    /// Converts a time to a horizontal position in pixels, clamped to the plot's edges.
     pub fn x(&self, ns: f64) -> f64 {
         let part = (ns - self.start_ns) / (self.end_ns - self.start_ns);
         LEFT + part.clamp(0.0, 1.0) * (RIGHT - LEFT)
     }
 
-    /// The top of the plotting area.
+    /// Returns the top of the plotting area.
     pub fn top(&self) -> f64 {
         LEGEND + self.rows.count as f64 * ROW + 8.0
     }
 
-    /// The bottom of the plotting area.
+    /// Returns the bottom of the plotting area.
     pub fn bottom(&self) -> f64 {
         self.top() + self.height
     }
@@ -239,7 +241,7 @@ impl Frame {
         draw(&mut chart)
     }
 
-    /// A plot whose content is `above`, drawn over the axes. `file` is the name of its file.
+    /// Creates a plot with `above` drawn on top of the axes, to be saved as `file`.
     ///
     /// # Errors
     /// Fails if the axes cannot be drawn.
@@ -292,7 +294,7 @@ impl Frame {
     }
 }
 
-/// The legend, in one or two rows at the top.
+/// Renders the legend in one or two rows at the top.
 pub fn legend(entries: &[(String, Ink, Mark)]) -> Markup {
     let mut x = LEFT;
     let mut y = 10.0;
@@ -330,18 +332,18 @@ fn sign(mark: Mark, x: f64, y: f64, ink: Ink) -> Markup {
     }
 }
 
-/// The path of a cross.
+/// Returns the SVG path for a cross.
 pub fn cross(x: f64, y: f64, r: f64) -> String {
     let d = 2.0 * r;
     format!("M{} {}l{d} {d}m0-{d}l-{d} {d}", px(x - r), px(y - r))
 }
 
-/// The path of a triangle that points up.
+/// Returns the SVG path for an upward-pointing triangle.
 pub fn triangle(x: f64, y: f64, r: f64) -> String {
     format!("M{} {}l{r} {}h-{}z", px(x), px(y - r), 1.7 * r, 2.0 * r)
 }
 
-/// A length in pixels with at most one decimal.
+/// Formats a length in pixels with at most one decimal place.
 pub fn px(at: f64) -> String {
     let text = format!("{at:.1}");
     text.strip_suffix(".0").map_or(text.clone(), str::to_owned)
@@ -359,7 +361,7 @@ pub(crate) fn svg(height: f64, content: &Markup) -> String {
     drawing.into_string()
 }
 
-/// A drawing with a legend of those entries whose colours it has.
+/// Adds a legend to a drawing, listing only the entries whose colours appear in it.
 pub fn with_legend(entries: &[(String, Ink, Mark)], drawing: &Markup) -> Markup {
     let used: Vec<_> = entries.iter().filter(|(_, ink, _)| drawing.0.contains(&ink.hex())).cloned().collect();
     html! { (legend(&used)) (drawing) }

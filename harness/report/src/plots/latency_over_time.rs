@@ -41,7 +41,7 @@ pub(super) fn render(loaded: &Loaded, basis: Basis) -> Result<Option<Plot>, Repo
     let svg = frame.compose(file, y.axis(), |chart| lines(chart, &windows, width), &legend(&entries))?;
     let why = match basis {
         Basis::Invocation => "",
-        Basis::Intended => " This includes the wait for slow earlier operations.",
+        Basis::Intended => " This includes time spent waiting for earlier, slow operations.",
     };
     let caption = format!(
         "Ok operations in windows of {}; latency is measured from {from}. A gap is a window without ok operations.{why}",

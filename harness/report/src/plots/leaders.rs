@@ -13,7 +13,7 @@ use crate::{ReportError, format};
 /// The height of a row, in pixels.
 const ROW: f64 = 30.0;
 
-/// The most bars in a row. A long run has more states than a row has pixels.
+/// The maximum number of bars per row. A long run has more states than a row has pixels.
 const MAX_BARS: u64 = 2_000;
 
 /// The plot, if there are status samples or outages.
@@ -32,7 +32,7 @@ pub(super) fn render(loaded: &Loaded) -> Result<Option<Plot>, ReportError> {
         ("other role".to_owned(), palette::TEAL, Mark::Block),
         ("paused".to_owned(), palette::PAUSE, Mark::Block),
         ("killed".to_owned(), palette::KILL, Mark::Block),
-        ("no answer".to_owned(), palette::SILENT, Mark::Block),
+        ("no response".to_owned(), palette::SILENT, Mark::Block),
     ];
     let above = html! {
         @for (position, node) in nodes.iter().enumerate() {
@@ -44,9 +44,9 @@ pub(super) fn render(loaded: &Loaded) -> Result<Option<Plot>, ReportError> {
         }
     };
     let y = Axis::new(0.0, 1.0, Vec::new(), |_| String::new());
-    let caption = "The role that each node reported, with the number of its term. Killed and paused come from the \
-                   faults. Between two samples the first one counts. If there are thousands of states, some \
-                   that are shorter than a pixel are left out.";
+    let caption = "The role and term that each node reported. The killed and paused states are derived from the \
+         injected faults. Each sample is assumed to hold until the next. If there are thousands of \
+         states, some that are narrower than a pixel are omitted.";
     frame
         .plot("leaders.svg", "Roles by node", caption.to_owned(), y, &with_legend(&entries, &above))
         .map(Some)
@@ -84,7 +84,7 @@ fn appearance(state: &State) -> (Ink, Ink, String) {
     match state {
         State::Killed => (palette::KILL, palette::ON_DARK, "killed".to_owned()),
         State::Paused => (palette::PAUSE, palette::ON_DARK, "paused".to_owned()),
-        State::Silent => (palette::SILENT, palette::MUTED, "no answer".to_owned()),
+        State::Silent => (palette::SILENT, palette::MUTED, "no response".to_owned()),
         State::Role(role) => {
             let name = format::shorten(role, 40);
             match role.as_str() {

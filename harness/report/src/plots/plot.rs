@@ -4,7 +4,7 @@ use maud::{Markup, PreEscaped, html};
 
 use crate::palette;
 
-/// A plot, for the page and for its own file.
+/// A plot that is both embedded in the page and saved as a separate file.
 #[derive(Debug)]
 pub struct Plot {
     /// The name of the plot's file.
@@ -23,7 +23,8 @@ impl Plot {
         format!("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n{}\n", self.svg)
     }
 
-    /// The plot for the page, in the page's colours, with heading, caption and a link to the plot's file.
+    /// Renders the plot for embedding, using the page's colours and adding a heading, a caption and a link to
+    /// the plot's file.
     pub fn figure(&self) -> Markup {
         let svg = palette::with_variables(&self.svg);
         html! {

@@ -12,7 +12,7 @@ use crate::quantiles::{Basis, Sample, sample};
 use crate::scatter::{Dot, OUTCOMES, thin};
 use crate::{ReportError, format};
 
-/// The most points drawn, not counting extremes. Each takes about ten bytes of the page.
+/// The maximum number of points plotted, excluding extremes. Each adds about ten bytes to the page.
 const MAX_POINTS: usize = 24_000;
 
 /// The height of the plotting area, in pixels.
@@ -43,9 +43,10 @@ pub(super) fn render(
     let kept = thin(&dots, MAX_POINTS);
     let thinned = match kept.len() < dots.len() {
         _ if !statistics.is_exact => {
-            " The run is long, so each spot has only one point of each colour and shape. Outliers are kept."
+            " Because the run is long, overlapping points of the same colour and shape are plotted \
+             only once. Outliers are kept."
         }
-        true => " Of points on the same spot only one is drawn.",
+        true => " Overlapping points are plotted only once.",
         false => "",
     };
     let mark = finding.filter(|finding| finding.is_timed).map(|finding| mark(finding, &frame, &y));
@@ -56,15 +57,16 @@ pub(super) fn render(
         file: "latency-raw.svg",
         title: "Latency of every operation",
         caption: format!(
-            "{} at the time of invocation; latency on a logarithmic scale. The colour shows the operation, the shape \
-             its outcome.{marked}{thinned}",
+            "{}, plotted by invocation time with latency on a logarithmic scale. Colour shows the \
+             operation and shape shows the outcome.{marked}{thinned}",
             format::many(statistics.points.count, "completed operation")
         ),
         svg,
     }))
 }
 
-/// Draws a line at the time of the finding, and a circle around each of its operations. The circle of the wrong operation is thicker.
+/// Draws a line at the time of the finding and circles its operations. The offending operation has a thicker
+/// circle.
 fn mark(finding: &Explanation<'_>, frame: &Frame, y: &LogSpan) -> Markup {
     let wrong = finding.failing();
     let x = frame.x(wrong.and_then(|operation| operation.completed_ns).unwrap_or(finding.end_ns) as f64);

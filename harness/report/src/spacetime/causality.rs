@@ -15,7 +15,7 @@ pub(super) enum Signal {
     Message(u64),
     /// A client's request.
     Request(u64),
-    /// A node's answer.
+    /// A node's response.
     Reply(u64),
 }
 
@@ -64,7 +64,7 @@ impl Clocks {
         clocks
     }
 
-    /// Merges the vector clock of a cause into that of an event.
+    /// Merges a cause's vector clock into an event's.
     fn learn(&mut self, at: usize, cause: usize) {
         let (known, rest) = self.vectors.split_at_mut(at * self.lanes);
         let cause = &known[cause * self.lanes..][..self.lanes];

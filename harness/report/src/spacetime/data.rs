@@ -23,7 +23,7 @@ pub(super) struct Data {
     /// The nodes, and after them the clients.
     lanes: Vec<String>,
     nodes: usize,
-    /// The times between which everything is drawn.
+    /// The time range to render.
     start: i64,
     end: i64,
     focus: (i64, i64),
@@ -80,7 +80,7 @@ struct Events {
 struct Arrows {
     from: Vec<usize>,
     to: Vec<usize>,
-    /// The time of sending since that of the previous arrow; for the first arrow its time.
+    /// The send time, as a delta from the previous arrow; absolute for the first arrow.
     start: Vec<i64>,
     /// The time from sending to delivery or loss.
     length: Vec<i64>,
@@ -98,7 +98,7 @@ struct Arrows {
 struct Calls {
     node: Vec<usize>,
     client: Vec<usize>,
-    /// The time of the invocation since that of the previous call; for the first call its time.
+    /// The invocation time, as a delta from the previous call; absolute for the first call.
     start: Vec<i64>,
     /// The time from invocation to completion; -1 if there is none.
     length: Vec<i64>,

@@ -28,17 +28,17 @@ use crate::packing::packed;
 use crate::page::merged_log;
 use crate::{ReportError, write};
 
-/// The most events on a page, and the most numbers in their vector clocks.
+/// The maximum number of events per page, and of entries in their vector clocks.
 const MAX_EVENTS: usize = 40_000;
 const MAX_CLOCKS: usize = 1_500_000;
 
-/// The most numbers in the vector clocks of a whole run: half a gigabyte of memory.
+/// The maximum number of vector clock entries for a whole run (half a gigabyte of memory).
 const MAX_CLOCKS_OF_RUN: usize = 1 << 27;
 
-/// The most bytes of packed data. If there are more, fewer events are drawn.
+/// The maximum size of the packed data, in bytes. Above this, fewer events are rendered.
 const MAX_BYTES: usize = 3_600_000;
 
-/// The most events in the file for ShiViz, which is slow with more.
+/// The maximum number of events exported to ShiViz, which is slow with more.
 const MAX_FOR_SHIVIZ: usize = 3_000;
 
 /// Writes the diagram into the report's directory if the run has a trace, and returns whether it did. A trace that
@@ -52,7 +52,7 @@ pub(crate) fn render_run(
     if !path.exists() {
         return Ok(false);
     }
-    loaded.trace = loaded.lines(&path, "an event of the trace");
+    loaded.trace = loaded.lines(&path, "a trace event");
     crate::debug_text::simplify(&mut loaded.trace);
     if loaded.trace.is_empty() {
         return Ok(false);

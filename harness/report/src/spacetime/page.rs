@@ -21,7 +21,7 @@ pub(crate) const PAGE: &str = "space-time.html";
 /// The file for ShiViz.
 pub(super) const SHIVIZ: &str = "shiviz.log";
 
-/// The style sheet: that of the page on linearizability, and additions.
+/// The style sheet, which extends the linearizability page's.
 const STYLE: &str = concat!(include_str!("../linearization/view.css"), include_str!("spacetime.css"));
 
 /// The script that unpacks and draws the data.
@@ -85,7 +85,7 @@ fn header(loaded: &Loaded, reporter: &crate::Reporter<'_>, diagram: &Diagram, ti
     }
 }
 
-/// A sentence on the events that are not drawn.
+/// Returns a sentence describing the omitted events.
 pub(super) fn cut_sentence(diagram: &Diagram, shown: &Range<usize>) -> Option<String> {
     if shown.len() == diagram.events.len() {
         return None;
@@ -96,11 +96,11 @@ pub(super) fn cut_sentence(diagram: &Diagram, shown: &Range<usize>) -> Option<St
     let left: Vec<String> = sides
         .iter()
         .filter(|(number, _)| *number > 0)
-        .map(|(number, side)| format!("{} {side} that", count(*number)))
+        .map(|(number, side)| format!("{} {side} this window", count(*number)))
         .collect();
     Some(format!(
-        "The run is long: {} of its {} events are drawn, from {} to {}; {} are left out. The clocks still count all \
-         events of the run.",
+        "The run is long, so only {} of its {} events are shown, from {} to {}; {} are omitted. The \
+         logical clocks still account for every event in the run.",
         count(shown.len()),
         count(diagram.events.len()),
         seconds(start),
@@ -123,7 +123,7 @@ fn picture(focus: &Focus, diagram: &Diagram, shown: &Range<usize>) -> Markup {
     html! {
         section #picture {
             @if let Some(cut) = cut_sentence(diagram, shown) { p #cut.note { (cut) } }
-            p.note { "Shown first: " (focus.what) "." }
+            p.note { "Initial view: " (focus.what) "." }
             div.bar {
                 (button("failure", first, "go to this position and select the failing operation, if there is one (F)"))
                 (button("setter", "Missed operation", "select the operation whose effect the failing one should have seen (S)"))
@@ -159,23 +159,26 @@ fn notes() -> Markup {
             p.note {
                 "Time runs from left to right. Each band is a node, coloured by its role. Diamonds are events that the node traced, "
                 "triangles are timers that fired, small squares under a band are completed syncs to disk, dots are messages sent "
-                "and received. Bars under a band are client operations on that node. Zoom with the wheel or " kbd { "+" } " " kbd { "−" }
-                ", move by dragging or with " kbd { "←" } " " kbd { "→" } "."
+                "and received. Bars under a band are client operations on that node. Zoom with the \
+                 mouse wheel or " kbd { "+" } " " kbd { "−" }
+                ", and pan by dragging or with " kbd { "←" } " " kbd { "→" } "."
             }
             p.note {
                 "Click an event: its causal past is blue, its causal future is orange, and all other events are concurrent with it. "
-                "This is Lamport's happened-before relation over the messages of nodes and clients. A restarted node counts as one "
-                "process with its earlier incarnations, so the causal past is an upper bound."
+                "This is Lamport's happened-before relation over node and client messages. A restarted \
+                 node is treated as the same "
+                "process as its earlier incarnations, so the causal past is an upper bound."
             }
         }
         section {
             h2 { "Open in ShiViz" }
             p.note {
-                a href=(SHIVIZ) { (SHIVIZ) } " holds the events around the same position, with vector clocks that start with the file. In "
+                a href=(SHIVIZ) { (SHIVIZ) } " contains the events around the same position, with vector clocks relative to the \
+                     start of the file. In "
                 "ShiViz choose " em { "Try out ShiViz" } ", then " em { "Browse" } " under the input, and open this file. Its first line is the parser "
-                "expression " code { (shiviz::EXPRESSION) } "; its second line, the separator of executions, is empty."
+                "expression " code { (shiviz::EXPRESSION) } "; its second line, the execution delimiter, is empty."
             }
         }
-        footer { "Times are virtual and count from the start of the load. " (PAGE) " needs no other file." }
+        footer { "Times are virtual and relative to the start of the load phase. " (PAGE) " is self-contained." }
     }
 }

@@ -17,7 +17,7 @@ use crate::format;
 /// The parser expression, which is ShiViz's default for files.
 pub(super) const EXPRESSION: &str = r"(?<event>.*)\n(?<host>\S*) (?<clock>{.*})";
 
-/// The most characters in the text of an event.
+/// The maximum length of an event's text, in characters.
 const LONGEST: usize = 160;
 
 /// The file, for the events in `shown`.

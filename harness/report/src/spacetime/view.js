@@ -15,7 +15,7 @@ function describeEvent(diagram, i) {
     resumed: () => `${lane} is resumed`,
     sent: () => `${lane} sends to ${data.lanes[arrows.to[arrow]] ?? "?"}: ${message}`,
     received: () => `${lane} receives from ${data.lanes[arrows.from[arrow]] ?? "?"}: ${message}`,
-    timer: () => `${lane}: the timer ${text} fires`,
+    timer: () => `${lane}: the ${text} timer fires`,
     synced: () => `${lane}: its writes are durable`,
     traced: () => `${lane}: ${text}`,
     invoked: () => `${lane} invokes ${operation}${call < 0 ? "" : ` on ${data.lanes[calls.node[call]]}`}`,
@@ -36,7 +36,7 @@ function describe(diagram, thing) {
     const i = thing.arrow, delivery = arrows.delivery[i], start = diagram.sentAt[i];
     const facts = [["from", `${data.lanes[arrows.from[i]]} to ${data.lanes[arrows.to[i]]}`], ["sent", at(start)], ["delivery", DELIVERIES[delivery]]];
     if (delivery < LOST || arrows.length[i] > 0) facts.push([delivery < LOST ? "received" : delivery === LOST ? "lost" : "until", `${at(start + arrows.length[i])}, after ${time(arrows.length[i])}`]);
-    return [diagram.text(arrows.text[i]) || "a message; its send was not recorded", facts];
+    return [diagram.text(arrows.text[i]) || "a message whose send was not recorded", facts];
   }
   if (thing.call >= 0) {
     const i = thing.call, length = calls.length[i];
@@ -93,7 +93,7 @@ function showChosen(diagram) {
   table.append(top, body);
   const scroll = element("div", undefined, { class: "scroll", role: "region", tabindex: "0" });
   scroll.append(table);
-  const clocks = `at ${at(diagram.at[chosen])} · Lamport clock ${thousands(diagram.lamport[chosen])} · ${many(past, "event")} of the run in its causal past`;
+  const clocks = `at ${at(diagram.at[chosen])} · Lamport clock ${thousands(diagram.lamport[chosen])} · ${many(past, "event")} in its causal past`;
   box.replaceChildren(element("p", describeEvent(diagram, chosen), { class: "what" }), element("p", clocks, { class: "note" }), scroll);
 }
 
@@ -143,7 +143,7 @@ function listColours({ ink, data, chosen }) {
   add(roles.has("follower") ? "follower" : "up", ink.follower, "band");
   if (data.spans.condition.includes(2)) add("paused", ink.pause, "stripes");
   if (data.spans.condition.includes(0)) add("down", ink.fail, "dashes");
-  add("message: in the colour of its kind above", ink.muted, "line");
+  add("message (coloured by type, as above)", ink.muted, "line");
   if (data.arrows.delivery.includes(LOST)) add("lost", ink.bad, "crossed");
   if (data.arrows.delivery.includes(DELAYED)) add("delivered late", ink.muted, "dashes");
   if (data.calls.outcome.includes(0)) add("operation: ok", ink.ok);
@@ -228,7 +228,7 @@ function begin(diagram) {
   try {
     data = await unpack($("data").textContent);
   } catch (error) {
-    $("status").textContent = `The diagram cannot be drawn, because its data cannot be unpacked: ${error.message}`;
+    $("status").textContent = `Cannot render the diagram because its data could not be unpacked: ${error.message}`;
     return;
   }
   $("status").textContent = "";

@@ -12,7 +12,7 @@ pub(super) struct Focus {
     /// The start of the focus, in nanoseconds since the start of the load.
     pub start: i64,
     pub end: i64,
-    /// What happens there. It follows the words "shown first: ".
+    /// What happens there. It follows the words "Initial view: ".
     pub what: String,
     pub is_failure: bool,
     /// The operation that cannot be linearized and the one that set the state before it, as positions in the history.
@@ -91,7 +91,7 @@ fn calm(loaded: &Loaded) -> Focus {
     let fault = loaded.windows.first();
     let start = fault.map_or(0, |fault| time(fault.start_ns).saturating_sub(CALM_NS / 4));
     let what =
-        fault.map_or("the beginning of the load".to_owned(), |fault| format!("the fault {}", fault.label));
+        fault.map_or("the start of the load phase".to_owned(), |fault| format!("the fault {}", fault.label));
     Focus { start, end: start.saturating_add(CALM_NS), what, is_failure: false, stuck: None, setter: None }
 }
 

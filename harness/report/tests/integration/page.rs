@@ -164,7 +164,7 @@ fn the_summary_has_verdict_latency_recovery_and_report() {
     let run = synthetic::write(directory.path());
     let text = Reporter::default().summary(&run);
     let starts: Vec<&str> = text.lines().map(|line| line.split("  ").next().unwrap()).collect();
-    assert!(text.starts_with("verdict     INVALID: stale-read (linearizable)\npromised"), "{text}");
+    assert!(text.starts_with("verdict     INVALID: stale-read (linearizable)\nexpected"), "{text}");
     assert_eq!(text.matches("had been overwritten").count(), 1, "{text}");
     for line in ["operations", "latency", "recovery", "report"] {
         assert!(starts.contains(&line), "{text}");

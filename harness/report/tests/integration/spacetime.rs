@@ -181,10 +181,10 @@ fn of_a_long_run_the_part_around_the_failure_is_drawn() {
     let count = numbers(&data["events"]["at"]).len();
     assert_eq!(count, 40_000);
     assert!(
-        page.contains("40,000 of its 48,402 events are drawn"),
+        page.contains("40,000 of its 48,402 events are shown"),
         "the page should say that events are left out"
     );
-    assert!(page.contains("Shown first: the unexpected exit of n2"));
+    assert!(page.contains("Initial view: the unexpected exit of n2"));
     assert!(numbers(&data["arrows"]["start"]).len() < 20_100);
     assert_eq!(events(&log).len(), 3_000);
 }

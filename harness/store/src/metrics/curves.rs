@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use crate::metrics::comparison::{Entry, METRICS, Middle, why};
 
-/// The general metrics that get a curve, after those of the workload.
+/// The general metrics to plot after the workload's metrics.
 const GENERAL: [&str; 6] =
     ["ok_per_s", "p50_us", "p99_us", "unavailable_ms", "recovery_start_ms", "messages_per_op"];
 
@@ -14,9 +14,10 @@ const GENERAL: [&str; 6] =
 pub struct Curves {
     /// The time of the comparison, RFC 3339 in UTC.
     pub made: String,
-    /// The command that repeats the comparison.
+    /// The command that reproduces the comparison.
     pub command: String,
-    /// The worst verdict of any side with any value. The runs of each pool their evidence.
+    /// The worst verdict for any combination of side and value. Evidence is pooled across each combination's
+    /// runs.
     pub verdict: Verdict,
     /// The name of the workload.
     pub workload: String,
@@ -28,7 +29,7 @@ pub struct Curves {
     pub values: Vec<u64>,
     /// The names of the sides.
     pub sides: Vec<String>,
-    /// Two metrics that are drawn against each other: the horizontal one, then the vertical one.
+    /// Two metrics to plot against each other, horizontal axis first.
     pub trade_off: Option<[String; 2]>,
     /// One curve for each metric.
     pub curves: Vec<Curve>,
@@ -88,7 +89,8 @@ pub struct CurveRun {
     /// Why the run is not valid. Empty if it is valid.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub why: String,
-    /// The directory of the run, relative to that of `compare.json`. Empty if the run was not stored.
+    /// The run directory, relative to the directory containing `compare.json`. Empty if the run was not
+    /// stored.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub directory: String,
     /// The metrics of the run.
@@ -96,7 +98,7 @@ pub struct CurveRun {
 }
 
 impl CurveRun {
-    /// A run with this value of the setting.
+    /// Creates the record of a run that used this value of the setting.
     pub fn new(value: u64, entry: Entry, is_thin: bool) -> Self {
         let why = why(&entry.verdict);
         let Entry { side, info, verdict, metrics, directory, .. } = entry;
@@ -110,14 +112,14 @@ impl CurveRun {
         Self { side, value, seed: info.seed, verdict: verdict.valid, is_thin, why, directory, metrics }
     }
 
-    /// Whether the run keeps the comparison from being valid, whatever the other runs show.
+    /// Returns true if this run prevents a valid verdict regardless of the other runs.
     pub fn is_problem(&self) -> bool {
         self.verdict != Verdict::Valid && !self.is_thin
     }
 }
 
 impl Curves {
-    /// Computes the curves from the runs. `theory` gets a side and the name of a metric.
+    /// Computes the curves from the runs. `theory` is called with a side's index and a metric name.
     pub fn summarize(&mut self, theory: impl Fn(usize, &str) -> Option<Predicted>) {
         for Metric { name, title, unit, better, .. } in self.runs.iter().flat_map(|run| &run.metrics) {
             if self.curve(name).is_none() {
@@ -135,12 +137,13 @@ impl Curves {
         self.curves.sort_by_key(|curve| GENERAL.contains(&curve.metric.as_str()));
     }
 
-    /// The curve of a metric, if a run has it.
+    /// Returns a metric's curve, if any run measured it.
     pub fn curve(&self, metric: &str) -> Option<&Curve> {
         self.curves.iter().find(|curve| curve.metric == metric)
     }
 
-    /// A curve as text: a header with the values of the setting, a row for each side, and one for each theory.
+    /// Formats a curve as a table, with the setting's values as the header and one row per side and per
+    /// theoretical prediction.
     pub fn table(&self, curve: &Curve) -> Vec<Vec<String>> {
         let row = |name: String, cells: Vec<String>| [vec![name], cells].concat();
         let text = |value: Option<f64>| value.map_or("–".to_owned(), |value| curve.unit.text(value));

@@ -27,10 +27,10 @@ pub struct AfterFault {
     pub phase: Mark,
     /// The time of the start or heal, in milliseconds since the start of the load.
     pub at_ms: f64,
-    /// The unavailable time from there to the next start or heal of any fault, in milliseconds.
+    /// The total unavailability between this event and the next fault start or heal, in milliseconds.
     pub unavailable_ms: f64,
-    /// The time to the first reply to an operation that was invoked after it, in milliseconds. After a heal the time
-    /// counts from the end of the last fault. `None` if there was no such reply before the next fault began.
+    /// The time until the first response to an operation invoked after this event, in milliseconds. For a
+    /// heal, it is measured from the end of the last active fault. `None` if the next fault started first.
     pub recovery_ms: Option<f64>,
 }
 

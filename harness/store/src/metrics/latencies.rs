@@ -3,7 +3,7 @@
 use hdrhistogram::Histogram;
 use ordalia_history::verdict::quantile;
 
-/// The most operations of a run whose latencies are all kept.
+/// The maximum number of operations in a run for which every latency is kept.
 const MAX_EXACT: usize = 500_000;
 
 /// The decimal digits that a histogram keeps of each latency.
@@ -28,13 +28,13 @@ impl From<Vec<u64>> for Latencies {
 }
 
 impl Latencies {
-    /// Whether the quantiles of a run with so many operations are exact. If not, they are within 0.4 %, and only the maximum
-    /// is exact.
+    /// Returns true if quantiles are exact for a run with this many operations. Otherwise they are accurate
+    /// to within 0.4 %, and only the maximum is exact.
     pub fn are_exact(operations: usize) -> bool {
         operations <= MAX_EXACT
     }
 
-    /// An empty collection for some of the latencies of a run with so many operations.
+    /// Creates an empty collection suited to a run with this many operations.
     pub fn for_run(operations: usize) -> Self {
         if Self::are_exact(operations) {
             return Self(Kept::Exact(Vec::new()));
@@ -57,7 +57,8 @@ impl Latencies {
         }
     }
 
-    /// The quantiles for these fractions, 0 to 1, by nearest rank and in nanoseconds. `None` without latencies.
+    /// Returns the nearest-rank quantiles, in nanoseconds, for the given fractions from 0 to 1. Returns
+    /// `None` if the collection is empty.
     pub fn quantiles<const N: usize>(&self, fractions: [f64; N]) -> Option<[u64; N]> {
         match &self.0 {
             Kept::Exact(all) if !all.is_empty() => {

@@ -37,7 +37,7 @@ impl Quantiles {
     }
 }
 
-/// The exact quantiles of latencies in nanoseconds. `None` for an empty list.
+/// Computes exact quantiles from latencies in nanoseconds. Returns `None` for an empty list.
 pub fn quantiles(latencies: Vec<u64>) -> Option<Quantiles> {
     Quantiles::new(&latencies.into())
 }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// The number of runs in which something happened, among all runs.
+/// The number of runs in which an event occurred, out of a total.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Proportion {
     count: u64,
@@ -10,31 +10,32 @@ pub struct Proportion {
 }
 
 impl Proportion {
-    /// `count` of `total` runs. A count above the total, which only a damaged file can have, is reduced to the total.
+    /// Creates a proportion of `count` out of `total` runs. A larger count, which can only come from a
+    /// corrupt file, is clamped to the total.
     pub fn new(count: u64, total: u64) -> Self {
         Self { count: count.min(total), total }
     }
 
-    /// The number of runs in which it happened.
+    /// Returns the number of runs in which the event occurred.
     pub fn count(self) -> u64 {
         self.count
     }
 
-    /// The runs in which it did not happen.
+    /// Returns the proportion of runs in which the event did not occur.
     #[must_use]
     pub fn complement(self) -> Self {
         Self { count: self.total - self.count, total: self.total }
     }
 
-    /// The share of such runs, from 0 to 1. Without any run it is 0.
+    /// Returns the proportion as a fraction from 0 to 1, or 0 if there are no runs.
     pub fn rate(self) -> f64 {
         self.count as f64 / self.total.max(1) as f64
     }
 
-    /// The probability of a count as high as this one or higher, if these runs and those of `other` have the same rate. This is
-    /// the one-sided p-value of Fisher's exact test.
+    /// Returns the one-sided p-value of Fisher's exact test: the probability of a count at least this high if
+    /// both samples have the same underlying rate.
     ///
-    /// The time is linear in the number of these runs, and does not depend on the number of the other runs.
+    /// The running time is linear in this sample's size and independent of the size of `other`.
     pub fn p_value_above(self, other: Self) -> f64 {
         let hits = self.count.saturating_add(other.count);
         let misses = (self.total - self.count).saturating_add(other.total - other.count);

@@ -16,7 +16,7 @@ use crate::record::{DiskTotals, LinkTotals, RunInfo, StatusSample};
 /// metrics must show them.
 pub const MIN_GAP: Duration = Duration::from_millis(100);
 
-/// How late the median operation may begin in a run that is not saturated.
+/// The maximum median start delay before a run is considered saturated.
 pub const MAX_MEDIAN_LAG: Duration = Duration::from_millis(250);
 
 /// The parts of a recorded run from which the metrics are computed.
@@ -34,8 +34,8 @@ pub struct RunRecord<'a> {
     pub disks: &'a [DiskTotals],
 }
 
-/// The metrics of one run. Unless stated otherwise, they are about the client operations of the load, without the
-/// final phase.
+/// The metrics for one run. Unless stated otherwise, they cover client operations in the load phase and
+/// exclude the final phase.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Metrics {
     /// The number of operations that succeeded.
@@ -44,29 +44,31 @@ pub struct Metrics {
     pub fail: u64,
     /// The number of operations with an unknown outcome.
     pub info: u64,
-    /// The length of the load in seconds: the time limit, unless the load ended before.
+    /// The duration of the load phase in seconds. This equals the time limit unless the load ended early.
     pub load_s: f64,
     /// The throughput: successful operations per second of the load.
     pub ok_per_s: f64,
     /// The latency of the ok operations. `None` if there were none.
     pub latency: Option<Latency>,
-    /// The total unavailable time, in milliseconds: the sum of all spans of at least [`MIN_GAP`] in which a client
-    /// waited and none got a reply. A refusal because of the object's state counts as a reply.
+    /// Total unavailability in milliseconds: the sum of all periods of at least [`MIN_GAP`] in which a client
+    /// was waiting and no client received a response. A rejection caused by the object's state counts as a
+    /// response.
     pub unavailable_ms: u64,
     /// The longest unavailable time span, in milliseconds. 0 if there was none.
     pub longest_outage_ms: u64,
-    /// The fraction of the time of the load that was not unavailable, 0 to 1. 0 if no operation got a reply.
+    /// The fraction of the load phase during which the system was available, from 0 to 1. Zero if no
+    /// operation received a response.
     pub availability: f64,
-    /// The fraction of the operations that got a reply, 0 to 1. Clients that are refused at once ask more often, so this
-    /// is lower than the availability if a system fails quickly.
+    /// The fraction of operations that received a response, from 0 to 1. Clients that are rejected
+    /// immediately send more requests, so this is lower than availability for a system that fails fast.
     pub answered: f64,
     /// Unavailability and recovery after each fault and each heal, in order of time.
     pub after: Vec<AfterFault>,
     /// The recovery time of the cluster after all faults were healed, in milliseconds. `None` if the run ended
     /// before.
     pub heal_ms: Option<u64>,
-    /// Messages between the nodes per ok operation, over the whole run. If the run has counted its traffic, that of
-    /// nodes and services per invoked operation.
+    /// Inter-node messages per ok operation over the whole run. If the run recorded its traffic, this is
+    /// instead node and service messages per invoked operation.
     pub messages_per_op: Option<f64>,
     /// Bytes between the nodes per ok operation, over the whole run.
     pub bytes_per_op: Option<f64>,
@@ -78,8 +80,8 @@ pub struct Metrics {
     /// The increase of the highest term during the load, which is the number of elections that began. `None` for
     /// systems without terms.
     pub elections: Option<u64>,
-    /// The mean time by which a timer of the controller was late, in microseconds, over the whole run. This describes the
-    /// machine, and not the system. `None` with virtual time.
+    /// The mean lateness of the controller's timers over the whole run, in microseconds. This reflects the
+    /// machine rather than the system under test. `None` in virtual time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub controller_delay_us: Option<u64>,
 }
@@ -93,7 +95,7 @@ impl Metrics {
     }
 }
 
-/// The metrics of a run.
+/// Computes a run's metrics.
 pub fn metrics(run: &RunRecord<'_>) -> Metrics {
     let faults = run.history.faults();
     let mut load = Load::new(run.info, run.history.operation_count());

@@ -32,19 +32,19 @@ pub struct Interval {
 }
 
 impl Interval {
-    /// Whether the interval contains the value.
+    /// Returns true if the interval contains the value.
     pub fn contains(&self, value: f64) -> bool {
         self.low <= value && value <= self.high
     }
 }
 
-/// The median. For an even number of values, the mean of the two in the middle. `None` for an empty list. Here and
-/// below, values that are not finite are ignored.
+/// Returns the median, averaging the two middle values if the count is even, or `None` for an empty list.
+/// Like the other functions in this module, it ignores non-finite values.
 pub fn median(values: &[f64]) -> Option<f64> {
     quantile(values, 0.5)
 }
 
-/// The quantile `q`, 0 to 1, with linear interpolation. `None` for an empty list.
+/// Returns quantile `q`, from 0 to 1, using linear interpolation, or `None` for an empty list.
 pub fn quantile(values: &[f64], q: f64) -> Option<f64> {
     let mut sorted: Vec<f64> = values.iter().copied().filter(|value| value.is_finite()).collect();
     sorted.sort_by(f64::total_cmp);
@@ -60,17 +60,17 @@ fn at(sorted: &[f64], q: f64) -> Option<f64> {
     Some(sorted[below] + (sorted[above] - sorted[below]) * (position - below as f64))
 }
 
-/// The confidence interval of the median of a sample. `None` for an empty list. The same values and seed give the
-/// same interval.
+/// Returns a confidence interval for a sample's median, or `None` for an empty list. The result is
+/// deterministic for a given seed.
 pub fn bootstrap_median(values: &[f64], seed: u64) -> Option<Interval> {
     interval_of_median(values, seed, RESAMPLES)
 }
 
-/// The median of a sample with its confidence interval. `None` for an empty list.
+/// Returns a sample's median and its confidence interval, or `None` for an empty list.
 ///
-/// Up to [`MAX_RESAMPLED`] values, the interval is that of [`bootstrap_median`] with the seed 0. Beyond, resampling would take
-/// hours for a million values, and is not needed: the rank of a resampled median is close to normal, with a standard deviation
-/// of √n / 2.
+/// For up to [`MAX_RESAMPLED`] values, the interval comes from [`bootstrap_median`] with seed 0. For larger
+/// samples, resampling is too slow (hours for a million values) and unnecessary, because the rank of a
+/// resampled median is approximately normal with a standard deviation of √n / 2.
 pub fn median_with_interval(mut values: Vec<f64>) -> Option<(f64, Interval)> {
     values.retain(|value| value.is_finite());
     values.sort_unstable_by(f64::total_cmp);
@@ -87,7 +87,7 @@ fn interval_of_median(values: &[f64], seed: u64, resamples: usize) -> Option<Int
     let mut sorted: Vec<f64> = values.iter().copied().filter(|value| value.is_finite()).collect();
     sorted.sort_by(f64::total_cmp);
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
-    // Ranks are drawn instead of values, because integers are sorted faster.
+    // Sample ranks instead of values, because integers sort faster.
     let mut ranks = vec![0; sorted.len()];
     let mut medians = Vec::with_capacity(resamples);
     for _ in 0..resamples {

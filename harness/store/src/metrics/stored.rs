@@ -9,7 +9,7 @@ use crate::record::{
     StoredHistory, each_json_line, read_json,
 };
 
-/// The metrics of a stored run. The files `links.json`, `disks.json` and `status.jsonl` may be absent.
+/// Computes a stored run's metrics. The `links.json`, `disks.json` and `status.jsonl` files are optional.
 ///
 /// # Errors
 /// Fails if a file cannot be read, or if the events of the history cannot be paired.

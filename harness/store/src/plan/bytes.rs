@@ -5,11 +5,11 @@ use bytesize::ByteSize;
 /// Parses a number of bytes such as `512MB` or `2GiB`.
 ///
 /// # Errors
-/// Fails if the text has another format, or if the number is 0. The error says what is expected.
+/// Fails if the text is malformed or the size is 0.
 pub fn parse(text: &str) -> Result<u64, String> {
     let size: Option<ByteSize> = text.parse().ok();
     let bytes = size.map(|size| size.as_u64()).filter(|bytes| *bytes > 0);
-    bytes.ok_or_else(|| format!("expected bytes such as 512MB or 2GiB, found {text:?}"))
+    bytes.ok_or_else(|| format!("expected a size such as 512MB or 2GiB, found {text:?}"))
 }
 
 #[cfg(test)]

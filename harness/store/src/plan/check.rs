@@ -3,17 +3,18 @@
 use crate::plan::{Mode, PlanError, TestPlan};
 
 impl TestPlan {
-    /// The largest number of nodes.
+    /// The maximum number of nodes.
     pub const MAX_NODES: u16 = super::values::MAX_NODES;
 
-    /// A cluster with more nodes is large. Only the simulator runs it, and it records neither its trace nor its links.
+    /// The maximum number of real node processes. Larger clusters run only in the simulator, which records
+    /// neither a trace nor link totals for them.
     pub const MAX_PROCESSES: u16 = 99;
 
-    /// Checks all values, whether they are from the command line, from the file of a campaign or from a stored run:
-    /// each must be one that the command line accepts. So no time overflows, and no number asks for all memory.
+    /// Validates every value against the command line's rules, whether it came from a flag, a campaign file
+    /// or a stored run. This prevents time overflows and excessive memory use.
     ///
     /// # Errors
-    /// Fails at the first value that is not possible. The message names the setting, and says what was expected.
+    /// Fails on the first invalid value. The message includes the setting's name and what was expected.
     pub fn check(&self) -> Result<(), PlanError> {
         let mut parsed = Self::default();
         for (setting, text) in self.given() {
@@ -21,8 +22,8 @@ impl TestPlan {
             parsed.set(name, &text)?;
             if !setting.applies_to(self.mode) {
                 let why = match self.mode {
-                    Mode::Sim => "the simulator cannot honour this setting; it is for real processes",
-                    Mode::Real => "real processes cannot honour this setting; it is for the simulator",
+                    Mode::Sim => "this setting applies only to real processes, not to the simulator",
+                    Mode::Real => "this setting applies only to the simulator, not to real processes",
                 };
                 return Err(PlanError::new(name, format!("{name}: {why}")));
             }
@@ -31,15 +32,15 @@ impl TestPlan {
             self.nodes.filter(|nodes| self.mode == Mode::Real && *nodes > Self::MAX_PROCESSES)
         {
             let why = format!("expected at most {} real processes, found {nodes}", Self::MAX_PROCESSES);
-            return Err(PlanError::new("nodes", format!("nodes: {why}; the simulator runs larger clusters")));
+            return Err(PlanError::new("nodes", format!("nodes: {why}; use the simulator for larger clusters")));
         }
         self.check_hosts().map_err(|why| PlanError::new("target", format!("--hosts: {why}")))
     }
 
-    /// Checks that the user has not given two settings that exclude each other, such as `schedule` and `faults`.
+    /// Checks for mutually exclusive settings, such as `schedule` and `faults`.
     ///
     /// # Errors
-    /// Fails at the first such pair, and names both settings.
+    /// Fails on the first conflict. The message includes both settings.
     pub fn check_conflicts(&self) -> Result<(), PlanError> {
         for (setting, _) in self.given() {
             if let Some((other, _)) =
@@ -58,7 +59,7 @@ impl TestPlan {
     /// A host is an argument of `ssh`, so it must not look like an option.
     fn check_hosts(&self) -> Result<(), String> {
         if self.mode == Mode::Sim && !self.hosts.is_empty() {
-            return Err("the simulator needs no hosts; expected real processes".to_owned());
+            return Err("hosts apply only to real processes, not to the simulator".to_owned());
         }
         for (at, host) in self.hosts.iter().enumerate() {
             let (name, address) = host.split_once('=').unwrap_or((host, "0.0.0.0"));
@@ -69,7 +70,7 @@ impl TestPlan {
                 return Err(format!("expected a host such as db1, user@db1 or db1=10.0.0.1, found {host:?}"));
             }
             if self.hosts[..at].contains(host) {
-                return Err(format!("each node needs a host of its own, found {host} twice"));
+                return Err(format!("each node requires a separate host, found {host} twice"));
             }
         }
         Ok(())
@@ -95,7 +96,7 @@ mod tests {
             (TestPlan { client_timeout: most, ..plan() }, "client-timeout: expected a duration"),
             (TestPlan { liveness: most, ..plan() }, "liveness: expected a duration"),
             (TestPlan { check_time: most, ..plan() }, "check-time: expected a duration"),
-            (TestPlan { check_memory: Some(0), ..plan() }, "check-memory: expected bytes"),
+            (TestPlan { check_memory: Some(0), ..plan() }, "check-memory: expected a size"),
             (
                 TestPlan { concurrency: Some(Concurrency::Total(usize::MAX)), ..plan() },
                 "concurrency: expected 1 to 10000 clients",

@@ -9,7 +9,7 @@ use shlex::Quoter;
 pub struct Command(Vec<String>);
 
 impl Command {
-    /// A command with these first words.
+    /// Creates a command that starts with these words.
     pub fn new<'a>(words: impl IntoIterator<Item = &'a str>) -> Self {
         Self(words.into_iter().map(ToOwned::to_owned).collect())
     }
@@ -39,7 +39,7 @@ impl fmt::Display for Command {
     }
 }
 
-/// Quotes a word for the shell. Lists are quoted item by item, because a comma needs no quotes outside of braces.
+/// Quotes a word for the shell. Lists are quoted item by item, because commas need no quoting outside braces.
 fn quoted(word: &str) -> String {
     let quoter = Quoter::new().allow_nul(true);
     let pieces = word.split(',').map(|piece| quoter.quote(piece).unwrap_or_default());

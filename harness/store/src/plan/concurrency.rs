@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use crate::plan::text::as_text;
 
-/// A number of clients: in total, or per node. In files it is a text such as `8` or `2n`.
+/// A number of clients, either in total or per node. Serialized as a string such as `8` or `2n`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Concurrency {
     /// This number of clients in total.
@@ -21,7 +21,7 @@ impl Concurrency {
     /// The maximum per node, with which the largest cluster stays within the total.
     const MAX_PER_NODE: usize = 100;
 
-    /// The total number for a cluster of this size.
+    /// Returns the total number of clients for a cluster of this size.
     pub fn total(self, nodes: u16) -> usize {
         match self {
             Concurrency::Total(number) => number,

@@ -12,12 +12,12 @@ pub struct PlanError {
 }
 
 impl PlanError {
-    /// An error of one setting.
+    /// Creates an error for a single setting.
     pub fn new(setting: &'static str, why: impl Into<String>) -> Self {
         Self { setting: Some(setting), why: why.into() }
     }
 
-    /// An error of settings that contradict each other.
+    /// Creates an error for conflicting settings.
     pub fn together(why: impl Into<String>) -> Self {
         Self { setting: None, why: why.into() }
     }

@@ -1,22 +1,23 @@
-//! The [`TestPlan`]: all settings of a test as one value.
+//! The [`TestPlan`]: all of a test's settings as one value.
 //!
-//! Flags, the cells of a campaign and the defaults of a target file all fill a plan, and `run.json` stores it.
-//! [`TestPlan::command`] writes the command that repeats the test.
+//! Flags, campaign cells and target file defaults all populate a plan, which is stored in `run.json`.
+//! [`TestPlan::command`] generates the command that reproduces the test.
 //!
-//! | part | content |
+//! | module | contents |
 //! |---|---|
 //! | `settings` | the definition of each setting; start here |
-//! | `setting`, `stored` | a setting by its name, and a plan in files |
-//! | `test_plan`, `check` | the defaults of a plan, its command, and which values are possible |
-//! | `profiles` | faults and loads that belong together, from which seeds choose |
-//! | `timing` | the times of a system, from which those of its test follow |
+//! | `setting`, `stored` | setting lookup by name, and plan serialization |
+//! | `test_plan`, `check` | plan defaults, command generation and validation |
+//! | `profiles` | combinations of faults and loads from which seeds choose |
+//! | `timing` | a system's timings, from which test timings are derived |
 //! | `target` | a target as text: `kv --reads lease --bug NAME` |
-//! | `command` | a command line for a shell |
-//! | `concurrency`, `rate`, `seeds`, `value_size`, `values`, [`span`], [`bytes`] | values in the format of files and of the command line |
-//! | `text` | values that are written as text in files |
+//! | `command` | shell command lines |
+//! | `concurrency`, `rate`, `seeds`, `value_size`, `values`, [`span`], [`bytes`] | value formats for files and the command line |
+//! | `text` | values that are serialized as strings |
 //! | `unknown` | the message for an unknown name |
 //!
-//! This crate depends on no particular target, workload or fault, so it cannot check whether their names exist.
+//! This crate depends on no particular target, workload or fault, so it cannot check whether their names
+//! exist.
 
 pub mod bytes;
 mod check;

@@ -7,12 +7,12 @@ use ordalia_nemesis::Pace;
 use super::{Failover, TestPlan, span};
 
 impl TestPlan {
-    /// The shortest election timeout of the system: the declared one, or else half of its failover time.
+    /// Returns the system's shortest election timeout: the declared value, or else half the failover time.
     pub fn election_timeout(&self, declared: Option<Duration>) -> Option<Duration> {
         declared.or(self.failover_time.and_then(Failover::time).map(|time| time / 2))
     }
 
-    /// The times of the system. `None` if its failover time is neither measured nor declared.
+    /// Returns the system's timing, or `None` if its failover time was neither measured nor declared.
     pub fn pace(&self) -> Option<Pace> {
         let failover = self.failover_time?.time();
         Some(Pace {

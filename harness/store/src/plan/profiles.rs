@@ -1,8 +1,9 @@
-//! Faults and loads that belong together, for real processes and for the simulator.
+//! Matched combinations of faults and load, for real processes and for the simulator.
 //!
-//! A stale read needs a leader that is cut off for longer than an election, clients that do not hang at it, and so few keys that
-//! one is written at the new leader and then read at the old one. Independent random choices hardly ever have all of that at
-//! once. They also tend to overwrite what a defect has damaged before a client reads it.
+//! Exposing a stale read requires a leader that is isolated for longer than an election, clients that do not
+//! block on it, and few enough keys that one is written on the new leader and then read on the old one.
+//! Independent random choices rarely produce all of these together. They also tend to overwrite corrupted
+//! data before a client reads it.
 
 use ordalia_nemesis::Preset;
 
@@ -13,9 +14,11 @@ use super::ValueSize;
 pub struct TestProfile {
     /// The name in the output of a search.
     pub name: &'static str,
-    /// Faults as for `--faults`. A target that does not have all of them does not get this profile.
+    /// The required faults, in `--faults` syntax. The profile is skipped for targets that do not support all
+    /// of them.
     pub needs: &'static [&'static str],
-    /// Further faults, each of which half of the real tests have. `all` stands for each kind that the target claims to tolerate.
+    /// Optional faults, each included in half of the real tests. `all` means every kind that the target
+    /// claims to tolerate.
     pub adds: &'static [&'static str],
     /// The fault intervals of real tests. Faults are shortened to fit between two others, so those that must outlast an election
     /// need a long interval.
@@ -26,10 +29,10 @@ pub struct TestProfile {
     pub simulated: Option<Load>,
 }
 
-/// The values from which a seed chooses its load. A value that is listed twice is chosen twice as often.
+/// The values from which load settings are sampled. A value listed twice is twice as likely.
 #[derive(Debug)]
 pub struct Load {
-    /// The name that stands for the profile in a test whose faults are given.
+    /// The name shown in place of the profile's name when the faults are specified explicitly.
     pub name: &'static str,
     /// The sizes of the cluster. Empty if the profile does not choose one.
     pub nodes: &'static [u16],
@@ -41,9 +44,11 @@ pub struct Load {
     pub client_timeouts_ms: &'static [u64],
     /// The rates, in operations per second.
     pub rates: &'static [u32],
-    /// With a few writes of each key, a lost one is still missing at the end. Empty for the default of the workload.
+    /// The candidate limits on writes per key. With a low limit, a lost write is still missing at the end. If
+    /// empty, the workload's default applies.
     pub writes_per_key: &'static [u64],
-    /// Whether a test ends with each node leading in turn. A hot load overwrites the damage that this would show.
+    /// Whether a test ends by rotating the leader. A hot load overwrites the damage that rotation would
+    /// expose.
     pub rotate_leaders: &'static [bool],
     /// Whether the first writes under a new leader are read from every node.
     pub targeted_reads: bool,
@@ -54,19 +59,19 @@ pub struct Load {
 }
 
 impl TestProfile {
-    /// The profile with this name.
+    /// Looks up a profile by name.
     pub fn find(name: &str) -> Option<&'static Self> {
         PROFILES.iter().find(|profile| profile.name == name)
     }
 
-    /// The sequence of faults that the profile needs, if it needs one.
+    /// Returns the fault sequence that the profile requires, if any.
     pub fn preset(&self) -> Option<Preset> {
         self.needs.iter().find_map(|name| Preset::named(name))
     }
 }
 
 const DEFAULT_LOAD: Load = Load {
-    name: "usual load",
+    name: "standard load",
     nodes: &[],
     clients_per_node: &[2, 3, 4],
     keys: &[4, 8, 16],
@@ -92,7 +97,7 @@ const HOT_LOAD: Load = Load {
 
 /// So many clients that some are always free, although most wait at a node that is cut off. They wait until it responds.
 const CROWD_LOAD: Load = Load {
-    name: "crowd load",
+    name: "high-concurrency load",
     nodes: &[3, 3, 5],
     clients_per_node: &[16, 24],
     keys: &[2, 4],
@@ -112,7 +117,8 @@ const SIMULATED_LIGHT_LOAD: Load = Load {
     nodes: &[3, 3, 3, 4, 5, 5],
     clients_per_node: &[2, 4, 8],
     keys: &[1, 2, 4],
-    // Impatient clients keep reading during a cut. Patient ones are still there when a deposed leader answers.
+    // Clients with short timeouts keep reading during a cut. With long timeouts, they are still waiting when
+    // a deposed leader responds.
     client_timeouts_ms: &[300, 1_000, 3_000],
     rates: &[20, 40, 80],
     writes_per_key: &[3, 6, 12],
@@ -134,7 +140,7 @@ const SIMULATED_HOT_LOAD: Load = Load {
 
 /// Finds what a leader keeps of its earlier term. Its clients must stay with it, and their keys must outlast the sequence.
 const SIMULATED_PATIENT_LOAD: Load = Load {
-    name: "patient load",
+    name: "long-timeout load",
     nodes: &[5],
     clients_per_node: &[4],
     keys: &[4, 8],
@@ -228,8 +234,9 @@ pub const PROFILES: &[TestProfile] = &[
     MIXED,
 ];
 
-/// The order in which the seeds of real tests take turns with the profiles, if the system fails over quickly. The dense mixes find
-/// the most, so they come first, and twice. Long faults follow, because they outlast sessions and force snapshot transfers.
+/// The order in which real tests cycle through the profiles for a system that fails over quickly. Dense fault
+/// mixes find the most bugs, so they come first and appear twice. Long faults follow, because they outlast
+/// sessions and force snapshot transfers.
 pub const QUICK_TURNS: &[&str] = &[
     "churn",
     "blackouts",
@@ -251,7 +258,7 @@ pub const QUICK_TURNS: &[&str] = &[
     "triggers",
 ];
 
-/// The order for a slow system. A dense mix takes minutes there, so single long faults come first.
+/// The profile order for slow systems, where a dense mix takes minutes, so single long faults come first.
 pub const SLOW_TURNS: &[&str] = &[
     "leader-cut",
     "restarts",

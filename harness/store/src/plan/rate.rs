@@ -5,8 +5,8 @@ use std::str::FromStr;
 
 use crate::plan::text::as_text;
 
-/// Operations per second over all clients. `None` means as many as possible, and 0 no load at all. In files it is a
-/// text: a number, or `max`.
+/// Operations per second across all clients. `None` means unlimited, and 0 means no load. Serialized as a
+/// string containing a number or `max`.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Rate(pub Option<f64>);
 

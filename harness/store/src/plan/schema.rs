@@ -4,7 +4,7 @@ use serde_json::{Map, Value, json};
 
 use super::Setting;
 
-/// The schema of one value of a setting.
+/// Returns the schema for a single value of a setting.
 pub fn setting(setting: &Setting) -> Value {
     // A file may also give a number or a switch as its text.
     let mut types = json!(["string", "number"]);
@@ -14,7 +14,8 @@ pub fn setting(setting: &Setting) -> Value {
     json!({"description": setting.help(), "type": types})
 }
 
-/// The schema of a table with these keys. An underscore may stand for a hyphen, so keys with one are left to the parser.
+/// Returns the schema for a table with these keys. Underscores may replace hyphens, so keys containing an
+/// underscore are left for the parser to validate.
 pub fn settings_table(properties: Map<String, Value>) -> Value {
     let mut table = json!({"type": "object", "patternProperties": {"_": {}}, "additionalProperties": false});
     table["properties"] = Value::Object(properties);

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// A sorted set of seeds. It is stored as ranges, so that a sweep without an end needs no memory.
+/// A sorted set of seeds, stored as ranges so that an open-ended sweep uses constant memory.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Seeds(Vec<Range<u64>>);
 
@@ -13,27 +13,28 @@ impl Seeds {
     /// Parses a half-open range such as `0..1000`.
     ///
     /// # Errors
-    /// Fails if the text has another format, or if the range is empty. The error says what is expected.
+    /// Fails if the text is malformed or the range is empty.
     pub fn parse_range(text: &str) -> Result<Range<u64>, String> {
         let expected = || format!("expected a half-open range of seeds such as 0..1000, found {text:?}");
         let (start, end) = text.split_once("..").ok_or_else(expected)?;
         let start: u64 = start.trim().parse().map_err(|_| expected())?;
         if end.trim().is_empty() {
-            return Err(format!("{}; only `sim` and campaigns accept a range without an end", expected()));
+            return Err(format!("{}; only `sim` and campaigns accept an open-ended range", expected()));
         }
         let end: u64 = end.trim().parse().map_err(|_| expected())?;
         match start.cmp(&end) {
             Ordering::Less => Ok(start..end),
             Ordering::Equal => Err(format!(
-                "the range {text} is empty, because its end is excluded; did you mean {start}..{}?",
+                "the range {text} is empty, because the upper bound is exclusive; did you mean \
+                 {start}..{}?",
                 end.saturating_add(1)
             )),
             Ordering::Greater => Err(format!("the range {text} is reversed; did you mean {end}..{start}?")),
         }
     }
 
-    /// Like [`Seeds::parse_range`], but also accepts a range without an end such as `0..`, which means as many seeds as fit into a
-    /// budget. Its end is `u64::MAX`.
+    /// Like [`Seeds::parse_range`], but also accepts an open-ended range such as `0..`, meaning as many seeds
+    /// as the budget allows. Such a range ends at `u64::MAX`.
     ///
     /// # Errors
     /// Fails like [`Seeds::parse_range`].
@@ -44,7 +45,7 @@ impl Seeds {
         }
     }
 
-    /// The first seed of a range without an end. `None` if the set is finite.
+    /// Returns the first seed of an open-ended range, or `None` if the set is finite.
     pub fn open_start(&self) -> Option<u64> {
         // A single seed may be as large as it likes.
         let last =
@@ -52,27 +53,27 @@ impl Seeds {
         last.map(|last| last.start)
     }
 
-    /// The number of seeds.
+    /// Returns the number of seeds.
     pub fn len(&self) -> u64 {
         self.0.iter().map(|range| range.end - range.start).sum()
     }
 
-    /// Whether the set is empty.
+    /// Returns true if the set is empty.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// All seeds, in order.
+    /// Iterates over the seeds in order.
     pub fn iter(&self) -> impl Iterator<Item = u64> {
         self.0.iter().cloned().flatten()
     }
 
-    /// The seeds as ranges, in ascending order.
+    /// Returns the seeds as ranges, in ascending order.
     pub fn ranges(&self) -> &[Range<u64>] {
         &self.0
     }
 
-    /// The seed at a position, from 0.
+    /// Returns the seed at a zero-based position.
     pub fn get(&self, mut at: u64) -> Option<u64> {
         for range in &self.0 {
             let length = range.end - range.start;
@@ -84,7 +85,7 @@ impl Seeds {
         None
     }
 
-    /// The range from the first to the last seed. `None` if the set is empty.
+    /// Returns the range spanning all seeds, or `None` if the set is empty.
     pub fn range(&self) -> Option<Range<u64>> {
         self.0.first().zip(self.0.last()).map(|(first, last)| first.start..last.end)
     }

@@ -32,12 +32,13 @@ impl Setting {
         Self::find(name).ok_or_else(|| unknown("setting", &name.replace('_', "-"), names))
     }
 
-    /// The help text, as one line without a final period.
+    /// Returns the help text as a single line without a final full stop.
     pub fn help(&self) -> &'static str {
         self.documentation.trim().trim_end_matches('.')
     }
 
-    /// The value that a plan gives to this setting, as text. `None` if the setting is open, or is a switch that is off.
+    /// Returns this setting's value in a plan as text, or `None` if it is unspecified or is a switch that is
+    /// off.
     pub fn get(&self, plan: &TestPlan) -> Option<String> {
         (self.read)(plan)
     }
@@ -45,22 +46,23 @@ impl Setting {
     /// Parses a value, and stores it in a plan. The values of a switch are `true` and `false`.
     ///
     /// # Errors
-    /// Fails if the setting cannot have this value. The message says what was expected, and does not name the setting.
+    /// Fails if the value is invalid. The message describes what was expected but does not include the
+    /// setting's name.
     pub fn set(&self, plan: &mut TestPlan, text: &str) -> Result<(), String> {
         (self.write)(plan, text)
     }
 
-    /// Gives this setting the value that it has in `source`.
+    /// Copies this setting's value from `source`.
     pub fn copy(&self, plan: &mut TestPlan, source: &TestPlan) {
         (self.copy)(plan, source);
     }
 
-    /// True if a test of this mode can honour the setting.
+    /// Returns true if the setting is supported in this mode.
     pub fn applies_to(&self, mode: Mode) -> bool {
         self.spec.only.is_none_or(|only| only == mode)
     }
 
-    /// True if the two settings cannot be given together.
+    /// Returns true if the two settings are mutually exclusive.
     pub fn conflicts_with(&self, other: &Self) -> bool {
         self.spec.excludes.contains(&other.spec.name) || other.spec.excludes.contains(&self.spec.name)
     }
@@ -76,8 +78,8 @@ ordalia_node::named! {
         Load = "Load",
         /// What happens to the nodes and the network.
         Faults = "Faults",
-        /// How long the system takes. Calibration measures what is not given.
-        Timing = "Timing of the system",
+        /// The system's timing. Calibration measures any unspecified values.
+        Timing = "System timing",
         /// What is required of the system, and the limits of checking it.
         Checkers = "Checkers",
     }
@@ -94,13 +96,13 @@ pub struct Spec {
     pub value_name: Option<&'static str>,
     /// The heading in the help.
     pub section: Section,
-    /// The default of a real test, in words.
+    /// A description of the default for real tests.
     pub real_default: Option<&'static str>,
-    /// The default of a simulated test, in words.
+    /// A description of the default for simulated tests.
     pub simulated_default: Option<&'static str>,
     /// The settings that cannot be given together with this one.
     pub excludes: &'static [&'static str],
-    /// The only mode that can honour the setting. `None` if both can.
+    /// The only mode that supports the setting, or `None` if both do.
     pub only: Option<Mode>,
 }
 

@@ -11,8 +11,7 @@ const LONGEST: Duration = Duration::from_secs(366 * 24 * 3600);
 /// Parses a duration such as `500ms`, `20s`, `1.5s` or `1m30s`. It is rounded down to milliseconds.
 ///
 /// # Errors
-/// Fails if the text has another format, or if the duration is shorter than 1 ms or longer than a year. The error says what
-/// is expected.
+/// Fails if the text is malformed, or if the duration is shorter than 1 ms or longer than a year.
 pub fn parse(text: &str) -> Result<Duration, String> {
     let span = SpanParser::new().parse_unsigned_duration(text);
     span.map_err(|_| format!("expected a duration such as 500ms, 20s, 5m or 1h, found {text:?}"))
@@ -47,7 +46,7 @@ pub fn text(span: Duration) -> String {
     printer.fractional(fraction).unsigned_duration_to_string(&span)
 }
 
-/// A duration in whole milliseconds, as in files.
+/// Converts a duration to whole milliseconds, as stored in files.
 pub fn in_ms(span: Duration) -> u64 {
     u64::try_from(span.as_millis()).unwrap_or(u64::MAX)
 }

@@ -125,7 +125,7 @@ impl Visitor<'_> for ValueVisitor<'_> {
     type Value = ();
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "a text, a number, true or false for {}", self.setting.spec.name)
+        write!(f, "a string, number or boolean for {}", self.setting.spec.name)
     }
 
     fn visit_str<E: de::Error>(self, text: &str) -> Result<(), E> {

@@ -10,12 +10,13 @@ const EXECUTABLE: &str = "executable";
 const HOSTS: &str = "hosts";
 
 impl TestPlan {
-    /// A copy of the plan for another target, given as text. This does not check whether the target and its options exist.
+    /// Returns a copy of the plan with the target parsed from `text`. Does not check whether the target and
+    /// its options exist.
     ///
     /// # Errors
-    /// Fails if the text has another format. The error says what is expected.
+    /// Fails if the text is malformed.
     pub fn with_target(&self, text: &str) -> Result<Self, String> {
-        let words = shlex::split(text).ok_or_else(|| format!("a quote is not closed in {text:?}"))?;
+        let words = shlex::split(text).ok_or_else(|| format!("unterminated quote in {text:?}"))?;
         let mut words = words.into_iter();
         let example = "expected a target such as \"NAME --option VALUE\"";
         let target = words.next().filter(|word| !word.starts_with('-') && !word.is_empty());
@@ -57,20 +58,20 @@ impl TestPlan {
             }
             _ => self.options.insert(name.to_owned(), value).map(|_| ()),
         };
-        previous.map_or(Ok(()), |()| Err(format!("--{name} is given twice")))
+        previous.map_or(Ok(()), |()| Err(format!("--{name} is specified twice")))
     }
 
-    /// Whether the name of a target is the path of a file that describes it.
+    /// Returns true if `target` is the path to a target file.
     pub fn is_file(target: &str) -> bool {
         target.ends_with(".toml") || Self::is_compose_file(target)
     }
 
-    /// Whether the name of a target is the path of a Compose file.
+    /// Returns true if `target` is the path to a Compose file.
     pub fn is_compose_file(target: &str) -> bool {
         target.ends_with(".yaml") || target.ends_with(".yml")
     }
 
-    /// The target as text, with its options in the order of their names.
+    /// Formats the target and its options, sorted by name.
     pub fn target_words(&self) -> String {
         let mut words = crate::plan::Command::new([self.target.as_str()]);
         self.write_target(&mut words);
@@ -114,9 +115,9 @@ mod tests {
         assert!(
             refused(" ").contains("expected a target") && refused("--reads x").contains("expected a target")
         );
-        assert!(refused("raft-kv 'x").contains("not closed"));
+        assert!(refused("raft-kv 'x").contains("unterminated quote"));
         assert!(refused("raft-kv -t 10s").contains("found \"-t\""));
         assert!(refused("raft-kv --reads").contains("expected a value after --reads"));
-        assert!(refused("raft-kv --reads a --reads b").contains("--reads is given twice"));
+        assert!(refused("raft-kv --reads a --reads b").contains("--reads is specified twice"));
     }
 }

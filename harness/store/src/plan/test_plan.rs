@@ -28,22 +28,23 @@ impl TestPlan {
         }
     }
 
-    /// Sets a setting by its name, from the text that its flag would get: `plan.set("client-timeout", "300ms")`.
+    /// Sets a setting by name, using the same syntax as its flag: `plan.set("client-timeout", "300ms")`.
     ///
     /// # Errors
-    /// Fails if there is no such setting, or if it cannot have this value.
+    /// Fails if the setting does not exist or the value is invalid.
     pub fn set(&mut self, name: &str, text: &str) -> Result<(), PlanError> {
         let setting = Setting::require(name).map_err(PlanError::together)?;
         let name = setting.spec.name;
         setting.set(self, text).map_err(|why| PlanError::new(name, format!("{name}: {why}")))
     }
 
-    /// The settings that are not open, each with its value as text.
+    /// Iterates over the specified settings and their values as text.
     pub fn given(&self) -> impl Iterator<Item = (&'static Setting, String)> {
         SETTINGS.iter().filter_map(|setting| Some((setting, setting.get(self)?)))
     }
 
-    /// A copy of the plan that takes its open settings from `defaults`, unless they conflict with a setting that it has.
+    /// Returns a copy with unspecified settings filled in from `defaults`, except where they conflict with an
+    /// existing setting.
     #[must_use]
     pub fn or_defaults(&self, defaults: &Self) -> Self {
         let mut plan = self.clone();
@@ -56,7 +57,7 @@ impl TestPlan {
         plan
     }
 
-    /// A copy of the plan without the setting `name`, and without the settings that conflict with it.
+    /// Returns a copy without the `name` setting or any settings that conflict with it.
     #[must_use]
     pub fn without_conflicts_of(&self, name: &str) -> Self {
         let mut plan = self.clone();
@@ -69,7 +70,7 @@ impl TestPlan {
         plan
     }
 
-    /// The same test in another mode, without the settings that this mode cannot honour.
+    /// Returns the same test in another mode, dropping the settings that the mode does not support.
     #[must_use]
     pub fn in_mode(&self, mode: Mode) -> Self {
         let mut plan = Self { mode, ..self.clone() };
@@ -79,7 +80,7 @@ impl TestPlan {
         plan
     }
 
-    /// The length of the load, or its default.
+    /// Returns the duration of the load phase, or its default.
     pub fn time_limit(&self) -> Duration {
         self.time_limit.unwrap_or(match self.mode {
             Mode::Sim => Duration::from_secs(30),
@@ -87,8 +88,9 @@ impl TestPlan {
         })
     }
 
-    /// The time limit for the cluster to elect a leader and reply again after all faults were healed, or its default:
-    /// about 30 election timeouts in virtual time, and more on a real machine, which may be busy.
+    /// Returns the time allowed for the cluster to elect a leader and respond again after all faults are
+    /// healed. The default is about 30 election timeouts in virtual time, and longer on a real machine, which
+    /// may be busy.
     pub fn liveness(&self) -> Duration {
         self.liveness.unwrap_or(match self.mode {
             Mode::Sim => Duration::from_secs(10),
@@ -96,27 +98,27 @@ impl TestPlan {
         })
     }
 
-    /// The number of clients of a real test, or its default.
+    /// Returns the number of clients for a real test, or its default.
     pub fn real_concurrency(&self) -> Concurrency {
         self.concurrency.unwrap_or(Concurrency::PerNode(3))
     }
 
-    /// The rate of a real test, or its default.
+    /// Returns the rate for a real test, or its default.
     pub fn real_rate(&self) -> Rate {
         self.rate.unwrap_or(Rate(Some(1000.0)))
     }
 
-    /// The mean time between two faults of a real test, or its default.
+    /// Returns the mean time between faults for a real test, or its default.
     pub fn real_fault_interval(&self) -> Duration {
         self.fault_interval.unwrap_or(Duration::from_millis(1500))
     }
 
-    /// The client timeout of a real test, or its default.
+    /// Returns the client timeout for a real test, or its default.
     pub fn real_client_timeout(&self) -> Duration {
         self.client_timeout.unwrap_or(Duration::from_secs(1))
     }
 
-    /// The budget of the checkers.
+    /// Returns the checkers' budget.
     pub fn budget(&self) -> Budget {
         let default = Budget::default();
         Budget {
@@ -125,8 +127,8 @@ impl TestPlan {
         }
     }
 
-    /// A copy of the plan with the defaults of a real test filled in. Nothing is drawn for it, and it stays the same if the
-    /// defaults change.
+    /// Returns a copy with the real-test defaults filled in, so that nothing is randomized and later changes
+    /// to the defaults do not affect it.
     #[must_use]
     pub fn with_real_defaults(&self) -> Self {
         Self {
@@ -140,13 +142,14 @@ impl TestPlan {
         }
     }
 
-    /// A copy of the plan with only this seed.
+    /// Returns a copy of the plan with only this seed.
     #[must_use]
     pub fn with_seed(&self, seed: u64) -> Self {
         Self { seeds: seed.into(), ..self.clone() }
     }
 
-    /// The command of `program` that runs the test: what was fixed, and the seeds from which the rest is drawn.
+    /// Builds the `program` command that runs the test, with the fixed settings and the seeds from which the
+    /// rest are sampled.
     pub fn command(&self, program: &str) -> Command {
         let mut command =
             Command::new([program, if self.mode == Mode::Sim { "sim" } else { "run" }, &self.target]);
@@ -160,7 +163,7 @@ impl TestPlan {
         command
     }
 
-    /// Adds a flag for each setting that is not open.
+    /// Adds a flag for each specified setting.
     pub fn write_settings(&self, command: &mut Command) {
         for (setting, text) in self.given() {
             match setting.spec.short {

@@ -6,17 +6,18 @@ use std::time::Duration;
 
 use super::span;
 
-/// Whether a system goes on without its leader, or without any one node. In files it is a duration, or `none`.
+/// Whether a system keeps serving after losing its leader, or any single node. Serialized as a duration or
+/// `none`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Failover {
     /// The system waits until the node is back.
     Never,
-    /// The other nodes serve after this time.
+    /// The remaining nodes resume serving after this delay.
     After(Duration),
 }
 
 impl Failover {
-    /// The time of a failover, if there is one.
+    /// Returns the failover time, if the system fails over.
     pub fn time(self) -> Option<Duration> {
         match self {
             Self::Never => None,
@@ -32,7 +33,7 @@ impl FromStr for Failover {
         if text == "none" {
             return Ok(Self::Never);
         }
-        span::parse(text).map(Self::After).map_err(|why| format!("{why}; a system without failover has none"))
+        span::parse(text).map(Self::After).map_err(|why| format!("{why}; use `none` for a system without failover"))
     }
 }
 
@@ -56,6 +57,6 @@ mod tests {
 
     #[test]
     fn a_wrong_failover_time_is_refused_with_the_word_for_no_failover() {
-        assert!("never".parse::<Failover>().unwrap_err().ends_with("has none"));
+        assert!("never".parse::<Failover>().unwrap_err().ends_with("use `none` for a system without failover"));
     }
 }

@@ -3,11 +3,11 @@
 /// The maximum length of a name for which a similar one is searched. The search takes quadratic time.
 const LONGEST_NAME: usize = 64;
 
-/// The message for an unknown name: it suggests a similar name, and lists the known ones.
+/// Builds the error message for an unknown name, suggesting a similar name and listing the known ones.
 pub fn unknown<'a>(what: &str, name: &str, known: impl IntoIterator<Item = &'a str>) -> String {
     let known: Vec<&str> = known.into_iter().collect();
     if known.is_empty() {
-        return format!("unknown {what} {name:?}; there is none");
+        return format!("unknown {what} {name:?}; none are available");
     }
     let nearest =
         most_similar(name, &known).map_or(String::new(), |near| format!("; did you mean {near:?}?"));
@@ -35,6 +35,6 @@ mod tests {
         assert!(unknown("fault", "partitoin", ["kill", "partition"]).contains("did you mean \"partition\"?"));
         let far = unknown("fault", "fire", ["kill", "partition"]);
         assert_eq!(far, "unknown fault \"fire\"; known: kill, partition");
-        assert!(unknown("bug of echo", "x", []).ends_with("there is none"));
+        assert!(unknown("bug of echo", "x", []).ends_with("none are available"));
     }
 }

@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use super::bytes;
 
-/// One length, such as `100`, or a range with both of its ends, such as `16..2KB`.
+/// A fixed value size, such as `100`, or an inclusive range, such as `16..2KB`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ValueSize {
     /// The shortest length in bytes. `None` if all values have the same length.
@@ -41,7 +41,7 @@ impl fmt::Display for ValueSize {
     }
 }
 
-/// The bytes that are written before the load. 0 is written `none`.
+/// The number of bytes written before the load phase. Zero is formatted as `none`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Preload(pub u64);
 

@@ -39,7 +39,7 @@ pub(super) fn names(text: &str) -> Result<String, String> {
 
 pub(super) fn path(text: &str) -> Result<PathBuf, String> {
     if text.is_empty() {
-        return Err("expected the path of a file, found nothing".to_owned());
+        return Err("expected a file path, found an empty string".to_owned());
     }
     Ok(PathBuf::from(text))
 }

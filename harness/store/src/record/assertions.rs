@@ -6,7 +6,7 @@ use ordalia_node::{Assertions, NodeId};
 
 use crate::record::{Finding, RecordError, RunDirectory, each_line};
 
-/// The property that the assertions of nodes hold. Only runs whose nodes assert something have its judgement.
+/// The name of the check that node assertions hold. It is reported only for runs whose nodes make assertions.
 pub const ASSERTIONS: &str = "assertions";
 
 /// The file in a node's directory that gets the standard error of its client programs. Their assertion files are named after it.
@@ -15,11 +15,11 @@ pub const CLIENT_LOG: &str = "clients.log";
 /// The maximum number of violations that are kept per file.
 const MAX_FINDINGS: usize = 100;
 
-/// Merges the assertions of all processes of a run. Those that were violated are findings, the earliest first. `now_ns` is the
-/// present time of the run. The finding of a line without a time has none, and comes last.
+/// Merges the assertions from all of a run's processes. Violated assertions become findings, earliest first.
+/// `now_ns` is the run's current time. Findings without a timestamp come last.
 ///
-/// A damaged file may have lost a violation, so it is a finding with an unknown verdict. Lines of other kinds are skipped, and
-/// so is a last line that was cut off by a kill.
+/// A corrupt file may hide a violation, so it produces a finding with an unknown verdict. Unrelated lines are
+/// skipped, as is a last line truncated by a kill.
 ///
 /// # Errors
 /// Fails if a file cannot be read.
@@ -117,8 +117,9 @@ impl AssertionFile<'_> {
     fn damage(&self) -> Option<Finding> {
         let Self { node, name, .. } = self;
         let why = format!(
-            "line {} of nodes/{node}/{name} is damaged, so a failed assertion may be missing; if the program starts several \
-             processes at once, have it add a suffix per process to the path in ANTITHESIS_SDK_LOCAL_OUTPUT",
+            "line {} of nodes/{node}/{name} is damaged, so a failed assertion may be missing; if the \
+             program runs several processes concurrently, have it append a per-process suffix to the \
+             path in ANTITHESIS_SDK_LOCAL_OUTPUT",
             self.damaged_line?
         );
         Some(Finding { valid: Verdict::Unknown, ..Finding::violation(ASSERTIONS, "damaged-file", why) })

@@ -22,19 +22,19 @@ fn compressed(path: &ConfinedPath) -> ConfinedPath {
     path.with_file_name(name)
 }
 
-/// The path of the file, or of its compressed form if only that exists.
+/// Returns the file's path, or the path of its compressed form if only that exists.
 pub fn plain_or_compressed(plain: ConfinedPath) -> ConfinedPath {
     let packed = compressed(&plain);
     if !plain.exists() && packed.exists() { packed } else { plain }
 }
 
 impl RunDirectory {
-    /// Compresses the history and the trace to `history.jsonl.zst` and `trace.jsonl.zst`. The plain file is removed
-    /// only after the compressed file was synced and compared with it.
+    /// Compresses the history and the trace to `history.jsonl.zst` and `trace.jsonl.zst`. The plain file is
+    /// removed only after the compressed file was synced and compared with it.
     ///
     /// # Errors
-    /// Fails if the run is still under way, if a file cannot be read or written, or if the compressed file differs. The
-    /// plain file is kept then.
+    /// Fails if the run is still in progress, if a file cannot be read or written, or if the compressed file
+    /// differs from the original. The uncompressed file is kept on failure.
     pub fn compress(&self) -> Result<Saved, RecordError> {
         let directory = self.locked()?;
         let mut saved = Saved::default();

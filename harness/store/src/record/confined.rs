@@ -18,10 +18,10 @@ use rustix::io::Errno;
 /// The ending of a file that is being written, and is renamed when it is complete.
 const PART: &str = ".part";
 
-/// A path that cannot leave its root.
+/// A path that cannot escape its root.
 ///
-/// The root is trusted, because the user has named it or the program has created it. Everything that is
-/// [joined](Self::join) to it is not.
+/// The root is trusted because the user specified it or Ordalia created it. Anything [joined](Self::join) to
+/// it is untrusted.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ConfinedPath {
     root: PathBuf,
@@ -30,47 +30,48 @@ pub struct ConfinedPath {
 }
 
 impl ConfinedPath {
-    /// A trusted directory or file. Links in this path itself are followed.
+    /// Wraps a trusted directory or file. Links within this path itself are followed.
     pub fn new(root: impl Into<PathBuf>) -> Self {
         let root = root.into();
         Self { whole: root.clone(), root, below: PathBuf::new() }
     }
 
-    /// A path below this one. If it is absolute or contains `..`, every use of it fails.
+    /// Returns a path under this one. If `below` is absolute or contains `..`, every use of the result fails.
     #[must_use]
     pub fn join(&self, below: impl AsRef<Path>) -> Self {
         Self { root: self.root.clone(), below: self.below.join(&below), whole: self.whole.join(&below) }
     }
 
-    /// The path with another last component.
+    /// Returns the path with its last component replaced.
     #[must_use]
     pub fn with_file_name(&self, name: impl AsRef<Path>) -> Self {
         let (root, below) = self.split();
         Self::new(root).join(below.with_file_name(name.as_ref()))
     }
 
-    /// The whole path, for messages and for the nodes. To open it would bypass the confinement.
+    /// Returns the full path, for messages and for passing to nodes. Opening it directly would bypass
+    /// confinement.
     pub fn path(&self) -> &Path {
         &self.whole
     }
 
-    /// The whole path, for printing.
+    /// Returns an object that displays the full path.
     pub fn display(&self) -> Display<'_> {
         self.whole.display()
     }
 
-    /// Whether there is anything of this name, including something that [`open`](Self::open) refuses.
+    /// Returns true if anything exists at this path, even if [`open`](Self::open) would reject it.
     pub fn exists(&self) -> bool {
         let found = self.parent().and_then(|(parent, name)| examine(&parent, name));
         !found.is_err_and(|error| matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory))
     }
 
-    /// Whether this is a file that [`open`](Self::open) accepts.
+    /// Returns true if this is a file that [`open`](Self::open) accepts.
     pub fn is_file(&self) -> bool {
         self.open().is_ok()
     }
 
-    /// The length of the file in bytes; `None` if it cannot be opened.
+    /// Returns the file's length in bytes, or `None` if it cannot be opened.
     pub fn bytes(&self) -> Option<u64> {
         Some(self.open().ok()?.metadata().ok()?.len())
     }
@@ -102,11 +103,11 @@ impl ConfinedPath {
         self.replace(|mut file| file.write_all(content.as_ref()))
     }
 
-    /// Lets `write` fill a new file, and renames that to this path. Readers see only whole files, and a link of this
-    /// name is replaced, not followed.
+    /// Calls `write` on a new file, then renames the file to this path. Readers never see a partial file, and
+    /// an existing link is replaced rather than followed.
     ///
     /// # Errors
-    /// Fails if `write` fails or the file cannot be created. Then the old file is unchanged.
+    /// Fails if `write` fails or the file cannot be created, leaving the old file unchanged.
     pub fn replace<T>(&self, write: impl FnOnce(&File) -> io::Result<T>) -> io::Result<T> {
         let (parent, name) = self.parent()?;
         let (part, file) = create_part(&parent)?;
@@ -126,10 +127,10 @@ impl ConfinedPath {
         }
     }
 
-    /// Creates the directory and those above it, unless they exist.
+    /// Creates the directory and any missing parents.
     ///
     /// # Errors
-    /// Fails if one cannot be created, or if one below the root is not a directory.
+    /// Fails if a directory cannot be created, or if a component under the root is not a directory.
     pub fn create_dir_all(&self) -> io::Result<()> {
         std::fs::create_dir_all(&self.root)?;
         let create = |parent: OwnedFd, name| match mkdirat(&parent, plain(name)?, Mode::from_raw_mode(0o777))
@@ -140,7 +141,8 @@ impl ConfinedPath {
         self.below.components().try_fold(open_root(&self.root)?, create).map(drop)
     }
 
-    /// The names in the directory, in order, each with whether it is a directory itself. An absent directory is empty.
+    /// Lists the directory's entries in sorted order, each with a flag that is true for subdirectories. A
+    /// missing directory is treated as empty.
     ///
     /// # Errors
     /// Fails if it cannot be read, or is not a directory.
@@ -249,7 +251,7 @@ fn plain(component: Component<'_>) -> io::Result<&Path> {
 fn expect_file(found: &Stat) -> io::Result<()> {
     match (type_of(found).is_file(), found.st_nlink) {
         (true, ..=1) => Ok(()),
-        (true, _) => Err(refusal("a file with one name", "a hard link, whose other name may be elsewhere")),
+        (true, _) => Err(refusal("a file with a single link", "a hard link, whose other name may be elsewhere")),
         (false, _) => Err(refusal("a regular file", kind_of(found))),
     }
 }

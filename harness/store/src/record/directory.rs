@@ -23,9 +23,9 @@ pub struct RunDirectory {
 }
 
 impl RunDirectory {
-    /// Creates `results/TARGET.WORKLOAD/STAMP-SEED/` and the link `results/latest` to it. If a run of the same name exists
-    /// already (two began in the same second with the same seed), a number is added. The directory stays locked until this
-    /// value and its clones are dropped.
+    /// Creates `results/TARGET.WORKLOAD/STAMP-SEED/` and points the `results/latest` link at it. If the name
+    /// is already taken (two runs started in the same second with the same seed), a number is appended. The
+    /// directory stays locked until this value and its clones are dropped.
     ///
     /// # Errors
     /// Fails if the directory cannot be created.
@@ -38,7 +38,7 @@ impl RunDirectory {
         Ok(Self { root, lock })
     }
 
-    /// Writes `run.json` of a run that this user is making. With the feature `seal`, it also seals the file.
+    /// Writes `run.json` for a run started by the current user. With the `seal` feature, also seals the file.
     ///
     /// # Errors
     /// Fails if `run.json` cannot be written.
@@ -64,93 +64,97 @@ impl RunDirectory {
         Ok(directory)
     }
 
-    /// The path of the directory, for messages and commands.
+    /// Returns the directory's path, for use in messages and commands.
     pub fn root(&self) -> &Path {
         &self.root
     }
 
-    /// A file or directory of the run, by its relative path.
+    /// Resolves a path relative to the run directory.
     pub fn file(&self, name: impl AsRef<Path>) -> ConfinedPath {
         ConfinedPath::new(&self.root).join(name)
     }
 
-    /// The path of `run.json` in this directory.
+    /// Returns the path to `run.json`.
     pub fn run_json(&self) -> ConfinedPath {
         self.file("run.json")
     }
 
-    /// The path of `schedule.json` in this directory.
+    /// Returns the path to `schedule.json`.
     pub fn schedule(&self) -> ConfinedPath {
         self.file("schedule.json")
     }
 
-    /// `history.jsonl`, or `history.jsonl.zst` of a run that was compressed.
+    /// Returns the path to `history.jsonl`, or to `history.jsonl.zst` if the run was compressed.
     pub fn history(&self) -> ConfinedPath {
         plain_or_compressed(self.file("history.jsonl"))
     }
 
-    /// The path of `faults.jsonl` in this directory.
+    /// Returns the path to `faults.jsonl`.
     pub fn faults(&self) -> ConfinedPath {
         self.file("faults.jsonl")
     }
 
-    /// The path of `status.jsonl` in this directory.
+    /// Returns the path to `status.jsonl`.
     pub fn status(&self) -> ConfinedPath {
         self.file("status.jsonl")
     }
 
-    /// The path of `links.json` in this directory.
+    /// Returns the path to `links.json`.
     pub fn links(&self) -> ConfinedPath {
         self.file("links.json")
     }
 
-    /// `disks.json`; absent for systems that do not count their fsync calls.
+    /// Returns the path to `disks.json`, which exists only for systems that count their fsync calls.
     pub fn disks(&self) -> ConfinedPath {
         self.file("disks.json")
     }
 
-    /// `node-events.json`: when the load began, and whether the events of the nodes were merged into the history.
+    /// Returns the path to `node-events.json`, which records when the load started and whether node events
+    /// were merged into the history.
     pub fn node_events_json(&self) -> ConfinedPath {
         self.file("node-events.json")
     }
 
-    /// `nodes/nI/events.jsonl`: the events of a node of a real run, in lines of
-    /// [`NodeEventLine`](ordalia_node::wire::NodeEventLine).
+    /// Returns the path to `nodes/nI/events.jsonl`, which holds a node's events in a real run, one
+    /// [`NodeEventLine`](ordalia_node::wire::NodeEventLine) per line.
     pub fn node_events(&self, node: NodeId) -> ConfinedPath {
         self.node(node).join("events.jsonl")
     }
 
-    /// The path of `verdict.json` in this directory.
+    /// Returns the path to `verdict.json`.
     pub fn verdict(&self) -> ConfinedPath {
         self.file("verdict.json")
     }
 
-    /// `linearization.json`: data to draw a history that is not linearizable; absent otherwise.
+    /// Returns the path to `linearization.json`, which holds visualization data and exists only if the
+    /// history is not linearizable.
     pub fn linearization(&self) -> ConfinedPath {
         self.file(LINEARIZATION)
     }
 
-    /// `sim.json`: all that is needed to repeat a simulated run exactly; absent for a real run.
+    /// Returns the path to `sim.json`, which holds everything needed to replay a simulated run exactly. Real
+    /// runs have no such file.
     pub fn simulation(&self) -> ConfinedPath {
         self.file("sim.json")
     }
 
-    /// `trace.jsonl` or `trace.jsonl.zst`: the events of a simulated run.
+    /// Returns the path to `trace.jsonl` or `trace.jsonl.zst`, which holds a simulated run's events.
     pub fn trace(&self) -> ConfinedPath {
         plain_or_compressed(self.file("trace.jsonl"))
     }
 
-    /// `minimal.jsonl`: a minimal history that still fails; absent if the history is linearizable.
+    /// Returns the path to `minimal.jsonl`, a minimal failing history. The file is absent if the history is
+    /// linearizable.
     pub fn minimal(&self) -> ConfinedPath {
         self.file(MINIMAL)
     }
 
-    /// The path of `nodes/nI` in this directory.
+    /// Returns the path to `nodes/nI`.
     pub fn node(&self, node: NodeId) -> ConfinedPath {
         self.file("nodes").join(node.to_string())
     }
 
-    /// The path of `report/` in this directory.
+    /// Returns the path to `report/`.
     pub fn report(&self) -> ConfinedPath {
         self.file("report")
     }
@@ -175,7 +179,8 @@ pub fn create_directory(parent: &ConfinedPath, name: &str) -> Result<String, Rec
     }
 }
 
-/// The sorted names of the subdirectories of `parent`, without links. The list is empty if `parent` is missing.
+/// Returns the sorted names of `parent`'s subdirectories, excluding links. The list is empty if `parent` is
+/// missing.
 ///
 /// # Errors
 /// Fails if the directory cannot be read.
@@ -184,10 +189,11 @@ pub fn directories(parent: &ConfinedPath) -> Result<Vec<String>, RecordError> {
     Ok(entries.into_iter().filter_map(|(name, is_directory)| is_directory.then_some(name)).collect())
 }
 
-/// The path of a directory that a file names relative to the directory of results. It need not exist.
+/// Resolves a stored directory name relative to the results directory. The directory need not exist.
 ///
 /// # Errors
-/// Fails if the path leads outside of the results, by its name or by a link. A file may be damaged, so its names are not trusted.
+/// Fails if the path escapes the results directory, either directly or through a link. Stored names are
+/// untrusted because files may be corrupt.
 pub fn inside(results: &Path, name: &str) -> Result<PathBuf, RecordError> {
     let path = results.join(name);
     let is_named_inside = Path::new(name).components().all(|part| matches!(part, Component::Normal(_)));
@@ -214,7 +220,7 @@ pub fn write_json(path: &ConfinedPath, value: &impl Serialize) -> Result<(), Rec
     })
 }
 
-/// Writes a history, one event a line, atomically.
+/// Atomically writes a history, one event per line.
 ///
 /// # Errors
 /// Fails if the file cannot be written.
@@ -239,7 +245,7 @@ pub fn write_whole(
     written.map_err(RecordError::at(path))
 }
 
-/// Writes one JSON value a line, atomically.
+/// Atomically writes one JSON value per line.
 ///
 /// # Errors
 /// Fails if the file cannot be written.

@@ -17,7 +17,7 @@ pub enum RecordError {
     Io {
         /// The path of the file or directory that caused the error.
         path: PathBuf,
-        /// The error of the operating system.
+        /// The underlying I/O error.
         source: io::Error,
     },
     /// The file does not have the expected content.
@@ -32,9 +32,10 @@ pub enum RecordError {
         /// The error of the parser.
         source: serde_json::Error,
     },
-    /// A run is stored in another format than that of this program.
+    /// The run is stored in a format that this build cannot read.
     #[error(
-        "{}: this run is in another format, which Ordalia {version} wrote; this program reads only the format {}, and has left the run as it is",
+        "{}: this run was written by Ordalia {version} in a different format; this build reads only \
+         format {}, and has left the run unchanged",
         path.display(),
         crate::record::RunFormat::CURRENT
     )]
@@ -44,7 +45,7 @@ pub enum RecordError {
         /// The version of the program that wrote it.
         version: String,
     },
-    /// The file, or one of its lines, is larger than what is read.
+    /// The file, or one of its lines, exceeds the size limit.
     #[error("{}: expected {expected}, found more", path.display())]
     TooLarge {
         /// The path of the file that is too large.
@@ -52,10 +53,10 @@ pub enum RecordError {
         /// The size limit, in words.
         expected: String,
     },
-    /// A file names a directory that is not one of the results.
+    /// A file refers to a directory outside the results directory.
     #[error("expected a directory in {}, found {name:?}", results.display())]
     Outside {
-        /// The directory of results.
+        /// The results directory.
         results: PathBuf,
         /// The name of the directory, as the file gives it.
         name: String,
@@ -64,13 +65,14 @@ pub enum RecordError {
     #[error(transparent)]
     History(#[from] jsonl::ReadError),
     /// There is no run in the directory.
-    #[error("{} holds no run: expected a directory with run.json and history.jsonl, such as results/latest", path.display())]
+    #[error("{} is not a run directory: expected a directory with run.json and history.jsonl, such as \
+         results/latest", path.display())]
     NoRun {
         /// The path of the directory that holds no run.
         path: PathBuf,
     },
-    /// Another process writes to the directory.
-    #[error("{} is still under way: another process writes to it; wait for its end", path.display())]
+    /// Another process is writing to the directory.
+    #[error("{} is still in progress: another process is writing to it; wait for it to finish", path.display())]
     UnderWay {
         /// The path of the locked directory.
         path: PathBuf,
@@ -78,7 +80,7 @@ pub enum RecordError {
 }
 
 impl RecordError {
-    /// A function that adds the path to an I/O error.
+    /// Returns a function that attaches the path to an I/O error.
     pub fn at(path: &ConfinedPath) -> impl Fn(io::Error) -> Self + Copy {
         move |source| Self::Io { path: path.path().to_owned(), source }
     }
@@ -101,7 +103,7 @@ pub enum JudgeError {
         /// The event that cannot be paired, and why.
         source: PairError,
     },
-    /// A checker could not do its work. The run has no verdict, but all its other files.
+    /// A checker failed to run. The run has no verdict, but all its other files are present.
     #[error("{0}")]
     Checker(String),
 }

@@ -10,7 +10,7 @@ use elf::note::Note;
 
 /// The note that accompanies each measurement of speed by a program that is not [optimised](is_optimised).
 pub const UNOPTIMISED_NOTE: &str =
-    "measured with an unoptimised build of Ordalia; to measure speed, build that with --release";
+    "measured with an unoptimised build of Ordalia; build with --release to measure performance";
 
 /// Returns true if the running executable was built with full optimisation, as by `cargo install` or with `--release`.
 pub fn is_optimised() -> bool {

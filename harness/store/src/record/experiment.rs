@@ -1,4 +1,5 @@
-//! `experiment.json`: how often a smaller test repeats the finding of a real run, with and without each of its faults.
+//! `experiment.json`: how often a smaller test reproduces a real run's finding, with and without each of its
+//! faults.
 
 use std::fmt;
 
@@ -7,31 +8,32 @@ use serde::{Deserialize, Serialize};
 
 use crate::metrics::Proportion;
 
-const ROTATION: &str = "the partitions that let each node lead in turn";
+const ROTATION: &str = "the partitions used to rotate the leader";
 
-/// How often the repetitions of one test had the finding.
+/// How often reruns of a test reproduced the finding.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Repeats {
     /// The runs in which the checker of the finding failed.
     pub failed: u8,
     /// The valid runs.
     pub passed: u8,
-    /// The runs that were unknown, or had only another finding. They are evidence for nothing.
+    /// The number of runs that were unknown or produced only a different finding. These provide no evidence
+    /// either way.
     pub undecided: u8,
 }
 
-/// A fault of the smallest test, and what the test does without it.
+/// A fault in the minimized test, and the outcome of control runs without it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Control {
     /// The number of the fault in the schedule of the run that has this file.
     pub fault: u64,
     /// The name of its kind, such as `partition`.
     pub kind: String,
-    /// What it does in the smallest test, such as `kill leader`.
+    /// The fault's label in the minimized test, such as `kill leader`.
     pub label: String,
-    /// When it begins in the smallest test, in milliseconds since the start of the load.
+    /// When the fault starts in the minimized test, in milliseconds since the start of the load.
     pub at_ms: u64,
-    /// How long it lasts there, in milliseconds.
+    /// The fault's duration in the minimized test, in milliseconds.
     pub for_ms: u64,
     /// The repetitions without this fault.
     pub without: Repeats,
@@ -44,36 +46,38 @@ pub struct Experiment {
     pub checker: String,
     /// The length of the load of the smallest test, in milliseconds.
     pub time_limit_ms: u64,
-    /// The number of its clients.
+    /// The number of clients in the minimized test.
     pub concurrency: usize,
-    /// Its faults, in order of time.
+    /// The minimized test's faults, in chronological order.
     pub faults: Vec<Control>,
-    /// Whether all repetitions ended with the partitions that let each node lead in turn. These may be a cause too.
+    /// Whether every rerun ended with the partitions used to rotate the leader, which may also be a cause.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub rotate_leaders: bool,
-    /// Its repetitions with all of these faults. The run by which it was chosen is not among them.
+    /// Reruns of the minimized test with all of its faults, excluding the run that led to its selection.
     pub repeats: Repeats,
-    /// Its runs with ordinary processes, if the other runs were made in the deterministic engine. A wrong emulation would
-    /// repeat perfectly too.
+    /// Native reruns of the minimized test, if the other runs used the deterministic engine. These guard
+    /// against emulation bugs, which would also reproduce perfectly.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ordinary: Option<Repeats>,
-    /// A failing run of the smallest test, relative to the run that has this file. Absent if that is this run.
+    /// The path to a failing run of the minimized test, relative to the run containing this file. Absent if
+    /// they are the same run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub smallest: Option<String>,
 }
 
 impl Repeats {
-    /// The number of runs that failed or passed.
+    /// Returns the number of runs that failed or passed.
     pub fn decided(self) -> u32 {
         u32::from(self.failed) + u32::from(self.passed)
     }
 
-    /// The failures among the runs that failed or passed.
+    /// Returns the proportion of failures among the runs that failed or passed.
     pub fn proportion(self) -> Proportion {
         Proportion::new(self.failed.into(), self.decided().into())
     }
 
-    /// Whether these runs fail more often than `control`, by Fisher's exact test (one-sided, at the level 0.05).
+    /// Returns true if these runs fail more often than `control`, according to a one-sided Fisher's exact
+    /// test at the 0.05 level.
     pub fn exceeds(self, control: Self) -> bool {
         self.proportion().p_value_above(control.proportion()) < 0.05
     }
@@ -90,7 +94,7 @@ impl Experiment {
     /// The name of the file in the directory of a run.
     pub const FILE: &str = "experiment.json";
 
-    /// Whether the finding repeats, and is rarer without each of the faults than chance explains.
+    /// Returns true if the finding reproduces and becomes significantly rarer when any one fault is removed.
     pub fn is_conclusive(&self) -> bool {
         self.repeats.failed > 0 && self.faults.iter().all(|fault| self.repeats.exceeds(fault.without))
     }
@@ -100,10 +104,10 @@ impl Experiment {
         write!(f, "{test} fails {} times ", self.repeats)?;
         let controls = self.faults.iter().filter(|fault| fault.without.decided() > 0);
         match &self.faults[..] {
-            [] if self.rotate_leaders => write!(f, "with no fault but {ROTATION}"),
+            [] if self.rotate_leaders => write!(f, "with no faults other than {ROTATION}"),
             [] => f.write_str("without any fault"),
             [fault] => {
-                write!(f, "with this one {}", fault.kind)?;
+                write!(f, "with just this {}", fault.kind)?;
                 controls.into_iter().try_for_each(|fault| write!(f, ", {} without it", fault.without))
             }
             all => {
@@ -121,14 +125,14 @@ impl fmt::Display for Experiment {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.repeats {
             Repeats { failed: 0, passed: 0, .. } => {
-                f.write_str("Not shown by experiment: no repetition has a verdict")?
+                f.write_str("Not shown by experiment: none of the reruns produced a verdict")?
             }
             Repeats { failed: 0, passed, .. } => {
                 let test =
-                    if self.smallest.is_some() { "a smaller test that had it once" } else { "the same test" };
+                    if self.smallest.is_some() { "a smaller test that had triggered it once" } else { "the same test" };
                 write!(
                     f,
-                    "Not shown by experiment: the finding did not repeat in {} of {test}",
+                    "Not shown by experiment: the finding did not recur in {} of {test}",
                     many(passed, "run")
                 )?;
             }
@@ -140,10 +144,10 @@ impl fmt::Display for Experiment {
                 })?;
                 self.write_rates(f)?;
                 if self.is_conclusive() && self.faults.iter().any(|fault| fault.without.failed > 0) {
-                    f.write_str(". So the finding also has a rarer cause")?;
+                    f.write_str(". The finding therefore has another, rarer cause")?;
                 }
                 if self.rotate_leaders && !self.faults.is_empty() {
-                    write!(f, ". All of them also had {ROTATION}")?;
+                    write!(f, ". All of these runs also included {ROTATION}")?;
                 }
             }
         }
@@ -157,15 +161,16 @@ impl fmt::Display for Experiment {
         match self.ordinary {
             None => Ok(()),
             Some(Repeats { failed: 0, passed: 0, .. }) => {
-                f.write_str(" With ordinary processes, no run had a verdict.")
+                f.write_str(" Under native execution, no run produced a verdict.")
             }
             Some(Repeats { failed: 0, passed, .. }) => write!(
                 f,
-                " NOT confirmed with ordinary processes: it did not fail in {}, so it is rare there, or an artefact of the engine.",
+                " NOT confirmed under native execution: the test did not fail in {}, so the failure is \
+                 either rare outside the deterministic engine or an artefact of it.",
                 many(passed, "run")
             ),
             Some(repeats) => {
-                write!(f, " Confirmed with ordinary processes: it has failed in {repeats} runs there.")
+                write!(f, " Confirmed under native execution: the test failed in {repeats} runs.")
             }
         }
     }
@@ -225,12 +230,12 @@ mod tests {
         }
         assert_eq!(
             sentence(of_ten(9), &[of_ten(0)]),
-            "Shown by experiment: this test fails 9 of 10 times with this one kill, 0 of 10 without it."
+            "Shown by experiment: this test fails 9 of 10 times with just this kill, 0 of 10 without it."
         );
         assert_eq!(
             sentence(of_ten(10), &[of_ten(3)]),
-            "Shown by experiment: this test fails 10 of 10 times with this one kill, 3 of 10 without it. \
-             So the finding also has a rarer cause."
+            "Shown by experiment: this test fails 10 of 10 times with just this kill, 3 of 10 without it. \
+             The finding therefore has another, rarer cause."
         );
         assert_eq!(
             sentence(of_ten(1), &[]),
@@ -240,10 +245,10 @@ mod tests {
             sentence(of_ten(9), &[of_ten(0), of_ten(8)])
                 .starts_with("Not shown by experiment: this test fails 9 of 10 times with these 2")
         );
-        assert!(sentence(of_ten(0), &[]).ends_with("did not repeat in 10 runs of the same test."));
+        assert!(sentence(of_ten(0), &[]).ends_with("did not recur in 10 runs of the same test."));
         let unknown = Repeats { undecided: 10, ..Repeats::default() };
         assert!(sentence(of_ten(9), &[unknown]).starts_with(
-            "Not shown by experiment: this test fails 9 of 10 times with this one kill. Not counted: 10 runs"
+            "Not shown by experiment: this test fails 9 of 10 times with just this kill. Not counted: 10 runs"
         ));
     }
 }

@@ -8,16 +8,16 @@ use crate::record::{ConfinedPath, FaultRecord, RecordError};
 /// The number of records that keep their evidence in any case. A fault has up to four records.
 const MAX_WITH_EVIDENCE: usize = 2_000;
 
-/// Reads `faults.jsonl`. A missing file counts as empty.
+/// Reads `faults.jsonl`. A missing file is treated as empty.
 ///
-/// Evidence takes kilobytes of memory for each fault, and a long run has many thousands of faults. So after the first 2,000
-/// records, only those of faults without effect keep it.
+/// Evidence uses kilobytes of memory per fault, and a long run has many thousands of faults. After the first
+/// 2,000 records, it is therefore kept only for faults that had no effect.
 ///
 /// # Errors
 /// Fails if the file cannot be read or is too large, or if a line is not a record.
 pub fn read_fault_records(path: &ConfinedPath) -> Result<Vec<FaultRecord>, RecordError> {
     let mut records = Vec::new();
-    each_json_line_within_limit(path, "what a fault did", |mut record: FaultRecord| {
+    each_json_line_within_limit(path, "a fault record", |mut record: FaultRecord| {
         if records.len() >= MAX_WITH_EVIDENCE && record.effective != Some(false) {
             record.evidence = Value::Null;
         }

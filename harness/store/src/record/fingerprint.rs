@@ -41,7 +41,7 @@ pub enum Stale {
     #[error("{} is damaged", .0.display())]
     Damaged(PathBuf),
     /// Another build of Ordalia wrote the state.
-    #[error("the build of Ordalia has changed")]
+    #[error("the Ordalia build has changed")]
     OtherBuild,
     /// The inputs with these names were modified, added or removed. The list is never empty.
     #[error("{}", describe_changes(.0))]

@@ -40,11 +40,11 @@ pub(crate) fn stream_history(
     Err(ReadError::Form { path: path.to_owned(), line, expected, found: time.to_string() })
 }
 
-/// The path of a history that the user has named, or of its compressed form if only that exists.
+/// Returns the path to a user-specified history, or to its compressed form if only that exists.
 ///
 /// # Errors
-/// Fails if the path names a run or a file of a run, and a file that would be read is a link, a pipe or a device. Elsewhere these
-/// are the user's own, and are allowed.
+/// Fails if the path refers to a run or one of its files, and the file to be read is a link, pipe or device.
+/// Outside run directories, such files belong to the user and are allowed.
 pub fn history_file(named: &Path) -> Result<PathBuf, RecordError> {
     let path = plain_or_compressed(ConfinedPath::new(named));
     let (directory, prefix) = match (named.is_dir(), named.parent(), named.file_name()) {

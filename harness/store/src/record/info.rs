@@ -24,19 +24,19 @@ pub struct TargetSettings {
     pub bugs: Vec<String>,
 }
 
-/// Where the nodes of a run were, if they were not children of the controller.
+/// Where a run's nodes were deployed, if they were not child processes of the controller.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Placed {
-    /// What kind of places they had.
+    /// The kind of deployment.
     pub kind: PlacementKind,
-    /// The host, the service or the address of each node, from the first one on.
+    /// Each node's host, service or address, in node order.
     pub places: Vec<String>,
 }
 
 impl fmt::Display for Placed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let is = match self.kind {
-            PlacementKind::Hosts => "is on the host",
+            PlacementKind::Hosts => "is on host",
             PlacementKind::Containers => "is the service",
             PlacementKind::Running => "is already running at",
         };
@@ -45,7 +45,7 @@ impl fmt::Display for Placed {
     }
 }
 
-/// A kind of place for nodes.
+/// How nodes are deployed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum PlacementKind {
@@ -88,7 +88,7 @@ pub struct HealInfo {
     pub network_problems: Vec<String>,
 }
 
-/// A process that ended by itself.
+/// A process that exited unexpectedly.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeDeath {
     /// When the end of the process was noticed, in nanoseconds since the start of the load.
@@ -108,14 +108,15 @@ pub struct NodeDeath {
 pub struct RunInfo {
     /// The version of the format of the run's files.
     pub format: RunFormat,
-    /// The version of Ordalia that made the run.
+    /// The Ordalia version that recorded the run.
     pub version: String,
     /// The CRC-32 of the executable's build ID, in hexadecimal. It distinguishes builds of the same version.
     pub binary: String,
-    /// True if an unoptimised program made this real run, so that its latencies are too high. Always false in the simulator.
+    /// True if this real run used an unoptimised build, which inflates latencies. Always false in the
+    /// simulator.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unoptimised: bool,
-    /// The command that repeats the run.
+    /// The command that reproduces the run.
     pub command: String,
     /// When the run started, as RFC 3339 in UTC.
     pub started: String,
@@ -136,7 +137,7 @@ pub struct RunInfo {
     /// Whether the target declares that it has no failover. Its plan may have the failover time of another side of a comparison.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub lacks_failover: bool,
-    /// The plan of the test, with the defaults and the drawn settings filled in.
+    /// The test plan, with defaults and randomized settings filled in.
     pub plan: TestPlan,
     /// Whether the nodes were connected through proxies.
     pub proxied: bool,
@@ -149,13 +150,13 @@ pub struct RunInfo {
     /// The file that describes the target, as it was named on the command line.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target_file: Option<String>,
-    /// The workload, the model and the checkers that this file names.
+    /// The workload, model and checkers specified by the target file.
     #[serde(default, skip_serializing_if = "crate::record::Programs::is_empty")]
     pub programs: crate::record::Programs,
-    /// The nodes that led in turn, each during a round of final reads, in that order.
+    /// The leader for each round of final reads, in order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub final_leaders: Vec<NodeId>,
-    /// The number of aimed reads in a real run that has them.
+    /// The number of targeted reads, for real runs that enable them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reads_aimed: Option<u64>,
     /// Whether the run was simulated, with virtual time.
@@ -167,13 +168,14 @@ pub struct RunInfo {
     /// The time from the start of the first node until the cluster worked, in milliseconds. Absent in the simulator.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub start_ms: Option<u64>,
-    /// Why the data that the plan asks for could not be written before the load.
+    /// Why the requested data could not be preloaded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub preload_error: Option<String>,
     /// What the nodes returned for the preloaded keys after the faults. Absent if they were not read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub preload_check: Option<crate::record::PreloadCheck>,
-    /// For how long clients began operations, in milliseconds, if the faults decided that instead of the time limit.
+    /// How long clients kept invoking operations, in milliseconds, if this was determined by the faults
+    /// rather than the time limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub load_ms: Option<u64>,
     /// The phases that were reached.
@@ -192,16 +194,16 @@ pub struct RunInfo {
     /// operation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub probe: Option<ordalia_history::verdict::Probed>,
-    /// The processes that ended by themselves.
+    /// The processes that exited unexpectedly.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deaths: Vec<NodeDeath>,
-    /// The same for a target with a watchdog, which started them again. They are no findings.
+    /// The processes that exited and were restarted by the target's watchdog. These are not findings.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub restarts: Vec<NodeDeath>,
     /// Violations that were found during the run, and not by a checker of the history.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub findings: Vec<Finding>,
-    /// The first violation that a checker found in the history while it grew.
+    /// The first violation that a checker found while the history was still being recorded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub live_violation: Option<Finding>,
     /// Whether the run was stopped before the end of its final phase, after a violation or an interrupt.
@@ -210,24 +212,24 @@ pub struct RunInfo {
     /// The times at which the controller was stopped or overloaded, in order. Clients, proxies and probes did not run then.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stalls: Vec<ordalia_history::verdict::Interval>,
-    /// The mean time by which a timer of the controller was late, in microseconds. It grows on a busy machine. Absent with
-    /// virtual time.
+    /// The mean lateness of the controller's timers, in microseconds, which increases on a busy machine.
+    /// Absent in virtual time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub controller_delay_us: Option<u64>,
-    /// The requests that had timed out, and were sent again with more time. Only external systems get them.
+    /// The requests that timed out and were retried with a longer timeout. Applies only to external systems.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub retries: Vec<Retry>,
-    /// The names of the nodes that still answered when their processes had been killed.
+    /// The nodes that still responded after their processes were killed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub survivors: Vec<String>,
-    /// The names of the nodes that still had damaged data at the end. They may rightly stop, or refuse requests.
+    /// The nodes whose data was still corrupt at the end. They may legitimately stop or reject requests.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub damaged: Vec<String>,
-    /// The nodes that their supervisors may have treated as no real machine does, by name. Each has a sentence that says how.
+    /// The nodes whose supervisors may have interfered with them unrealistically, each with an explanation.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub interference: BTreeMap<String, String>,
-    /// The logs of the nodes that accept connections and never answer, if the cluster never worked. Those with a traceback
-    /// come first.
+    /// Logs from nodes that accept connections but never respond, if the cluster never became available. Logs
+    /// with a traceback come first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unresponsive: Vec<NodeLog>,
     /// Why the run ended early, if it did.
@@ -244,13 +246,13 @@ pub struct RunInfo {
     /// `findings`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub invariants: Vec<String>,
-    /// What the nodes of a real run report of themselves. The judgement `status` checks its invariants.
+    /// The status values that nodes report in a real run. The `status` checker verifies their invariants.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub reported: Vec<Reported>,
     /// The hashes of the replicas after the final phase.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub states: Vec<StateHash>,
-    /// Why a node gave no state when it was last asked.
+    /// Why the last query for a node's state failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub state_error: Option<String>,
     /// What the nodes asserted, and which coverage points they never reached. Violations are in `findings`.
@@ -272,7 +274,7 @@ impl RunInfo {
         Self { has_leader, groups: if groups.len() > 1 { groups.to_vec() } else { Vec::new() }, ..self }
     }
 
-    /// The groups of the nodes, also if there is only one.
+    /// Returns the node groups, even if there is only one.
     pub fn all_groups(&self) -> Vec<ordalia_node::Group> {
         if !self.groups.is_empty() {
             self.groups.clone()
@@ -283,18 +285,20 @@ impl RunInfo {
         }
     }
 
-    /// The name of a node's group. `None` if all nodes are in one group.
+    /// Returns the name of a node's group, or `None` if all nodes are in one group.
     pub fn group_of(&self, node: NodeId) -> Option<&str> {
         self.groups.iter().find(|group| group.nodes.contains(&node)).map(|group| group.name.as_str())
     }
 
-    /// The name of a node's replica set. Terms, leaders and states are compared only within a replica set.
+    /// Returns the name of a node's replica set. Terms, leaders and states are compared only within a replica
+    /// set.
     pub fn replica_set_of(&self, node: NodeId) -> &str {
         let group = self.groups.iter().find(|group| group.nodes.contains(&node));
         group.map_or("", |group| group.replica_set.as_ref().unwrap_or(&group.name))
     }
 
-    /// True if a node may be the main leader: it is in the first replica set that elects, or there is only one group.
+    /// Returns true if a node can be the main leader: either it is in the first replica set that elects a
+    /// leader, or there is only one group.
     pub fn elects_main_leader(&self, node: NodeId) -> bool {
         let main = self.groups.iter().find(|group| group.elects).and_then(|group| group.nodes.first());
         main.is_none_or(|member| self.replica_set_of(*member) == self.replica_set_of(node))
@@ -312,7 +316,7 @@ impl RunInfo {
             version: String,
             format: Option<serde_json::Value>,
         }
-        let info = read_json(file, "the settings of a run");
+        let info = read_json(file, "run settings");
         if info.is_err()
             && let Ok(Header { version, format }) = read_json(file, "a version")
             && format != Some(RunFormat::CURRENT.into())
@@ -322,37 +326,39 @@ impl RunInfo {
         info
     }
 
-    /// The number of client threads.
+    /// Returns the number of client threads.
     pub fn concurrency(&self) -> usize {
         self.plan.real_concurrency().total(self.nodes)
     }
 
-    /// The offered rate in operations per second. `None` for no limit.
+    /// Returns the offered rate in operations per second, or `None` if unlimited.
     pub fn rate(&self) -> Option<f64> {
         self.plan.real_rate().0
     }
 
-    /// For how long clients began operations, in milliseconds, unless the run ended early.
+    /// Returns how long clients kept invoking operations, in milliseconds, assuming that the run did not end
+    /// early.
     pub fn load_duration_ms(&self) -> u64 {
         self.load_ms.unwrap_or(self.time_limit_ms())
     }
 
-    /// The planned duration of the load, in milliseconds.
+    /// Returns the planned duration of the load phase, in milliseconds.
     pub fn time_limit_ms(&self) -> u64 {
         span::in_ms(self.plan.time_limit())
     }
 
-    /// How long a client waits for an answer, in milliseconds.
+    /// Returns how long a client waits for a response, in milliseconds.
     pub fn client_timeout_ms(&self) -> u64 {
         span::in_ms(self.plan.real_client_timeout())
     }
 
-    /// The time limit for the recovery after the last heal, in milliseconds.
+    /// Returns the time limit for recovery after the last heal, in milliseconds.
     pub fn liveness_ms(&self) -> u64 {
         span::in_ms(self.plan.liveness())
     }
 
-    /// Whether a violation has made the run wrap up. It may then lack faults, its recovery and its final phase.
+    /// Returns true if a violation stopped the run early, in which case some faults, the recovery and the
+    /// final phase may be missing.
     pub fn has_failed_fast(&self) -> bool {
         self.plan.fail_fast && self.live_violation.is_some() && self.ended_early.is_none()
     }
@@ -364,7 +370,7 @@ impl RunInfo {
     }
 }
 
-/// The format in which this program stores runs. In `run.json` it is a number, and no other number can be read.
+/// The storage format for runs, recorded as a number in `run.json`. Any other number fails to deserialize.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(into = "u64", try_from = "u64")]
 pub struct RunFormat;

@@ -117,7 +117,7 @@ impl<T: Serialize + DeserializeOwned> Journal<T> {
         self.file.sync_data().map_err(io_error)
     }
 
-    /// Removes the file, because the work is finished.
+    /// Removes the journal file once the work has finished.
     ///
     /// # Errors
     /// Fails if the file cannot be removed.

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use crate::record::{ConfinedPath, RecordError, RunDirectory};
 
-/// The lock of a directory, until it is dropped.
+/// A lock on a directory, released on drop.
 #[derive(Debug)]
 pub struct DirectoryLock {
     _files: Vec<LockFile>,
@@ -29,8 +29,8 @@ impl DirectoryLock {
         Ok(Self { _files: vec![run] })
     }
 
-    /// Whether a process is making the directory now. The table of the kernel is read, because trying the lock could make that
-    /// process fail.
+    /// Returns true if a process is currently recording to the directory. This reads the kernel's lock table,
+    /// because trying to acquire the lock could make that process fail.
     pub fn is_held(directory: &Path) -> bool {
         let Ok(lock) = ConfinedPath::new(directory).join("run.lock").open().and_then(|file| file.metadata())
         else {
@@ -125,7 +125,7 @@ mod tests {
         let other = RunDirectory::open(made.root()).unwrap();
         let error = other.locked().unwrap_err();
         assert!(matches!(error, RecordError::UnderWay { .. }), "{error}");
-        assert!(error.to_string().contains("-7 is still under way"), "{error}");
+        assert!(error.to_string().contains("-7 is still in progress"), "{error}");
         assert!(matches!(other.compress(), Err(RecordError::UnderWay { .. })));
         let clone = made.locked().unwrap();
         drop(made);

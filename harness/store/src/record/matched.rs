@@ -1,41 +1,42 @@
-//! Decides who is to blame for an answer that cannot be read.
+//! Decides whether a malformed response is the fault of the system or of the target file.
 //!
-//! If the clients have never understood such an answer, the description of the system is probably wrong. If they have, the
-//! description is proven, and the system has broken its own format.
+//! If clients have never parsed this kind of response, the target file is probably incorrect. If they have,
+//! the target file is known to work, and the system has violated its own format.
 
 use std::collections::{BTreeMap, HashMap};
 
 use ordalia_history::Value;
 
-/// The kind of error of an operation whose answer does not fit the protocol or the description.
+/// The error kind for a response that does not match the protocol or the target file.
 pub const MALFORMED_ANSWER: &str = "malformed-answer";
-/// The kind of error of an operation for which the server demands credentials.
+/// The error kind for an operation that the server rejected for lack of credentials.
 pub const ACCESS_DENIED: &str = "access-denied";
-/// The kind of error of an operation during which the client program of the user ended.
+/// The error kind for an operation during which the user's client program exited.
 pub const CLIENT_ENDED: &str = "client-ended";
-/// The kind of error of an operation whose answer has failed an assertion in the client program of the user.
+/// The error kind for a response that failed an assertion in the user's client program.
 pub const CLIENT_ASSERTION: &str = "client-assertion";
-/// The kind of error of an operation for which the client program of the user has caught an exception of its connection.
+/// The error kind for a connection exception caught by the user's client program.
 pub const CLIENT_CONNECTION: &str = "client-connection";
-/// The kind of error of an operation for which the client program of the user has caught any other unexpected exception.
+/// The error kind for any other unexpected exception caught by the user's client program.
 pub const CLIENT_EXCEPTION: &str = "client-exception";
 
-/// The only operation whose answer has two forms: a value, or that there is none.
+/// The only operation with two response forms: a value, or not found.
 const READ: &str = "read";
 
 /// The operations whose refusals do not show that their results can be read.
 const WITH_RESULT: [&str; 3] = [READ, "acquire", "generate"];
 
-/// Why a malformed answer may be a mistake of the description.
+/// A reason to suspect that a malformed response is caused by a mistake in the target file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Doubt {
-    /// No answer to this kind of operation has fitted, or none with a result that it should have.
+    /// No response to this kind of operation has been parsed successfully, or none contained the required
+    /// result.
     NeverFitted,
-    /// The key may not exist, and no answer has shown how the system says so.
+    /// The key may not exist, and no response has yet shown how the system reports a missing key.
     MayBeAbsent,
 }
 
-/// The answers of a run that have fitted.
+/// Tracks the responses in a run that were parsed successfully.
 #[derive(Debug, Default)]
 pub struct MatchedAnswers {
     by_kind: BTreeMap<String, Forms>,
@@ -50,7 +51,7 @@ struct Forms {
 }
 
 impl MatchedAnswers {
-    /// Notes an answered operation with its result, which is null for a refusal, and the time of its completion.
+    /// Records a response, with its result (null for a rejection) and completion time.
     pub fn note(&mut self, f: &str, key: Option<&Value>, result: &Value, completed_ns: u64) {
         let forms = self.by_kind.entry(f.to_owned()).or_default();
         forms.with_value |= !result.is_null();
@@ -63,12 +64,13 @@ impl MatchedAnswers {
         }
     }
 
-    /// Whether an operation of this kind was answered.
+    /// Returns true if an operation of this kind has received a response.
     pub fn was_answered(&self, f: &str) -> bool {
         self.by_kind.contains_key(f)
     }
 
-    /// The doubt about a malformed answer to an operation that was invoked at that time; `None` if the system is to blame.
+    /// Returns a reason to suspect the target file for a malformed response to an operation invoked at
+    /// `invoked_ns`, or `None` if the system is at fault.
     pub fn doubt(&self, f: &str, key: Option<&Value>, invoked_ns: u64) -> Option<Doubt> {
         let had_value = |key| self.valued_ns.get(key).is_some_and(|first_ns| *first_ns < invoked_ns);
         match self.by_kind.get(f) {

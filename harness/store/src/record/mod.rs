@@ -1,35 +1,37 @@
-//! The record of a run: the names and formats of the files in its directory.
+//! The names and formats of the files in a run directory.
 //!
 //! | file | content |
 //! |---|---|
-//! | `run.json` | [`RunInfo`]: every setting, the seed, the command that repeats it |
-//! | `run.seal` | shows its maker that `run.json` is unchanged: `RunDirectory::was_made_here` |
+//! | `run.json` | [`RunInfo`]: every setting, the seed, the command that reproduces it |
+//! | `run.seal` | proves to the run's creator that `run.json` is unchanged: `RunDirectory::was_made_here` |
 //! | `schedule.json` | the fault schedule |
-//! | `history.jsonl` | the history, one event a line, in time order; `history.jsonl.zst` if compressed |
+//! | `history.jsonl` | the history, one event per line, in time order; `history.jsonl.zst` if compressed |
 //! | `faults.jsonl` | [`FaultRecord`]: the injected faults, with evidence |
 //! | `status.jsonl` | [`StatusSample`]: the status of each node, several times a second |
 //! | `links.json` | [`LinkTotals`]: messages and bytes of each directed link |
 //! | `disks.json` | [`DiskTotals`]: the fsync calls of each node; absent if they are not counted |
-//! | `sim.json`, `trace.jsonl` | only simulated runs: the settings that repeat it exactly, and its events |
+//! | `sim.json`, `trace.jsonl` | only simulated runs: the settings that reproduce it exactly, and its events |
 //! | `node-events.json` | [`NodeEventsInfo`]: only real runs: whether the events of nodes were merged into the history |
 //! | `nodes/nI/` | a node's log, its data, `events.jsonl` with the events that it adds to the history, and one file `assertions-*.jsonl` per process that asserted something |
 //! | `verdict.json` | the verdict, by checker |
-//! | `linearization.json` | if the history is not linearizable: data to draw it |
+//! | `linearization.json` | if the history is not linearizable: visualization data |
 //! | `minimal.jsonl` | if the history is not linearizable: a minimal history that still fails |
 //! | `experiment.json`, `shrink/` | only real runs that were shrunk: [`Experiment`], and the smaller tests |
 //! | `report/index.html` | the report |
 //! | `report/space-time.html`, `report/shiviz.log` | only simulated runs: the space–time diagram, and its data for ShiViz |
 //! | `run.lock`, `report.lock` | empty; locked by the process that writes to the directory: [`DirectoryLock`] |
 //!
-//! Runners write these files, reports and comparisons read them, and the crate `judge` computes the verdict from them. This
-//! crate does not run anything. A stored run is not trusted, so its files are opened only through [`ConfinedPath`].
+//! Runners write these files, reports and comparisons read them, and the `judge` crate computes the verdict
+//! from them. This crate does not run anything. Stored runs are untrusted, so their files are opened only
+//! through [`ConfinedPath`].
 //!
 //! # Stored files are not trusted
-//! They can be damaged, or come from elsewhere. One reader (`record::reading`) limits how much is read. Values from files
-//! pass the same check as those from the command line (`TestPlan::check`, `SimSettings::check`), and a path in a file must
-//! lead into the results. Below a run, `record::ConfinedPath` follows no link, opens only regular files with one name, and
-//! writes by rename. `run --replay` asks before it starts the programs of a run that was not made here; the proof of origin
-//! is an HMAC whose key is outside of all results, so no archive can bring it along.
+//! Files may be corrupt or come from elsewhere. A single reader (`record::reading`) limits how much is read.
+//! Stored values undergo the same validation as command-line values (`TestPlan::check`,
+//! `SimSettings::check`), and stored paths must stay inside the results directory. Within a run directory,
+//! `record::ConfinedPath` never follows links, opens only regular files with a single hard link, and writes
+//! by renaming. `run --replay` asks for confirmation before starting programs from a run recorded elsewhere.
+//! Origin is proven by an HMAC whose key is stored outside the results, so an archive cannot supply it.
 
 mod assertions;
 mod compress;

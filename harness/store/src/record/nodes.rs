@@ -1,19 +1,19 @@
-//! What `run.json` says about nodes that ended, were slow, or never answered.
+//! The `run.json` records for nodes that exited, were slow or never responded.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// The most logs that are shown with an error.
+/// The maximum number of logs shown with an error.
 const SHOWN_LOGS: usize = 5;
 
-/// How a process ended by itself.
+/// How a process exited unexpectedly.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Ending {
     /// The process exited with this status.
     Status(i32),
-    /// The process was ended by the signal with this name: `SIGSEGV`.
+    /// The process was terminated by the named signal, such as `SIGSEGV`.
     Signal(String),
     /// A simulated node panicked.
     Panic {
@@ -31,12 +31,12 @@ pub enum Ending {
 
 impl Default for Ending {
     fn default() -> Self {
-        Self::Described("ended in an unknown way".to_owned())
+        Self::Described("exited for an unknown reason".to_owned())
     }
 }
 
 impl Ending {
-    /// The kind of finding. It is the same in all runs in which a node ends for the same reason.
+    /// Returns the finding kind, which is the same whenever a node exits for the same reason.
     pub fn kind(&self) -> String {
         match self {
             Self::Status(status) => format!("exit-status-{status}"),
@@ -52,8 +52,8 @@ impl Ending {
 impl fmt::Display for Ending {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Status(status) => write!(f, "ended with status {status}"),
-            Self::Signal(name) => write!(f, "ended by {name}"),
+            Self::Status(status) => write!(f, "exited with status {status}"),
+            Self::Signal(name) => write!(f, "terminated by {name}"),
             Self::Panic { location: Some(location), message } => {
                 write!(f, "it panicked at {location}: {message}")
             }
@@ -64,18 +64,19 @@ impl fmt::Display for Ending {
     }
 }
 
-/// A request that had timed out, and was sent again with more time after the end of the history.
+/// A request that timed out and was retried with a longer timeout after the history ended.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Retry {
-    /// The name of the node that was asked.
+    /// The name of the node that received the request.
     pub node: String,
     /// The name of the operation: `write`.
     pub f: String,
     /// The time until the reply, or until the controller gave up, in milliseconds.
     pub waited_ms: u64,
-    /// Whether the node answered.
+    /// Whether the node responded.
     pub answered: bool,
-    /// Whether the request was sent during the run, right after a timeout, and the node answered no client in time from then on.
+    /// Whether the request was sent during the run, right after a timeout, and the node never again responded
+    /// to a client in time.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub early: bool,
 }
@@ -95,19 +96,19 @@ pub struct NodeLog {
 
 impl NodeLog {
     /// What is wrong with the nodes in [`RunInfo::unresponsive`](crate::record::RunInfo::unresponsive).
-    pub const UNRESPONSIVE: &str = "the nodes accept connections and never answer";
+    pub const UNRESPONSIVE: &str = "the nodes accept connections but never respond";
 
-    /// The first few logs as indented lines: all their tracebacks, and then their ends.
+    /// Formats the first few logs as indented lines: all tracebacks, followed by the log tails.
     pub fn describe_all(logs: &[Self]) -> String {
         let shown = || logs.iter().take(SHOWN_LOGS);
         let part = |title: String, lines: &[String]| format!("  {title}:\n    {}", lines.join("\n    "));
         let tracebacks = shown()
             .filter(|log| !log.traceback.is_empty())
-            .map(|log| part(format!("the first traceback of {}", log.node), &log.traceback));
+            .map(|log| part(format!("the first traceback from {}", log.node), &log.traceback));
         let tails = shown().filter_map(|log| match log.tail.as_slice() {
-            [] => Some(format!("  the log of {} is empty", log.node)),
+            [] => Some(format!("  {}'s log is empty", log.node)),
             tail if log.traceback.ends_with(tail) => None,
-            tail => Some(part(format!("the end of the log of {}", log.node), tail)),
+            tail => Some(part(format!("the end of {}'s log", log.node), tail)),
         });
         tracebacks.chain(tails).collect::<Vec<_>>().join("\n")
     }

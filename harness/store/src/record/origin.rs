@@ -1,8 +1,10 @@
-//! Whether a run was made here: by this user, at this path, and from the present working directory.
+//! Determines whether a run was created locally: by this user, at this path, and from the current working
+//! directory.
 //!
-//! `run.json` names programs, so repeating a stranger's run executes what the stranger chose. No file of a run can
-//! prove its origin on its own. So `run.seal` holds an HMAC (RFC 2104) of `run.json` and both paths, and its key is a
-//! secret outside of all results. The working directory is included because it gives relative paths their meaning.
+//! `run.json` specifies programs, so replaying someone else's run executes code of their choosing. No file in
+//! a run can prove its origin by itself, so `run.seal` holds an HMAC (RFC 2104) of `run.json` and both paths,
+//! keyed by a secret stored outside all results. The working directory is included because relative paths are
+//! resolved against it.
 
 use std::env;
 use std::fs::{self, File};
@@ -27,8 +29,8 @@ impl RunDirectory {
         key_file().and_then(|file| self.seal(&read_or_create_key(&file).ok()?));
     }
 
-    /// Whether this user has made the run at this path and from the present working directory, and `run.json` is
-    /// unchanged since then.
+    /// Returns true if the current user recorded the run at this path from the current working directory, and
+    /// `run.json` has not changed since.
     pub fn was_made_here(&self) -> bool {
         key_file().and_then(|file| read_key(&file).ok()).is_some_and(|key| self.is_sealed_with(&key))
     }

@@ -17,17 +17,18 @@ pub struct Program {
     pub directory: PathBuf,
 }
 
-/// The programs that a target file names beside its client. They are recorded, so that a run can be judged again.
+/// The programs that a target file specifies in addition to its client. They are recorded so that the run can
+/// be rechecked.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Programs {
-    /// The source of the operations of the workload [`WORKLOAD`](Self::WORKLOAD).
+    /// The program that generates operations for the [`WORKLOAD`](Self::WORKLOAD) workload.
     pub workload: Option<Program>,
     /// The names of its operations that need not succeed in each run.
     pub rare: BTreeSet<String>,
     /// The model by which linearizability is checked.
     pub model: Option<Program>,
-    /// Further checkers, by their names in the verdict.
+    /// Additional checkers, keyed by the name shown in the verdict.
     pub checkers: BTreeMap<String, Program>,
 }
 
@@ -38,12 +39,12 @@ impl Programs {
     /// The type of the request that carries each operation of that workload to a client.
     pub const REQUEST: &str = "invoke";
 
-    /// Whether there is no program at all.
+    /// Returns true if there are no programs.
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
     }
 
-    /// The programs that are started to judge a history.
+    /// Returns the programs that are run to check a history.
     pub fn judges(&self) -> impl Iterator<Item = &Program> {
         self.model.iter().chain(self.checkers.values())
     }

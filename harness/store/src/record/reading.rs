@@ -30,11 +30,11 @@ fn bytes(mib: u64) -> u64 {
 }
 
 fn too_large(path: &ConfinedPath) -> RecordError {
-    let expected = format!("at most {} MiB ({MAX_MIB_VARIABLE} replaces this limit)", max_mib());
+    let expected = format!("at most {} MiB (set {MAX_MIB_VARIABLE} to override this limit)", max_mib());
     RecordError::TooLarge { path: path.path().to_owned(), expected }
 }
 
-/// The size of the largest file that is read as a whole, in bytes.
+/// Returns the maximum size, in bytes, of a file that is read into memory in full.
 pub fn max_file_bytes() -> u64 {
     bytes(max_mib())
 }
@@ -53,7 +53,7 @@ pub fn read_bytes(path: &ConfinedPath) -> Result<Vec<u8>, RecordError> {
     }
 }
 
-/// Reads a text file that the user has named.
+/// Reads a user-specified text file.
 ///
 /// # Errors
 /// Fails if the file cannot be read, is too large, or is not UTF-8.
@@ -68,7 +68,7 @@ pub fn read_text(path: &Path) -> Result<String, RecordError> {
 /// Reads a JSON file; `expected` describes its content for error messages.
 ///
 /// # Errors
-/// Fails if the file cannot be read, is too large, or has other content.
+/// Fails if the file cannot be read, is too large or is malformed.
 pub fn read_json<T: DeserializeOwned>(path: &ConfinedPath, expected: &'static str) -> Result<T, RecordError> {
     serde_json::from_slice(&read_bytes(path)?).map_err(|source| {
         let line = source.line();
@@ -76,11 +76,11 @@ pub fn read_json<T: DeserializeOwned>(path: &ConfinedPath, expected: &'static st
     })
 }
 
-/// Reads a file with one JSON value a line, compressed or not. A missing file counts as empty. A last line that is cut
-/// off, because its writer was killed, is skipped.
+/// Reads an optionally compressed file with one JSON value per line. A missing file is treated as empty, and
+/// a last line truncated by a killed writer is skipped.
 ///
 /// # Errors
-/// Fails if the file cannot be read or is too large, or if a line has other content.
+/// Fails if the file cannot be read or is too large, or if a line is malformed.
 pub fn read_json_lines<T: DeserializeOwned>(
     path: &ConfinedPath,
     expected: &'static str,
@@ -104,11 +104,11 @@ pub(crate) fn each_json_line_within_limit<T: DeserializeOwned>(
     })
 }
 
-/// Reads a file with one JSON value a line, and passes each value to `take`. Only one line is in memory at a time, so the
-/// file may have any size.
+/// Reads a file with one JSON value per line and passes each value to `take`. Only one line is in memory at a
+/// time, so the file can be of any size.
 ///
 /// # Errors
-/// Fails if the file cannot be read, or if a line is too long or has other content.
+/// Fails if the file cannot be read, or if a line is too long or malformed.
 pub fn each_json_line<T: DeserializeOwned>(
     path: &ConfinedPath,
     expected: &'static str,
@@ -166,8 +166,8 @@ pub fn each_line(
     }
 }
 
-/// The last lines of a file before the byte `end`, among those that end in its last megabyte. A huge line that starts earlier is
-/// truncated. Invalid UTF-8 is replaced.
+/// Returns the last lines before byte offset `end`, looking back at most one megabyte. A very long line that
+/// starts earlier is truncated, and invalid UTF-8 is replaced.
 ///
 /// # Errors
 /// Fails if the file cannot be read.

@@ -13,7 +13,7 @@ pub struct StatusSample {
     pub time: u64,
     /// The node whose status was sampled.
     pub node: NodeId,
-    /// The status; absent if the node did not answer.
+    /// The status, or `None` if the node did not respond.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub status: Option<Status>,
     /// The id of the node's process, if it is known and was the same before and after the request.
@@ -21,13 +21,13 @@ pub struct StatusSample {
     pub pid: Option<i32>,
 }
 
-/// Something that the nodes of a target report, and whose invariants they claim to keep.
+/// A status value that a target's nodes report, and whose invariants they claim to uphold.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Reported {
-    /// The [term](Status::term), which has at most one leader and never falls.
+    /// The [term](Status::term), which has at most one leader and never decreases.
     Term,
-    /// The [commit index](Status::COMMIT_INDEX), which never falls while a node runs.
+    /// The [commit index](Status::COMMIT_INDEX), which never decreases while a node is running.
     CommitIndex,
     /// A [`StateHash`], which is the same for all nodes at one index.
     State,
@@ -79,7 +79,7 @@ pub struct DiskTotals {
     pub at_least: bool,
 }
 
-/// The length of a node's log at a time. One is written whenever the log has grown.
+/// The length of a node's log at a point in time, recorded whenever the log grows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LogMark {
     /// Nanoseconds since the start of the load.
@@ -93,6 +93,6 @@ pub struct LogMark {
 impl LogMark {
     /// The name of the file with the log marks, in the directory of a run.
     pub const FILE: &str = "logs.jsonl";
-    /// The time between two looks at a log.
+    /// The log polling interval, in nanoseconds.
     pub const PERIOD_NS: u64 = 100_000_000;
 }

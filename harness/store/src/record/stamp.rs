@@ -12,18 +12,18 @@ fn now_text(form: &str) -> String {
     Timestamp::now().strftime(form).to_string()
 }
 
-/// The current time in the format of `run.json`.
+/// Returns the current time in the format used by `run.json`.
 pub fn time_text() -> String {
     now_text("%Y-%m-%dT%H:%M:%SZ")
 }
 
-/// The time that is `span` ago, in the format of a run's directory name. These names sort by time.
+/// Returns the time `span` ago, formatted as in run directory names, which sort chronologically.
 pub fn time_stamp_before(span: Duration) -> String {
     let then = SignedDuration::try_from(span).ok().and_then(|span| Timestamp::now().checked_sub(span).ok());
     then.unwrap_or(Timestamp::MIN).strftime(STAMP).to_string()
 }
 
-/// The current time in the format of a run's directory name.
+/// Returns the current time, formatted as in run directory names.
 pub fn time_stamp() -> String {
     now_text(STAMP)
 }

@@ -17,7 +17,7 @@ pub struct TraceEvent {
     pub what: Happened,
 }
 
-/// What can happen. The numbers of messages and requests connect their events.
+/// The kind of a trace event. Message and request numbers link related events.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "what", rename_all = "kebab-case")]
 pub enum Happened {
@@ -26,7 +26,7 @@ pub enum Happened {
         /// The node whose process started.
         node: NodeId,
     },
-    /// A process ended.
+    /// A process exited.
     Down {
         /// The node whose process ended.
         node: NodeId,
@@ -100,7 +100,7 @@ pub enum Happened {
     Logged {
         /// The node whose log has the line.
         node: NodeId,
-        /// The line, without its end.
+        /// The log line, without its line terminator.
         line: String,
     },
     /// The node added an event to the history.
@@ -148,7 +148,7 @@ pub enum Happened {
         /// The reply as text.
         text: String,
     },
-    /// The client's operation ended.
+    /// The client's operation completed.
     Ended {
         /// The client thread.
         thread: usize,
@@ -174,9 +174,9 @@ pub enum Happened {
 
 impl Happened {
     /// The detail of a [`Happened::Traced`] that the node has not written itself.
-    const FROM_STATUS: &str = "(as its status shows)";
+    const FROM_STATUS: &str = "(according to its status)";
 
-    /// A node has another role or term, as its status shows.
+    /// Creates an event for a role or term change observed in a node's status.
     pub fn role(node: NodeId, role: &str, term: Option<u64>) -> Self {
         Self::Traced { node, event: format!("become-{role}"), detail: Self::FROM_STATUS.to_owned(), term }
     }

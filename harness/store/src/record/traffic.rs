@@ -3,8 +3,8 @@
 use ordalia_history::verdict::{Metric, Unit};
 use serde::{Deserialize, Serialize};
 
-/// The messages that were sent from the start of the nodes to their end, including those that were lost. A request and
-/// its reply are two messages.
+/// Counts of the messages sent over the nodes' lifetime, including lost messages. A request and its response
+/// count as two messages.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Traffic {
     /// Messages from a node to a node, which may be the sender itself.
@@ -18,7 +18,7 @@ pub struct Traffic {
 }
 
 impl Traffic {
-    /// The messages of nodes and services per operation; `None` without operations.
+    /// Returns the number of node and service messages per operation, or `None` if there were no operations.
     pub fn server_messages_per_op(&self) -> Option<f64> {
         self.per_op(self.between_nodes.saturating_add(self.with_services))
     }
@@ -27,7 +27,8 @@ impl Traffic {
         (self.operations > 0).then(|| messages as f64 / self.operations as f64)
     }
 
-    /// The messages per operation, without and with those of clients. Empty without operations.
+    /// Returns messages per operation, both excluding and including client messages. Empty if there were no
+    /// operations.
     pub fn metrics(&self) -> Vec<Metric> {
         let Some((servers, clients)) = self.server_messages_per_op().zip(self.per_op(self.with_clients))
         else {
@@ -36,7 +37,7 @@ impl Traffic {
         let metric = |name, title, value| Metric::cost(name, title, Unit::PerOperation, value);
         vec![
             metric("server_messages_per_op", "messages per operation, between servers", servers),
-            metric("all_messages_per_op", "messages per operation, with those of clients", servers + clients),
+            metric("all_messages_per_op", "messages per operation, including client messages", servers + clients),
         ]
     }
 }

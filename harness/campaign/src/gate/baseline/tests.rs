@@ -31,7 +31,7 @@ fn a_baseline_is_read_as_written_and_only_for_its_matrix() {
 fn other_versions_and_findings_without_a_reason_are_refused() {
     let other = refusal(r#"{"version": 9, "whatever": 1}"#);
     assert!(other.contains("expected a baseline of version 3, found 9"), "{other}");
-    assert!(refusal("[]").contains("expected a baseline, with its version"));
+    assert!(refusal("[]").contains("expected a baseline with a version field"));
     let mut silent = baseline();
     let known = KnownFinding {
         checker: "stats".into(),
@@ -42,7 +42,7 @@ fn other_versions_and_findings_without_a_reason_are_refused() {
     };
     silent.cells.entry("a".into()).or_default().known.push(known);
     let text = serde_json::to_string(&silent).unwrap();
-    assert!(refusal(&text).contains("expected a reason why the finding of stats in \"a\" is accepted"));
+    assert!(refusal(&text).contains("expected a reason for accepting the stats finding in \"a\""));
 }
 
 #[test]

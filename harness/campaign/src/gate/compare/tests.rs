@@ -234,7 +234,7 @@ fn a_thin_run_is_shown_but_does_not_block_a_covered_cell() {
     let now = |seed, round| if seed == 2 { thin(seed, round) } else { correct(seed, round) };
     let (report, reruns) = gate_on(None, Mode::Real, &correct, &now);
     assert_eq!((report.verdict(), reruns.len()), (Verdict::Valid, 0));
-    assert!(report.notes[0].contains("1 run with too little evidence"), "{:?}", report.notes);
+    assert!(report.notes[0].contains("1 run with insufficient evidence"), "{:?}", report.notes);
 }
 
 #[test]

@@ -47,7 +47,7 @@ fn without_concerns_the_summary_has_two_lines() {
         markdown(&GateReport { done: 3, planned: 3, cells: vec!["a".into()], ..GateReport::default() });
     assert_eq!(
         text,
-        "## Ordalia: no regression\n\n3 of 3 runs, of 1 cell; no metric was compared. The runs took 0 s.\n"
+        "## Ordalia: no regression\n\n3 of 3 runs across 1 cell; no metrics were compared. The runs took 0 s.\n"
     );
 }
 

@@ -74,7 +74,7 @@ impl Size {
         }
         let parts = many(self.count, self.unit);
         Err(Failure::usage(format!(
-            "expected at most one shard for each {}, found {shards} for {parts}",
+            "expected at most one shard per {}, found {shards} for {parts}",
             self.unit
         )))
     }
@@ -92,7 +92,8 @@ pub fn assignment(batch: &BatchArgs, outputs: &Outputs, size: Size) -> Result<Op
     }
     if !is_submitted && has_summary {
         return Err(Failure::usage(
-            "--shard cannot be used with --json, --junit or the outputs of a gate; give them to `results merge`",
+            "--shard cannot be used with --json, --junit or the gate output flags; pass them to \
+             `results merge` instead",
         ));
     }
     size.check(shard.count())?;
@@ -144,7 +145,7 @@ pub fn conclude_shard(assignment: &Assignment, published: &Published, unit: &str
         "{verdict}: shard {shard}: {done} of {planned}, {valid} valid, {unknown} unknown, {invalid} invalid"
     )?;
     writeln!(out, "result: {}", published.address)?;
-    writeln!(out, "`results merge` gives the verdict and the findings of all shards")?;
+    writeln!(out, "run `results merge` to see the verdict and findings across all shards")?;
 
     // A scheduler takes every other status than 0 for a crash, and would run the shard again.
     let is_done_for_scheduler = assignment.submission.is_some() && !published.interrupted;

@@ -137,7 +137,7 @@ impl Metrics {
         let wall_s = self.wall_s.max(1e-9);
         let cores_s = if self.processor_s > 0.0 { self.processor_s } else { wall_s * self.cores as f64 };
         format!(
-            "{:9} {} core{} {:>5.0} runs/min, {:>4.0}x real time; per second of one core: {:>5.1} runs, \
+            "{:9} {} core{} {:>5.0} runs/min, {:>4.0}x real time; per core-second: {:>5.1} runs, \
              {:>7.0} messages, {:>6.0} operations ({} of {} valid)",
             if self.faults { "faults" } else { "no faults" },
             self.cores,

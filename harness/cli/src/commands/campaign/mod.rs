@@ -95,7 +95,7 @@ pub fn run_here(campaign: &Campaign<'_>, outputs: &Outputs) -> Result<(CampaignD
 fn expect_closed_ranges(plan: &Plan, purpose: &str) -> Result<(), Failure> {
     let Some(cell) = plan.open_cell() else { return Ok(()) };
     Err(Failure::usage(format!(
-        "{}: expected seeds with an end for {purpose}, such as \"0..100\"",
+        "{}: expected a bounded seed range for {purpose}, such as \"0..100\"",
         cell.name
     )))
 }

@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use crate::streams::stdout;
 
-/// The most characters of a list of fields.
+/// The maximum length of a field list, in characters.
 const LISTED: usize = 400;
 
 /// The member `input` of the JSON output.
@@ -48,7 +48,7 @@ pub fn print_outcomes(outcomes: Outcomes, checked: Option<u64>) -> anyhow::Resul
     {
         write!(
             out,
-            "; the verdict counts the {} that may have changed the state or have shown it",
+            "; the verdict is based on the {} that may have changed or observed the state",
             count(checked)
         )?;
     }
@@ -60,8 +60,8 @@ fn reason(why: Dropped) -> (&'static str, &'static str) {
     match why {
         Dropped::Torn => ("torn", "incomplete"),
         Dropped::NoOperation => ("no_operation", "without an operation"),
-        Dropped::Nemesis => ("nemesis", "of the nemesis"),
-        Dropped::NoClient => ("no_client", "of nodes and services"),
+        Dropped::Nemesis => ("nemesis", "from the nemesis"),
+        Dropped::NoClient => ("no_client", "from nodes and services"),
         Dropped::NoTransaction => ("no_transaction", "without a transaction"),
         Dropped::OtherKey => ("other_key", "on other keys"),
         Dropped::NilRead => ("nil_read", "with a read of nil"),
@@ -72,8 +72,8 @@ fn reason(why: Dropped) -> (&'static str, &'static str) {
 fn numbering(by: NumberedBy) -> (&'static str, &'static str) {
     match by {
         NumberedBy::Index => ("index", "their index"),
-        NumberedBy::Line => ("line", "their line"),
-        NumberedBy::Position => ("position", "their position in the file, from 0"),
+        NumberedBy::Line => ("line", "their line number"),
+        NumberedBy::Position => ("position", "their zero-based position in the file"),
     }
 }
 

@@ -88,7 +88,8 @@ fn print_objects(check: &Check, checked: &Checked, outcomes: Outcomes, json: boo
     account::print_outcomes(outcomes, counted)
 }
 
-/// Verifies a certificate. The exit status is that of the proven verdict, and 255 if the certificate is wrong.
+/// Verifies a certificate. The exit status reflects the proven verdict, or is 255 if the certificate is
+/// invalid.
 pub fn verify(args: VerifyArgs) -> Outcome {
     let mut check = new_check(&args.history, &args.import, false);
     check.model = args.model;

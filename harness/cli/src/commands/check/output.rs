@@ -193,7 +193,8 @@ fn hints(judgement: &Judgement, check: &Check) -> Vec<String> {
             if let Some(keys) = counts.unfinished_key_count {
                 let keys = many(keys, "harder key");
                 hints.push(format!(
-                    "the check stopped at the violation, and left {keys} unfinished; --key KEY checks one"
+                    "the check stopped at the violation, leaving {keys} unfinished; use --key KEY to \
+                     check a single key"
                 ));
             }
 
@@ -201,7 +202,7 @@ fn hints(judgement: &Judgement, check: &Check) -> Vec<String> {
             let proofs = has_proofs(model.as_deref());
             let is_built_in = check.model.as_deref().and_then(ordalia::programs::named).is_none();
             let more = [
-                (check.html.is_none(), "--html FILE writes a page that shows it"),
+                (check.html.is_none(), "--html FILE writes a visualization"),
                 (proofs && check.minimal.is_none(), "--minimal FILE writes a minimal failing history"),
                 (proofs && is_built_in && check.certificate.is_none(), "--certificate FILE writes a proof"),
             ];
@@ -211,7 +212,8 @@ fn hints(judgement: &Judgement, check: &Check) -> Vec<String> {
             }
         }
         (Verdict::Unknown, Some(OtherModels { other_models })) if other_models.is_empty() => hints.push(
-            "no other model supports these operations; codes need names, as in --rename 0=get,1=put,2=append"
+            "no other model supports these operations; map numeric codes to names, as in --rename \
+             0=get,1=put,2=append"
                 .to_owned(),
         ),
         (Verdict::Unknown, Some(OtherModels { other_models })) => {

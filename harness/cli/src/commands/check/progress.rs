@@ -45,7 +45,7 @@ impl Display {
                 write(&progress, started, runs_on);
             }
         });
-        // Without a thread the progress is not displayed, but the check goes on.
+        // Without a thread, no progress is displayed, but the check continues.
         Self { end: Some(end), thread: thread.ok() }
     }
 }
@@ -90,7 +90,7 @@ fn write(progress: &Progress, started: Instant, runs_on: impl Fn(Duration) -> bo
     }
 }
 
-/// `checking: 1200 of 50000 operations ordered (2 %), 41 million steps of search, 3.2 s`
+/// `checking: 1200 of 50000 operations ordered (2 %), 41 million search steps, 3.2 s`
 fn line((ordered, total): (u64, u64), steps: u64, elapsed: Duration) -> String {
     let seconds = elapsed.as_secs_f64();
     if total == 0 {
@@ -99,7 +99,7 @@ fn line((ordered, total): (u64, u64), steps: u64, elapsed: Duration) -> String {
     let percent = u128::from(ordered) * 100 / u128::from(total);
     let steps = match steps / 1_000_000 {
         0 => String::new(),
-        millions => format!(", {millions} million steps of search"),
+        millions => format!(", {millions} million search steps"),
     };
     format!("checking: {ordered} of {total} operations ordered ({percent} %){steps}, {seconds:.1} s")
 }
@@ -113,7 +113,7 @@ mod tests {
         let text = line((500, 2_000), 41_200_000, Duration::from_millis(3_210));
         assert_eq!(
             text,
-            "checking: 500 of 2000 operations ordered (25 %), 41 million steps of search, 3.2 s"
+            "checking: 500 of 2000 operations ordered (25 %), 41 million search steps, 3.2 s"
         );
         assert_eq!(line((0, 0), 0, Duration::from_secs(1)), "checking: 1.0 s");
     }

@@ -20,7 +20,7 @@ const MAX_PRINTED: usize = 10;
 /// Prints the verdict, as JSON or as text.
 pub fn print(check: &Check, checked: &Checked, json: bool) -> anyhow::Result<()> {
     let mut others = checked.verdict.clone();
-    let isolation = others.checkers.remove(Isolation::NAME).context("expected a judgement of isolation")?;
+    let isolation = others.checkers.remove(Isolation::NAME).context("expected a result from the isolation checker")?;
     let details = isolation.get().context("expected the details of the isolation check")?;
     let levels = isolation.get().context("expected the verdicts on all isolation levels")?;
     if json {
@@ -83,22 +83,23 @@ fn print_isolation(
         }
     }
     for (head, list, tail) in [
-        ("holds", &levels.strongest, ", and all that is weaker"),
-        ("violated", &levels.weakest, ", and all that is stronger"),
-        ("undecided", &decidable(levels, level, subject), "; --level asks for one of them"),
+        ("holds", &levels.strongest, ", and all weaker levels"),
+        ("violated", &levels.weakest, ", and all stronger levels"),
+        ("undecided", &decidable(levels, level, subject), "; use --level to check one of them"),
         ("anomalies", &anomalies.keys().cloned().collect(), ""),
     ] {
         if !list.is_empty() {
             writeln!(out, "{head:11}{}{tail}", list.join(", "))?;
         }
     }
-    let search = if details.searched { ", with a search for the order of versions" } else { "" };
+    let search = if details.searched { ", including a search for the version order" } else { "" };
     let seconds = judgement.get::<CheckTime>().map_or(0.0, |time| time.seconds);
     writeln!(out, "checked in {seconds:.3} s{search}")?;
     if let Some(kind) = first_kind {
         writeln!(
             out,
-            "`explain {kind}` describes it; --html, --minimal and --certificate write a picture, a small history and a proof"
+            "`explain {kind}` describes this anomaly; --html, --minimal and --certificate write a \
+             diagram, a minimal history and a proof"
         )?;
     }
     Ok(())

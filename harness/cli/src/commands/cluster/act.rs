@@ -18,7 +18,7 @@ use crate::exit::Outcome;
 use crate::interactive::{Interactive, Reply, ask};
 use crate::streams::{note, stdout, wrapped};
 
-/// Asks the cluster, and prints its answer.
+/// Sends an action to the cluster and prints the response.
 pub fn act(catalog: &Catalog, results: &Path, action: &Action) -> Outcome {
     let text = match (ask(results, action)?, action) {
         (_, Action::Down) => {

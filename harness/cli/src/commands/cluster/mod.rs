@@ -1,4 +1,4 @@
-//! `ordalia cluster`: starts a cluster that keeps running, and acts on it by hand.
+//! `ordalia cluster`: starts a long-running cluster and controls it interactively.
 
 mod act;
 mod up;

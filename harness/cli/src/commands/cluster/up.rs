@@ -59,7 +59,7 @@ pub fn up(catalog: &Catalog, args: &UpArgs) -> Outcome {
         cut_off: Mutex::default(),
         faulty: Mutex::default(),
     });
-    // It has its own thread, because that of the test may move to the network of the nodes.
+    // This needs a dedicated thread, because the test thread may move into the nodes' network.
     let servers = runtime()?;
     let _socket = servers.block_on(async { Socket::open(&args.results, Arc::clone(&operator)) })?;
     let has_keys = test.target().info().supports.iter().any(|kind| kind == "write");
@@ -103,7 +103,7 @@ fn instructions(catalog: &Catalog, args: &UpArgs, nodes: u16, has_keys: bool) ->
     let of_keys = if has_keys { &["put x 1", "get x --node n1", "check"][..] } else { &[] };
     let actions = ["status"].iter().chain(of_keys).chain(&["kill n1", "heal", "down", "--help"]);
     let head =
-        format!("{} is up, n1 to n{nodes}. In another terminal, in this directory:\n", args.target.target);
+        format!("{} is up, with nodes n1 to n{nodes}. From another terminal in this directory, try:\n", args.target.target);
     actions.fold(head, |text, action| format!("{text}  {command} {action}\n"))
 }
 

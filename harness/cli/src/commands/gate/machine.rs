@@ -10,7 +10,7 @@ pub fn machine() -> String {
     let text = |path: &str| fs::read_to_string(path).unwrap_or_default();
     let model = model(&text("/proc/cpuinfo")).unwrap_or("processors").to_owned();
     let itself = [text("/etc/machine-id"), text("/proc/sys/kernel/hostname")].concat();
-    // An unoptimised program is so much slower that its metrics are like those of another machine.
+    // An unoptimised build is so much slower that it is effectively a different machine.
     let build = if is_optimised() { "" } else { ", unoptimised build" };
     format!("{} x {model} ({:08x}){build}", processors(), crc32fast::hash(itself.as_bytes()))
 }

@@ -49,7 +49,7 @@ pub fn gate(catalog: &Catalog, args: &GateArgs) -> Outcome {
         return shard::distribute(catalog, (&plan, &text, &file), &baseline, args);
     }
 
-    // Only the first round is resumed. The later ones repeat its jobs, and must not take its results.
+    // Only the first round is resumed. Later rounds rerun its jobs and must not reuse its results.
     let mut next_is_fresh = args.batch.limits.fresh;
     let run_round = |jobs, budget| {
         let fresh = std::mem::replace(&mut next_is_fresh, true);
@@ -83,13 +83,15 @@ fn outputs_of(args: &GateArgs) -> Outputs {
 fn check_plan(plan: &Plan) -> Result<(), Failure> {
     if let Some(cell) = plan.cells.iter().find(|cell| cell.expected_violation().is_some()) {
         return Err(Failure::usage(format!(
-            "the cell {:?} expects a violation, but a gate expects what its baseline has; leave out `expect`, or use `campaign`",
+            "the cell {:?} expects a violation, but a gate takes its expectations from the baseline; \
+             remove `expect`, or use `campaign`",
             cell.name
         )));
     }
     if let Some(cell) = plan.open_cell() {
         return Err(Failure::usage(format!(
-            "the cell {:?} has seeds without an end, but a gate compares each seed with its baseline; use a range such as \"0..20\"",
+            "the cell {:?} has an open-ended seed range, but a gate compares each seed with its \
+             baseline; use a range such as \"0..20\"",
             cell.name
         )));
     }
@@ -191,7 +193,7 @@ fn plant(catalog: &Catalog, plan: &mut Plan, bugs: &[String]) -> Result<(), Fail
                 .filter(|info| targets.contains(&info.name.as_str()))
                 .flat_map(|info| info.bugs);
             let known = known.map(|bug| bug.name);
-            return Err(Failure::usage(unknown("bug of the campaign's targets", bug, known)));
+            return Err(Failure::usage(unknown("planted bug", bug, known)));
         }
     }
     Ok(())

@@ -57,8 +57,8 @@ pub fn distribute(
     submitter.submit(on)
 }
 
-/// Runs the jobs of one shard, with the reruns that its real cells need. Its verdict is that of its new findings: metrics
-/// and missing findings can be judged only with all seeds.
+/// Runs one shard's jobs, plus any reruns that its native cells require. The verdict reflects only new
+/// findings, because judging metrics and missing findings requires all seeds.
 fn run_shard(
     mut own: Campaign<'_>,
     baseline: &Baseline,

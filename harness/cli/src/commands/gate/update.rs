@@ -31,7 +31,7 @@ pub fn update(catalog: &Catalog, args: &GateArgs) -> Outcome {
 
     // All repetitions get the timing that the baseline will store.
     let round = |jobs| super::round(catalog, &plan, &text, jobs, args, None);
-    let interrupted = interrupt::flag("the baseline is not changed")?;
+    let interrupted = interrupt::flag("leaving the baseline unchanged")?;
     let (timings, invalid_calibrations) =
         round(Vec::new()).calibrate(&Display::new(args.plain), &interrupted);
     let mut summaries: Vec<Summary> = Vec::new();
@@ -156,7 +156,7 @@ fn campaign_file(args: &GateArgs, former: Option<&Baseline>) -> Result<PathBuf, 
     }
     let baseline = args.baseline.display();
     let file = file.display();
-    Err(Failure::usage(format!("{baseline}: expected its campaign in {file}, or with --campaign")))
+    Err(Failure::usage(format!("{baseline}: expected its campaign in {file}; use --campaign to specify a different file")))
 }
 
 /// Why the old baseline accepts a finding.

@@ -49,8 +49,8 @@ pub fn node(catalog: &Catalog, mut args: NodeArgs) -> Outcome {
         data,
         events: args.events,
         token,
-        // Random for each incarnation: after a restart, a node must not draw the same numbers again, for example for
-        // its sessions. Only the simulator is repeatable.
+        // Random per incarnation: a restarted node must not generate the same numbers again, for example for
+        // its sessions. Only the simulator is reproducible.
         seed: rand::random(),
         reuse_port: true,
         exit_on_stdin_eof: args.until_eof,

@@ -80,7 +80,7 @@ impl Init {
         self.print_all(node.try_clone()?)?;
         print_message(&self.answer);
         for line in io::stdin().lines() {
-            let theirs: Value = serde_json::from_str(&line?).context("expected one JSON message a line")?;
+            let theirs: Value = serde_json::from_str(&line?).context("expected one JSON message per line")?;
             node.write_all(format!("{}\n", self.inward(&theirs, token)).as_bytes())?;
         }
         Ok(())

@@ -48,7 +48,7 @@ pub fn gc(results: &Path, args: &GcArgs) -> Outcome {
         }
         let plain = plan.compress.iter().map(|run| bytes_plain(run)).sum();
         writeln!(out, "would compress {} ({})", many(plan.compress.len(), "run"), bytes(plain))?;
-        writeln!(out, "would remove {}; add --yes to do it", many(plan.remove.len(), "run"))?;
+        writeln!(out, "would remove {}; add --yes to proceed", many(plan.remove.len(), "run"))?;
     }
     for (reason, count) in &plan.kept {
         writeln!(out, "kept {}: {reason}", many(*count, "run"))?;

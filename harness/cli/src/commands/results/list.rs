@@ -20,7 +20,7 @@ fn row_or_note(run: &StoredRun) -> Option<Row> {
         && let Err(why) = read_info(&run.file("run.json"))
         && run.file("run.json").exists()
     {
-        note!("ordalia: {} is left out: {why}", run.name);
+        note!("ordalia: skipping {}: {why}", run.name);
     }
     row
 }

@@ -31,11 +31,11 @@ pub fn conclude(catalog: &Catalog, shards: &Shards, outputs: &Outputs) -> Outcom
     let is_gate = matches!(tests, Tests::Gate { .. });
     if is_gate && outputs.json {
         return Err(Failure::usage(
-            "--json: these are the shards of a gate, which has --junit and --markdown",
+            "--json is not supported for gate shards; use --junit or --markdown",
         ));
     }
     if !is_gate && outputs.gate != GateOutputArgs::default() {
-        return Err(Failure::usage("--markdown, --github and --results-url are for the shards of a gate"));
+        return Err(Failure::usage("--markdown, --github and --results-url apply only to gate shards"));
     }
     match &tests {
         Tests::Campaign(settings) => campaign::merge(catalog, shards, settings, outputs),
@@ -54,7 +54,7 @@ fn find(args: &MergeArgs) -> Result<Shards, Failure> {
     for place in &args.places {
         let found = ShardSet::find(&crate::storage::open(place)?.storage)?;
         if found.is_empty() && args.places.len() > 1 {
-            note!("{} has no results of shards", place.display());
+            note!("{} contains no shard results", place.display());
         }
         sets.extend(found);
     }

@@ -22,7 +22,7 @@ pub fn results(catalog: &ordalia::Catalog, args: &ResultsArgs) -> Outcome {
         ResultsCommand::Open(args) => open::open(catalog, results, args),
         ResultsCommand::Serve(args) => crate::serve::serve(results, args),
         ResultsCommand::Report(args) => {
-            waiting("checking and drawing", || super::report::report(catalog, results, args))
+            waiting("checking the run and rendering the report", || super::report::report(catalog, results, args))
         }
         ResultsCommand::Merge(args) => merge::merge(catalog, results, args),
         ResultsCommand::Rm(args) => rm::rm(results, args),

@@ -24,7 +24,7 @@ pub fn open(catalog: &Catalog, results: &Path, args: &OpenArgs) -> Outcome {
     };
     writeln!(stdout(), "{}", page.display())?;
     if ["BROWSER", "DISPLAY", "WAYLAND_DISPLAY"].iter().all(|name| std::env::var_os(name).is_none()) {
-        note!("there is no display here; copy this file, set BROWSER, or use `results serve`");
+        note!("no display is available; copy this file, set BROWSER, or use `results serve`");
         return Ok(None);
     }
     let browser = std::env::var_os("BROWSER").unwrap_or_else(|| "xdg-open".into());
@@ -36,7 +36,8 @@ pub fn open(catalog: &Catalog, results: &Path, args: &OpenArgs) -> Outcome {
         .spawn()
     {
         note!(
-            "ordalia: {} cannot be started ({error}); open the file yourself, set BROWSER, or use `results serve`",
+            "ordalia: cannot start {} ({error}); open the file manually, set BROWSER, or use `results \
+             serve`",
             browser.display()
         );
     }

@@ -49,7 +49,7 @@ pub fn rm(results: &Path, args: &RmArgs) -> Outcome {
 fn find(results: &Path, name: &Path) -> Result<Named, Failure> {
     let root = resolve(results, name)?;
     let refused = || {
-        let expected = "expected the directory of a run, a campaign or a comparison";
+        let expected = "expected a run, campaign or comparison directory";
         Failure::usage(format!("{}: {expected} in {}", name.display(), results.display()))
     };
     let inside: PathBuf = root.strip_prefix(results).map_err(|_| refused())?.to_owned();

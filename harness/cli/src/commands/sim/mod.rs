@@ -1,7 +1,7 @@
 //! `ordalia sim`: runs tests in the simulator.
 //!
-//! A sweep runs many seeds. The first failing test is shrunk and stored with a report, and the commands that repeat it
-//! are printed. A single seed, or a stored run, is always stored.
+//! A sweep runs many seeds. It shrinks the first failing test, stores it with a report, and prints the
+//! commands that reproduce it. A single seed or a replay is always stored.
 
 mod sweeping;
 
@@ -52,7 +52,8 @@ impl<'a> Storing<'a> {
 pub fn sim(catalog: &Catalog, args: &SimArgs) -> Outcome {
     if args.real > 0 && catalog.find_target(&args.plan().target).is_ok_and(|target| !target.has_real_nodes) {
         return Err(Failure::usage(
-            "--real: this program has only the simulated build; a finding prints the command for the real one",
+            "--real: this binary contains only the simulated build; when a test fails, Ordalia prints \
+             the command for the real build",
         ));
     }
     if let Some(stored) = &args.replay {
@@ -77,11 +78,11 @@ pub fn sim(catalog: &Catalog, args: &SimArgs) -> Outcome {
             single_seed(catalog, test, args)
         };
     }
-    // `--budget` limits the time of the sweep. Without `--seeds`, the sweep then goes on until that time is up.
+    // `--budget` limits the sweep's duration. Without `--seeds`, the sweep runs until the budget is spent.
     let default = if args.batch.limits.budget.is_some() { 0..u64::MAX } else { DEFAULT_SEEDS };
     let seeds = args.seeds.clone().unwrap_or(default);
     if seeds.end == u64::MAX && args.batch.limits.budget.is_none() {
-        return Err(Failure::usage(format!("--seeds {}.. has no end, so it needs a --budget", seeds.start)));
+        return Err(Failure::usage(format!("--seeds {}.. is open-ended, so it requires --budget", seeds.start)));
     }
     if args.batch.is_local() {
         sweeping::sweep(catalog, &tests, seeds, args)
@@ -119,7 +120,7 @@ fn check_determinism(test: &SimTest) -> Outcome {
     let seed = test.settings.seed;
     let difference = test.difference()?;
     match &difference {
-        None => writeln!(out, "seed {seed} is deterministic: two runs had the same events")?,
+        None => writeln!(out, "seed {seed} is deterministic: two runs produced the same events")?,
         Some(difference) => writeln!(out, "seed {seed} is not deterministic: {difference}")?,
     }
     Ok(Some(if difference.is_none() { Verdict::Valid } else { Verdict::Invalid }))
@@ -136,7 +137,7 @@ fn single_seed(catalog: &Catalog, mut test: SimTest, args: &SimArgs) -> Outcome 
             break;
         }
         plan.time_limit = Some(plan.time_limit().saturating_mul(2));
-        note!("extending the test to {} for lack of evidence", span::text(plan.time_limit()));
+        note!("extending the test to {} to gather more evidence", span::text(plan.time_limit()));
         test = SimTests::with_all_workloads(catalog, &plan)?.test(test.settings.seed);
         kept = record_single(catalog, &test, args)?;
     }
@@ -167,28 +168,29 @@ fn record(catalog: &Catalog, test: &SimTest, storing: &Storing<'_>) -> Result<Ke
     crate::view::waiting("simulating", || keep(catalog, test, storing.results, &storing.budget, &recording))
 }
 
-/// Prints the commands that repeat a failing test, in the simulator and with real processes. With `--real`, it also
-/// runs the test with real processes, and prints how often the same checker fails. Real scheduling differs each time,
-/// so this number depends on the machine and its load.
+/// Prints the commands that reproduce a failing test in the simulator and with real processes. With `--real`,
+/// also runs the test with real processes and prints how often the same checker fails. Real scheduling
+/// varies, so that number depends on the machine and its load.
 fn repeat(
     catalog: &Catalog,
     directory: &RunDirectory,
     checker: &str,
     storing: &Storing<'_>,
 ) -> Result<(), Failure> {
-    note!("to repeat it exactly: {}", repeat_command(catalog, directory.root()));
+    note!("to replay it exactly: {}", repeat_command(catalog, directory.root()));
     let plan = repeated(directory.root())?;
     let target = catalog.find_target(&plan.target)?;
     if !target.has_real_nodes {
         note!(
-            "to repeat it with the real build, from its target file: {}",
+            "to reproduce it with the real build, using its target file: {}",
             command_for_file(directory.root())?
         );
         return Ok(());
     }
     if (target.topology.invariants)().iter().any(|info| info.name == checker) {
         note!(
-            "{checker} looks inside the nodes, so real processes may not show it; sweep with --no-invariants to see what clients notice"
+            "{checker} inspects internal node state, so the violation may not be visible with real \
+             processes; sweep with --no-invariants to see what clients observe"
         );
     }
 
@@ -200,7 +202,7 @@ fn repeat(
             return Ok(());
         }
     };
-    note!("to repeat it with real processes: {}", test.settings().command);
+    note!("to reproduce it with real processes: {}", test.settings().command);
 
     // Real runs are not deterministic, so count in how many of them the same checker fails.
     let (_keep, never) = watch::channel(false);

@@ -145,7 +145,7 @@ pub(super) fn shrink_and_store(
     }
     note!("report: {}", kept.directory.report().join("index.html").display());
     if ordalia::script::store(catalog, &kept.directory)?.is_some() {
-        note!("its faults as a script: {}", kept.directory.file(ordalia::script::FILE).display());
+        note!("fault script: {}", kept.directory.file(ordalia::script::FILE).display());
     }
     repeat(catalog, &kept.directory, checker, storing)
 }
@@ -155,7 +155,7 @@ fn print_shrunk(shrunk: &Shrunk, operations: u64) {
     let Shrunk { settings, tried, end } = shrunk;
     let more = match end {
         ShrinkEnd::Smallest => "",
-        ShrinkEnd::OutOfEvents => "; stopped at the limit of simulated events",
+        ShrinkEnd::OutOfEvents => "; stopped at the simulated event limit",
         ShrinkEnd::OutOfTime => "; stopped at the time limit, see --shrink-time",
     };
     let parts = [
@@ -166,7 +166,7 @@ fn print_shrunk(shrunk: &Shrunk, operations: u64) {
     ];
     let parts = parts.join(", ");
     let tried = many(*tried, "test");
-    note!("shrunk to {parts} within a load of {} ({tried}{more}):", span::text(settings.time_limit));
+    note!("shrunk to {parts} with a load phase of {} ({tried}{more}):", span::text(settings.time_limit));
     let faults = fault_lines(settings);
     for fault in faults.iter().take(LISTED_FAULTS) {
         note!("  planned {fault}");
@@ -175,7 +175,8 @@ fn print_shrunk(shrunk: &Shrunk, operations: u64) {
         note!("  and {} more, which are in schedule.json", faults.len() - LISTED_FAULTS);
     }
     if let Some(node) = settings.schedule.leader {
-        note!("  in these faults, {node} changes places with the node that leads when the load begins");
+        note!("  in these faults, {node} is swapped with whichever node is the leader when the load \
+             phase starts");
     }
     note!("  with {}", settings.described());
 }
@@ -238,7 +239,7 @@ fn print(tests: &SimTests, swept: &Swept, json: bool) -> anyhow::Result<()> {
         for (checker, total) in counts.into_iter().filter(|(_, total)| *total > LISTED) {
             writeln!(
                 out,
-                "  and {} more {what} by {checker}; --json lists all",
+                "  and {} more {what} according to {checker}; use --json to list them all",
                 count((total - LISTED) as u64)
             )?;
         }

@@ -13,19 +13,19 @@ use ordalia_store::record::{
 /// Why a reply is not the expected one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Problem {
-    /// The node did not answer within this time.
+    /// The node did not respond within this time.
     Timeout(Duration),
     /// The connection was refused or closed.
     Connection,
     /// The server demands credentials.
     Denied,
-    /// The client cannot read the answer, or has ended.
+    /// The client cannot parse the response, or has exited.
     Unreadable,
     /// The client program has caught an exception that it did not expect.
     Exception,
     /// A read returned a value that an acknowledged update had replaced, although both are described correctly.
     Stale,
-    /// Any other answer.
+    /// Any other response.
     Unexpected,
 }
 
@@ -60,23 +60,26 @@ impl Problem {
         self.advice_for(&expected, sample.remedy, if is_missing { &ClientKind::Described } else { client })
     }
 
-    /// What to do about the problem. `remedy` is for an unexpected answer to a request that the target file describes.
+    /// Returns advice on fixing the problem. `remedy` applies to an unexpected response to a request defined
+    /// in the target file.
     pub fn advice_for(self, expected: &str, remedy: &str, client: &ClientKind) -> String {
         match (self, client) {
             (Self::Timeout(timeout), _) => format!(
-                "no answer came within {timeout:?}: the node hangs or is slow. See its log; a slow node needs a longer --client-timeout"
+                "no response within {timeout:?}: the node is hung or slow. Check its log, and increase \
+                 --client-timeout if it is just slow"
             ),
             (Self::Connection, _) => {
-                "the node refused or closed the connection. See its log for a crash".to_owned()
+                "the node refused or closed the connection. Check its log for a crash".to_owned()
             }
             (Self::Denied, _) => {
-                "the server demands credentials. Start it without authentication, or set `user` and `password`, or `token`, in [client]"
+                "the server requires credentials. Start it without authentication, or set either \
+                 `user` and `password` or `token` in [client]"
                     .to_owned()
             }
             (Self::Exception, _) => client.remedy(),
             (Self::Stale, _) => format!(
-                "expected {expected}, which the node had acknowledged. This is a stale read or a lost update of the system: \
-                 reads and writes are described correctly"
+                "expected {expected}, which the node had acknowledged. Reads and writes are configured \
+                 correctly, so this is a stale read or a lost update in the system itself"
             ),
             (Self::Unexpected | Self::Unreadable, ClientKind::Described) => {
                 format!("expected {expected}; {remedy}")

@@ -32,13 +32,13 @@ use crate::commands::consent;
 use crate::exit::Outcome;
 use crate::streams::stdout;
 
-/// The time-out of a request, unless that of the clients is longer.
+/// The request timeout, unless the client timeout is longer.
 const TIMEOUT: Duration = Duration::from_secs(3);
-/// How long a request to a paused node is under way. It is shorter than usual election time-outs.
+/// How long a request to a paused node stays in flight. This is shorter than typical election timeouts.
 const MOMENT: Duration = Duration::from_millis(300);
 /// How long a cluster may refuse requests after a start.
 const PATIENCE: Duration = Duration::from_secs(8);
-/// The most characters of a request or a reply of the workload in a line.
+/// The maximum displayed length of a workload request or reply, in characters.
 const SHOWN: usize = 160;
 
 /// Checks a target. A problem of its description is wrong usage, and one of the system itself has a verdict.
@@ -126,9 +126,9 @@ struct Check<'t> {
     /// The types of request that the description has.
     supports: &'t [String],
     operations: &'t Operations,
-    /// The time-out of clients in a run.
+    /// The client timeout used in runs.
     client_timeout: Duration,
-    /// The longest time that an expected answer has taken.
+    /// The highest latency of any expected response.
     slowest: Duration,
     /// False if the faults are tried with an operation of the workload, which may only read.
     is_update_certain: bool,
@@ -178,7 +178,7 @@ impl Check<'_> {
             return Ok(());
         };
         self.is_update_certain = false;
-        line("", format!("the faults are tried with {}", shorten(&attempt.request.to_string(), SHOWN)));
+        line("", format!("testing faults with {}", shorten(&attempt.request.to_string(), SHOWN)));
         self.try_faults(node, client.as_mut(), &attempt.request, samples).await
     }
 
@@ -193,7 +193,8 @@ impl Check<'_> {
         if matches!(self.target.info().site, Site::Running(_)) {
             line(
                 "note",
-                "the system was already running, so no fault was tried; a short run tries its commands",
+                "the system was already running, so no faults were tested; use a short run to test its \
+                 fault commands",
             );
         } else if self.pause(node, client, update).await? && self.kill(node, client, update).await? {
             self.restart(node, samples.after_restart.as_ref()).await?;
@@ -215,12 +216,13 @@ impl Check<'_> {
         let name = &operations.name;
         if tried.kinds.is_empty() {
             let what =
-                format!("the workload {name} had no operation for {patience:?}, so it cannot be tried");
-            self.report(&what, "a run with --faults none shows whether it works", Some(Verdict::Unknown));
+                format!("the {name} workload generated no operations for {patience:?}, so it cannot be \
+                     tested");
+            self.report(&what, "run it with --faults none to see whether it works", Some(Verdict::Unknown));
             return Ok(tried);
         }
         let kinds = Vec::from_iter(tried.kinds.keys().copied());
-        line("", format!("the workload {name} has sent: {}", kinds.join(", ")));
+        line("", format!("the {name} workload sent: {}", kinds.join(", ")));
         for kind in tried.kinds.values() {
             self.report_kind(kind);
         }
@@ -230,10 +232,11 @@ impl Check<'_> {
         Ok(tried)
     }
 
-    /// Prints the best attempt of a kind of operation. It is a problem if a test needs an answer to this kind, and none came.
+    /// Prints the best attempt for an operation type. Reports a problem if tests require a response to this
+    /// type and none arrived.
     fn report_kind(&mut self, kind: &Kind) {
         const REMEDY: &str =
-            "see the log of the node, and compare what the client sends with what the server expects";
+            "check the node's log, and compare what the client sends with what the server expects";
         let Attempt { node, request, reply, took, .. } = &kind.best;
         let request = shorten(&request.to_string(), SHOWN);
         let what = format!("{node}: {request} → {}", shorten(&describe(reply), SHOWN));
@@ -247,7 +250,7 @@ impl Check<'_> {
                 Reply::Refused(_) => ClientKind::Described,
                 _ => self.target.inspector().client_kind(*node),
             };
-            let advice = problem.advice_for("that some operation of this kind succeeds", REMEDY, &client);
+            let advice = problem.advice_for("at least one operation of this kind to succeed", REMEDY, &client);
             self.report(&what, &advice, problem.verdict());
         } else {
             line("note", format!("{what}; a test can pass without this kind of operation"));
@@ -257,7 +260,7 @@ impl Check<'_> {
     /// Names the rare operations and the types of request that were not sent.
     fn note_untried(&self, samples: &Samples, tried: &Tried) {
         for f in self.operations.rare.iter().filter(|f| !tried.has(f)) {
-            line("note", format!("{f}: not tried, because the workload had no such operation in this time"));
+            line("note", format!("{f}: not tried, because the workload generated no such operation in the time available"));
         }
         let mut untried = Vec::new();
         for kind in self.supports {
@@ -267,16 +270,16 @@ impl Check<'_> {
             }
         }
         if !untried.is_empty() {
-            line("note", format!("{}: not tried; --workload chooses other operations", untried.join(", ")));
+            line("note", format!("{}: not tried; use --workload to exercise other operations", untried.join(", ")));
         }
     }
 
     /// Prints the states of the replicas. Those at the same index must have the same hash.
     async fn compare_states(&mut self) {
-        const REMEDY: &str = "either `hash` in [state] selects something that each node has for itself, or the replicas differ";
+        const REMEDY: &str = "either `hash` in [state] selects node-specific data, or the replicas differ";
         let (states, error) = self.live.states().await;
         for StateHash { node, index, hash } in &states {
-            line("", format!("{node} has the state {hash} at index {index}"));
+            line("", format!("{node} has state {hash} at index {index}"));
         }
         error.inspect(|error| line("note", error));
         let differs = |candidate: &&StateHash| {
@@ -327,7 +330,8 @@ impl Check<'_> {
         Ok(())
     }
 
-    /// Sends a sample, and repeats it while its result is still to arrive. Returns the last reply and its latency.
+    /// Sends a sample request, retrying while its result is still pending. Returns the last reply and its
+    /// latency.
     async fn send_sample(&self, client: &mut dyn Client, sample: &Sample) -> (Reply, Duration) {
         let first_sent = Instant::now();
         loop {
@@ -363,7 +367,7 @@ impl Check<'_> {
             let reply = client.call(update, self.timeout()).await;
             let advice = match reply {
                 Reply::Refused(_) if !reply.is_answered() => {
-                    "; if this means \"ask the leader\", list it under `redirect` in [errors]"
+                    "; if this means \"retry on the leader\", list it under `redirect` in [errors]"
                 }
                 _ => "",
             };
@@ -381,7 +385,8 @@ impl Check<'_> {
             line(
                 "note",
                 format!(
-                    "an answer took {slowest:.2?}, but clients give up after {timeout:?}; raise --client-timeout"
+                    "a response took {slowest:.2?}, but clients time out after {timeout:?}; raise \
+                     --client-timeout"
                 ),
             );
         }
@@ -389,7 +394,7 @@ impl Check<'_> {
         if self.live.proxied_bytes() == Some(0) && self.problems.is_empty() {
             line(
                 "note",
-                "the nodes sent each other nothing through the proxies, so partitions would change nothing",
+                "no traffic between nodes passed through the proxies, so partitions would have no effect",
             );
         }
         for advice in &samples.advice {
@@ -425,7 +430,7 @@ impl Check<'_> {
         self.live.clients().into_iter().next()
     }
 
-    /// Tests what the client makes of an answer that never comes. Returns whether the pause had an effect.
+    /// Tests how the client handles a response that never arrives. Returns whether the pause had an effect.
     async fn pause(
         &mut self,
         node: NodeId,
@@ -436,7 +441,7 @@ impl Check<'_> {
         let (reply, still_answers) = self.live.call_stopped(node, client, update, TIMEOUT).await;
         match still_answers {
             true => self.report_no_effect(node, "paused", &reply),
-            false => self.expect_unknown("an answer that never comes", &reply),
+            false => self.expect_unknown("a response that never arrives", &reply),
         }
         self.live.resume(node).await.map(|()| !still_answers)
     }
@@ -457,12 +462,12 @@ impl Check<'_> {
         };
         let (reply, killed) = tokio::join!(client.call(update, TIMEOUT), kill);
         killed?;
-        self.expect_unknown("a connection that is cut during a request", &reply);
+        self.expect_unknown("a connection that drops during a request", &reply);
         let (reply, still_answers) = self.live.call_stopped(node, client, update, TIMEOUT).await;
         match still_answers {
             true => self.report_no_effect(node, "killed", &reply),
             false if reply.is_answered() => {
-                line("note", format!("{node} is down, and the client asked another node"))
+                line("note", format!("{node} is down, and the client contacted another node"))
             }
             false => line("ok", format!("{node} is down → {}", describe(&reply))),
         }
@@ -471,7 +476,7 @@ impl Check<'_> {
 
     fn expect_unknown(&mut self, case: &str, reply: &Reply) {
         const REMEDY: &str =
-            "the request may still take effect, so the client must say that its outcome is unknown";
+            "the request may still take effect, so the client must report its outcome as unknown";
         let what = format!("{case} → {}", describe(reply));
         match reply {
             // A stopped node cannot complete a TLS handshake, so a client that needs a new connection sends nothing.
@@ -479,7 +484,7 @@ impl Check<'_> {
                 line("note", format!("{what}; no connection could be opened, so this case was not tried"))
             }
             _ if is_definite_failure(reply) && !self.is_update_certain => {
-                line("note", format!("{what}; this is right only if the operation never changes anything"))
+                line("note", format!("{what}; this is correct only if the operation has no side effects"))
             }
             _ if is_definite_failure(reply) => self.report(&what, REMEDY, None),
             _ => line("ok", what),
@@ -487,9 +492,10 @@ impl Check<'_> {
     }
 
     fn report_no_effect(&mut self, node: NodeId, state: &str, reply: &Reply) {
-        const REMEDY: &str = "the fault had no effect. Faults reach only the processes that `command` starts, so it must be the \
-                              server itself, and no wrapper such as `docker run` or `ssh`. For those, run a Compose file, or use --hosts";
-        self.report(&format!("{node} is {state}, and still answers → {}", describe(reply)), REMEDY, None);
+        const REMEDY: &str = "the fault had no effect. Faults reach only the processes that `command` starts, so it \
+             must launch the server directly, not through a wrapper such as `docker run` or `ssh`. For \
+             containers or remote nodes, use a Compose file or --hosts";
+        self.report(&format!("{node} is {state}, but still responds → {}", describe(reply)), REMEDY, None);
     }
 
     async fn restart(&self, node: NodeId, kept: Option<&Sample>) -> Result<(), RunError> {

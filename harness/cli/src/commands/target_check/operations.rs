@@ -50,10 +50,10 @@ pub(super) struct Attempt {
 
 /// What the operations of one kind have shown.
 pub(super) struct Kind {
-    /// An operation with the best outcome. Of several that were answered, it is the fastest.
+    /// The operation with the best outcome. If several received a response, this is the fastest.
     pub best: Attempt,
     pub outcome: Served,
-    /// Whether a test cannot pass unless this kind is answered.
+    /// Whether a test requires a response to this operation type in order to pass.
     pub is_required: bool,
 }
 
@@ -226,7 +226,8 @@ impl<'a> Load<'a> {
         }
     }
 
-    /// Whether the load is long enough, each kind that must be answered has been, and the rare operations were sent.
+    /// Whether the load has run long enough, every required operation type has received a response, and the
+    /// rare operations have been sent.
     fn has_seen_enough(&self) -> bool {
         self.invoked >= MIN_OPERATIONS
             && self.tried.kinds.values().all(|kind| kind.is_answered() || !kind.is_required)

@@ -72,7 +72,7 @@ pub(super) fn print(catalog: &Catalog, test: &RealTest) -> Result<Checked, Failu
     if test.settings().plan.failover_time == Some(Failover::Never) {
         calibration.timing.failover_time = Some(Failover::Never);
     }
-    line("timing", "with these lines in the target file, no test has to measure them again:");
+    line("timing", "add these lines to the target file to avoid measuring them again:");
     line("", "[defaults]");
     for text in lines(&calibration.timing) {
         line("", text);

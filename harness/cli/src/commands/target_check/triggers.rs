@@ -40,12 +40,13 @@ pub(super) async fn watch_during<T>(target: &dyn Target, steps: impl Future<Outp
     for name in names {
         match fired.borrow().get(name.as_str()) {
             Some((node, after)) => {
-                line("ok", format!("the trigger {name} fired at {node} after {after:.2?}"))
+                line("ok", format!("the {name} trigger fired on {node} after {after:.2?}"))
             }
             None => line(
                 "note",
                 format!(
-                    "the trigger {name} did not fire in these steps; unless its event is rare, check its text"
+                    "the {name} trigger did not fire during this check; unless the event is rare, \
+                     verify the text that it matches"
                 ),
             ),
         }

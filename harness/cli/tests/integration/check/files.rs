@@ -46,7 +46,7 @@ fn files_from_other_people_have_the_right_verdict() {
         ("renumbered.edn", 1, "read by process 1 (events 2–3)"),
         ("mostly-failed.edn", 0, "42 transactions, 2 committed"),
         ("committed-false.jsonl", 254, "--map type=committed"),
-        ("committed-false.jsonl --map type=committed", 1, "G1a: T2 read 1 in key x, but its writer T1"),
+        ("committed-false.jsonl --map type=committed", 1, "G1a: T2 read 1 from key x, but its writer T1"),
         ("session-id.jsonl", 1, "G-single-process"),
         ("session-id.jsonl --ignore session_id --level strong-session-serializable", 2, "no sessions"),
         ("err.jsonl", 0, "err (as error)"),
@@ -55,26 +55,26 @@ fn files_from_other_people_have_the_right_verdict() {
         ("otherkey.csv --map key=register", 0, "valid"),
         ("nemesisname.jsonl", 1, "returned 7"),
         ("okvalue-differs.edn", 255, "okvalue-differs.edn:2: expected all micro-operations"),
-        ("initial0.jsonl --initial 0", 1, "read nil in key x"),
+        ("initial0.jsonl --initial 0", 1, "read nil from key x"),
         ("info-session.jsonl --level strong-session-serializable", 1, "G0-process"),
         ("own-write.edn --level read-committed", 1, "internal"),
         ("own-write.edn --level read-uncommitted", 1, "internal"),
         ("nsfloat.csv", 1, "returned nil"),
         ("ties-events.jsonl", 0, "valid"),
         ("ties.csv", 2, "the clock is too coarse"),
-        ("append-result.jsonl", 1, "appends return the value before them"),
+        ("append-result.jsonl", 1, "each append returns the value from before the append"),
         ("put-version.jsonl", 1, "invalid: versioned-kv"),
-        ("cas-not-ok.jsonl", 1, "counts as refused"),
+        ("cas-not-ok.jsonl", 1, "is treated as rejected"),
         ("cas-not-ok.jsonl --rename false=info", 0, "1 with an unknown outcome)"),
         ("zero-values.jsonl --rename 0=get,1=put,2=append", 0, "valid: kv"),
         ("versioned-puts.jsonl --rename 0=get,1=put,null=ok", 0, "5 ok, 1 failed, 0 with an unknown outcome"),
         ("no-put.jsonl --rename 0=get,1=put,2=append", 0, "--rename 1=put has no effect"),
         ("revision-falls.jsonl --model revision-register", 1, "valid with --checker linearizable"),
         ("revision-falls.jsonl --model revision-register --checker linearizable", 0, "valid"),
-        ("stale-set", 1, "using the checker set-full-linearizable"),
-        ("stale-set --checker set-full", 0, "results.edn says that the test is invalid"),
+        ("stale-set", 1, "using the set-full-linearizable checker"),
+        ("stale-set --checker set-full", 0, "results.edn reports the test as invalid"),
         ("stale-set --checker set-full", 0, "allows the stale reads of 1 element"),
-        ("lost-increment.edn --level serializable --initial 0", 1, "T2 and T3 both read 0 in key n"),
+        ("lost-increment.edn --level serializable --initial 0", 1, "T2 and T3 both read 0 from key n"),
         ("stale-range", 1, "saw the store at revision 2"),
         ("stale-range/client-2/operations.json", 254, "check the directory stale-range"),
         ("counter-nil.edn --checker counter", 0, "valid"),
@@ -106,11 +106,11 @@ fn an_unused_field_that_looks_like_an_outcome_is_refused() {
         &with_column("result", ["ok", "EIO", "ok"]),
         "",
         254,
-        "h:3: the field result says that another write",
+        "h:3: the result field marks another write",
     );
     expect(&with_column("result", ["ok", "EIO", "ok"]), "--rename EIO=info", 0, "valid");
     expect(&with_column("result", ["", "EIO", ""]), "", 254, "h:3: the result \"EIO\"");
-    expect(&with_column("status", ["ok", "", "ok"]), "", 254, "h:3: the field status");
+    expect(&with_column("status", ["ok", "", "ok"]), "", 254, "h:3: the status field");
     expect(&with_column("status,committed", ["ok,true", "ok,false", "ok,true"]), "", 254, "committed");
 }
 
@@ -160,7 +160,7 @@ fn harmless_fields_are_ignored_and_named() {
         ["1,a,r1,false,0", "1,b,r2,false,0", "2,a,r3,false,0"],
     ) + "nemesis,kill,,7,8,,,,,\n";
     let said = expect(&history, "", 1, "fields ignored: latency_ms, rc, request, retry, server\n");
-    assert!(said.contains("read 4 records, dropped 1 (1 of the nemesis)"), "{said}");
+    assert!(said.contains("read 4 records, dropped 1 (1 from the nemesis)"), "{said}");
     let input = &verdict(&history, &[])["input"];
     assert_eq!(
         (&input["records"], &input["dropped"], &input["assumed_ok"]),
@@ -201,7 +201,7 @@ fn a_missing_row_is_an_observation_except_for_knossos() {
     let flags = "--model multi-register --initial x=0";
     expect("f,value,call,return\ntxn,[[:read :x 0]],1,2\ntxn,[[:read :x nil]],3,4\n", flags, 1, "invalid");
     let edn = "{:f :txn :value [[:read :x 0]] :call 1 :return 2} {:f :txn :value [[:read :x nil]] :call 3 :return 4}";
-    expect(edn, flags, 0, "1 read of nil counts as unknown");
+    expect(edn, flags, 0, "1 read of nil is treated as unknown");
     let deleted = "ops,call,return\n[[:r 1 0] [:w 1 nil] [:r 2 nil]],1,2\n[[:r 1 nil] [:append 2 1] [:w 3 1]],3,4\n[[:r 3 1]],5,6\n";
     expect(deleted, "--initial 0", 0, "valid");
 }
@@ -271,7 +271,7 @@ fn the_version_of_a_format_is_no_argument() {
 fn an_empty_outcome_can_be_renamed() {
     let history = r#"{"f":"write","value":1,"call":1,"return":2,"status":""}
         {"f":"read","value":1,"call":3,"return":4,"status":""}"#;
-    expect(history, "", 255, "the word null stands for an empty field");
+    expect(history, "", 255, "use the word null for an empty field");
     expect(history, "--rename null=ok", 0, "valid");
 }
 
@@ -292,7 +292,7 @@ fn results_of_writes_are_checked_or_named() {
         )
     };
     expect(&events("x,2"), "", 255, "h:3: expected the write of 1");
-    expect(&events("y,1"), "", 255, "h:3: expected the key");
+    expect(&events("y,1"), "", 255, "h:3: expected the invocation's key");
 }
 
 #[test]
@@ -302,7 +302,7 @@ fn findings_name_events_as_the_file_does() {
     let found = &verdict(history, &[])["checkers"]["linearizable"];
     assert_eq!((&found["findings"][0]["wrong"], &found["since"]["invoke_index"]), (&json!(2), &json!(3)));
     let aborted = "{:index 70 :process 0 :type :ok :value [[:r :x [1]]]}\n{:index 50 :process 1 :type :fail :value [[:append :x 1]]}\n";
-    expect(aborted, "", 1, "T70 read 1 in key x, but its writer T50");
+    expect(aborted, "", 1, "T70 read 1 from key x, but its writer T50");
     let finding = &verdict(aborted, &[])["checkers"]["isolation"]["findings"][0];
     assert_eq!(
         (&finding["operations"], &finding["wrong"], &finding["key"]),
@@ -419,7 +419,7 @@ fn the_terminal_and_the_page_cite_the_lines_and_names_of_the_file() {
             "read by process carol (event 2)",
             "by process carol, event 2",
             "write 2 by process bob",
-            "times count from the earliest time in the file, 100.5",
+            "times are relative to the earliest timestamp in the file, 100.5",
         ] {
             assert!(text.contains(cited), "{cited}: {text}");
         }
@@ -436,5 +436,5 @@ fn an_ignored_field_that_looks_like_the_time_is_refused_if_it_would_change_the_o
     std::fs::write(directory.path().join("f.csv"), format!("{header}\n{records}\n")).unwrap();
     expect_in(directory.path(), "check f.csv", 254, "--map time=wallclock");
     expect_in(directory.path(), "check f.csv --map time=wallclock", 0, "valid");
-    expect_in(directory.path(), "check f.csv --ignore wallclock", 1, "the file has no times");
+    expect_in(directory.path(), "check f.csv --ignore wallclock", 1, "the file has no timestamps");
 }

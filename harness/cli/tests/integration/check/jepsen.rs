@@ -69,7 +69,7 @@ fn the_final_polls_of_maelstrom_are_read_from_its_table() {
         0,
         "history.txt",
     );
-    expect_in(store(&[("history.edn", &edn)]).path(), "check store/latest", 2, "its result is not recorded");
+    expect_in(store(&[("history.edn", &edn)]).path(), "check store/latest", 2, "its result was not recorded");
 }
 
 #[test]
@@ -78,29 +78,29 @@ fn the_checker_is_that_of_the_workload() {
     let transfer = "0 transfer {:from,0,:to,1,:amount,3} nil";
     let overdrawn = &[transfer, "0 read nil {0,-1,1,11}"][..];
     for (operations, entries, status, text) in [
-        (&["0 echo \"a\" {:echo,\"a\"}"][..], MAELSTROM, 0, "checker echo"),
-        (&["0 echo \"a\" {:echo,\"b\"}"], MAELSTROM, 1, "checker echo"),
-        (&["0 add 1 1", "1 read nil nil", "1 read nil [1]"], "", 0, "checker set-full"),
-        (stale_count, MAELSTROM, 0, "checker final-sum"),
-        (stale_count, "", 1, "checker counter"),
+        (&["0 echo \"a\" {:echo,\"a\"}"][..], MAELSTROM, 0, "echo checker"),
+        (&["0 echo \"a\" {:echo,\"b\"}"], MAELSTROM, 1, "echo checker"),
+        (&["0 add 1 1", "1 read nil nil", "1 read nil [1]"], "", 0, "set-full checker"),
+        (stale_count, MAELSTROM, 0, "final-sum checker"),
+        (stale_count, "", 1, "counter checker"),
         (
             &["0 enqueue 1 1", "0 enqueue 2 2", "1 dequeue nil 2", "1 dequeue nil 1"],
             "",
             0,
-            "checker total-queue-at",
+            "total-queue-at-least-once checker",
         ),
         (overdrawn, "", 1, "--negative-balances"),
-        (overdrawn, " :negative-balances? true", 0, "from :negative-balances?"),
+        (overdrawn, " :negative-balances? true", 0, "because of :negative-balances?"),
         (overdrawn, " :negative-balances? true\n :total-amount 100", 1, "expected 100"),
         (&["0 read nil 0", "0 write 1 1"], " :model {:value 0}", 0, "initial value 0"),
-        (&["0 frob 1 1"], "", 2, "no model has the operations frob"),
+        (&["0 frob 1 1"], "", 2, "no model supports the operations frob"),
         (&["0 write 1 1", "0 read nil 1", "0 cas [2,3] fail"], " :db 1", 0, "valid"),
         (&["0 write 1 1", "0 read nil 1", "0 cas [2,3] fail"], MAELSTROM, 2, "0 of 1 cas operation"),
     ] {
         expect_in(test(operations, entries).path(), "check store/latest", status, text);
     }
     for (operations, status, text) in [
-        (["0 add 1 1", "1 read nil []", "1 read nil [1]"], 1, "using the model set"),
+        (["0 add 1 1", "1 read nil []", "1 read nil [1]"], 1, "using the set model"),
         (["0 read nil 0", "1 write 1 1", "1 read nil 1"], 0, "using the initial value 0"),
         (["1 write 1 1", "1 read nil 1", "0 read nil 0"], 1, "ever wrote 0"),
         (["0 cas [1,0] fail", "1 read nil 0", "1 write 1 1"], 0, "using the initial value 0"),
@@ -121,12 +121,12 @@ fn a_test_that_failed_passes_only_for_a_property_that_the_user_names() {
         (["0 txn [[:w,1,1]] [[:w,1,1]]", "1 txn [[:r,1,nil]] [[:r,1,1]]"], "--level serializable"),
     ] {
         let failed = store(&[("history.edn", &serial(&operations)), ("results.edn", "{:valid? false}")]);
-        expect_in(failed.path(), "check store/latest", 2, "results.edn says that the test is invalid");
+        expect_in(failed.path(), "check store/latest", 2, "results.edn reports the test as invalid");
         expect_in(
             failed.path(),
             &format!("check store/latest {flag}"),
             0,
-            "results.edn says that the test is invalid",
+            "results.edn reports the test as invalid",
         );
     }
 }
@@ -136,12 +136,12 @@ fn transactions_are_judged_as_the_test_demands() {
     let stale = ["0 txn [[:w,1,1]] [[:w,1,1]]", "1 txn [[:r,1,nil]] [[:r,1,nil]]", "2 txn [[:w,2,1]] fail"];
     let committed = format!("{MAELSTROM}\n :consistency-models (:read-committed)");
     for (entries, flags, status, text) in [
-        (MAELSTROM, "", 1, "names no isolation level"),
-        (&committed, "", 0, "the level read-committed, from :consistency-models in jepsen.log"),
+        (MAELSTROM, "", 1, "does not specify an isolation level"),
+        (&committed, "", 0, "isolation level read-committed, from :consistency-models in jepsen.log"),
         (&committed, "--level strict-serializable", 1, "G-single-realtime"),
         (&format!("{committed}\n :availability :total"), "", 1, "2 of 3 operations were ok"),
         (&format!("{committed}\n :availability 0.5"), "", 0, "valid"),
-        (" :consistency-models [:prefix]", "", 2, "the level prefix is not supported"),
+        (" :consistency-models [:prefix]", "", 2, "isolation level prefix is not supported"),
     ] {
         expect_in(test(&stale, entries).path(), &format!("check store/latest {flags}"), status, text);
     }
@@ -154,20 +154,20 @@ fn the_report_has_the_finding_the_plots_and_the_faults() {
         (["0 write 1 1", "1 read nil nil"], ["Cannot be linearized", "p%2Etimeline%2Ehtml"]),
         (
             ["0 generate nil 1", "1 generate nil 1"],
-            ["no identifier is generated twice", "using the checker unique-ids"],
+            ["no identifier is generated twice", "using the unique-ids checker"],
         ),
         (
             ["0 txn [[:w,1,1]] [[:w,1,1]]", "1 txn [[:r,1,nil]] [[:r,1,nil]]"],
-            ["G-single-realtime", "in a cycle"],
+            ["G-single-realtime", "which forms a cycle"],
         ),
     ] {
         let root = store(&[("history.edn", &(serial(&operations) + nemesis))]);
-        expect_in(root.path(), "check store/latest --html p.html", 1, "the report is p.html");
+        expect_in(root.path(), "check store/latest --html p.html", 1, "wrote the report to p.html");
         let page = fs::read_to_string(root.path().join("p.html")).unwrap().to_lowercase();
         for part in parts.into_iter().chain([
             "demo · 20240101T120000.000Z",
             "<svg",
-            "“partition majority” was in force",
+            "“partition majority” was active",
         ]) {
             assert!(page.contains(&part.to_lowercase()), "{operations:?}: {part}");
         }

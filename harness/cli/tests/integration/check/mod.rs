@@ -67,11 +67,11 @@ fn a_violation_is_explained_as_text_and_as_json() {
         "key b: read by process 0 (events 8–9) returned 1, but the value 1 had been overwritten by write 2",
         "expected     read 2",
         "state        2, since write 2 by process 0 (events 4–5)",
-        "--html FILE writes a page",
+        "--html FILE writes a visualization",
     ] {
         assert!(stdout.contains(part), "expected {part:?} in: {stdout}");
     }
-    assert!(stderr.contains("using the model register"), "{stderr}");
+    assert!(stderr.contains("using the register model"), "{stderr}");
     let (status, json, _) = check(&path, &["--json"]);
     let verdict: Value = serde_json::from_str(&json).unwrap();
     let found = &verdict["checkers"]["linearizable"];
@@ -108,11 +108,11 @@ fn only_the_checker_for_linearizability_writes_proofs() {
     for flag in ["--minimal", "--certificate"] {
         let (status, _, stderr) =
             check(&path, &["--checker", "read-your-writes", flag, "/no/such/directory/file"]);
-        let expected = format!("{flag} has no effect: it needs the checker linearizable or isolation");
+        let expected = format!("{flag} has no effect: it requires the linearizable or isolation checker");
         assert!(status == 254 && stderr.contains(&expected), "{status}: {stderr}");
     }
     let (status, stdout, _) = check(&path, &["--checker", "read-your-writes,linearizable"]);
-    assert!(status == 1 && stdout.matches("--html FILE writes a page").count() == 1, "{stdout}");
+    assert!(status == 1 && stdout.matches("--html FILE writes a visualization").count() == 1, "{stdout}");
 }
 
 #[second_tier]
@@ -126,7 +126,7 @@ fn the_list_of_checkers_says_which_ones_check_accepts() {
         let output = ordalia_with(&["check", "/no/such/file", "--checker", name]);
         assert_eq!(
             stderr_of(&output).contains("No such file"),
-            !line.contains("  only in "),
+            !line.contains(" live runs only: "),
             "{line}: {}",
             stderr_of(&output)
         );
@@ -165,7 +165,7 @@ fn an_interrupted_check_is_unknown() {
     let output = running.wait_with_output().unwrap();
     let stdout = String::from_utf8_lossy(&output.stdout).into_owned();
     assert_eq!(status(&output), 2, "{stdout}");
-    assert!(stdout.contains("undecided, because the check was interrupted after "), "{stdout}");
+    assert!(stdout.contains("undecided: the check was interrupted after "), "{stdout}");
 }
 
 #[test]
@@ -175,7 +175,7 @@ fn a_single_key_can_be_checked() {
     assert_eq!(check(&path, &["--key", "b"]).0, 1);
     assert_eq!(check(&path, &["--key", "\"a\"", "--key", "b"]).0, 1);
     let (status, _, stderr) = check(&path, &["--key", "z"]);
-    assert!(status == 254 && stderr.contains("no key \"z\"; it has a, b"), "{status}: {stderr}");
+    assert!(status == 254 && stderr.contains("no key \"z\"; its keys are a, b"), "{status}: {stderr}");
     let (_directory, single) = history(&[("", "write", "1", "1")]);
     let (status, _, stderr) = check(&single, &["--key", "a"]);
     assert!(status == 254 && stderr.contains("single object"), "{status}: {stderr}");
@@ -187,11 +187,11 @@ fn models_that_fit_are_suggested() {
     assert_eq!(check(&path, &[]).0, 0);
     let (status, stdout, _) = check(&path, &["--model", "register"]);
     assert_eq!(status, 2, "{stdout}");
-    assert!(stdout.contains("event 2: the model register expected read or write"), "{stdout}");
+    assert!(stdout.contains("event 2: the register model expected read or write"), "{stdout}");
     assert!(stdout.contains("try --model cas-register"), "{stdout}");
     let (_directory, path) = history(&[("", "write", "1", "1"), ("", "explode", "1", "1")]);
     let (status, _, stderr) = check(&path, &[]);
-    assert!(status == 254 && stderr.contains("no model has the operations explode, write"), "{stderr}");
+    assert!(status == 254 && stderr.contains("no model supports the operations explode, write"), "{stderr}");
     let (status, stdout, _) = check(&path, &["--model", "register"]);
     assert!(status == 2 && stdout.contains("no other model supports"), "{status}: {stdout}");
     let (_directory, queue) = history(&[("", "enqueue", "1", "1"), ("", "dequeue", "null", "1")]);
@@ -205,7 +205,7 @@ fn an_unsupported_operation_is_unknown_in_every_model() {
     for model in MODELS {
         let (status, stdout, stderr) = check(&path, &["--model", model.name]);
         assert_eq!(status, 2, "{}: {stdout}{stderr}", model.name);
-        let reason = format!("event 0: the model {} expected ", model.name);
+        let reason = format!("event 0: the {} model expected ", model.name);
         assert!(stdout.contains(&reason) && stdout.contains("\"explode\""), "{reason}: {stdout}");
     }
 }

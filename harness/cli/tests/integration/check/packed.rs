@@ -51,7 +51,7 @@ const CASES: [(&str, &[&str], i32, &str); 12] = [
     ),
     ("1 0 invoke add 1; 2 0 ok add 1", &["--model", "register"], 2, "other_models"),
     ("1 0 invoke write 1; 2 0 invoke write 1", &[], 255, "history.edn:2: event 2: process 0 invokes write"),
-    ("1 0 invoke write 1 :key 1; 2 0 ok write 1 :key 2", &[], 255, "expected the key 1"),
+    ("1 0 invoke write 1 :key 1; 2 0 ok write 1 :key 2", &[], 255, "expected the invocation's key 1"),
 ];
 
 fn edn(events: &str) -> String {

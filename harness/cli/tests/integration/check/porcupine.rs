@@ -49,14 +49,14 @@ fn a_key_reads_as_the_empty_string_until_it_is_written() {
 
 #[test]
 fn appends_may_return_the_value_before_them() {
-    serial(&[plain(2, "a", ""), plain(2, "a", "a"), plain(2, "b", "aa")]).expect(PLAIN, 0, "value before");
-    serial(&[plain(2, "a", ""), plain(2, "b", "a"), plain(2, "c", "")]).expect(PLAIN, 1, "value before");
+    serial(&[plain(2, "a", ""), plain(2, "a", "a"), plain(2, "b", "aa")]).expect(PLAIN, 0, "value from before");
+    serial(&[plain(2, "a", ""), plain(2, "b", "a"), plain(2, "c", "")]).expect(PLAIN, 1, "value from before");
 }
 
 #[test]
 fn appends_may_return_the_value_after_them() {
-    serial(&[plain(2, "a", "a"), plain(2, "b", "ab")]).expect(PLAIN, 0, "value after");
-    serial(&[plain(2, "a", "a"), plain(2, "b", "ab"), plain(2, "c", "ac")]).expect(PLAIN, 1, "value after");
+    serial(&[plain(2, "a", "a"), plain(2, "b", "ab")]).expect(PLAIN, 0, "value from after");
+    serial(&[plain(2, "a", "a"), plain(2, "b", "ab"), plain(2, "c", "ac")]).expect(PLAIN, 1, "value from after");
 }
 
 #[test]
@@ -145,6 +145,6 @@ fn events_are_paired_by_their_ids() {
 #[test]
 fn the_format_of_the_logs_is_not_that_of_the_operations() {
     let case = serial(&[versioned_put("a", 0, "OK"), versioned_get("a", 1, "OK")]);
-    case.expect("check h --format porcupine", 254, "need no --format");
+    case.expect("check h --format porcupine", 254, "omit --format");
     case.expect("check h", 0, "valid");
 }

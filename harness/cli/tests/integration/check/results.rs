@@ -58,7 +58,7 @@ fn a_read_of_nil_is_excused_only_until_its_own_register_is_written() {
         let write = format!("0 txn [[:write,:{register},1]] [[:write,:{register},1]]");
         Case::new(&serial(&[&write, "1 txn [[:read,:x,nil]] [[:read,:x,nil],[:read,:z,nil]]"]))
     };
-    after_write_of("y").expect(flags, 0, "counts as unknown");
+    after_write_of("y").expect(flags, 0, "is treated as unknown");
     after_write_of("x").expect(flags, 1, "invalid");
 }
 
@@ -133,7 +133,7 @@ fn a_cas_that_returns_zero_may_have_been_refused() {
 #[test]
 fn a_result_that_is_always_true_is_named_as_an_acknowledgement() {
     let case = Case::of_operations("0 add 1 true; 0 remove 7 true; 0 read null [1]");
-    case.expect("check h --model set", 0, "the result true of remove counts as an acknowledgement");
+    case.expect("check h --model set", 0, "when remove returns true, this is treated as an acknowledgement");
 }
 
 #[test]

@@ -38,14 +38,14 @@ fn get(value: &Value, revision: u64) -> (Value, Value) {
 fn a_request_that_timed_out_explains_a_revision() {
     let history =
         |value: &str| serial(&[put("x", 2, ""), put("y", 0, "timeout"), get(&json!({"Value": value}), 3)]);
-    history("y").expect("check h", 0, "using the checker etcd-requests");
+    history("y").expect("check h", 0, "using the etcd-requests checker");
     history("z").expect("check h", 1, "no request explains revision 3");
 }
 
 #[test]
 fn a_long_value_is_compared_by_its_hash() {
     serial(&[put(LONG, 2, ""), get(&json!({"Hash": HASH}), 2)]).expect("check h", 0, "valid");
-    serial(&[put(LONG, 2, ""), get(&json!({"Hash": 1}), 2)]).expect("check h", 1, "the hash 1");
+    serial(&[put(LONG, 2, ""), get(&json!({"Hash": 1}), 2)]).expect("check h", 1, "the value with hash 1");
 }
 
 #[test]
@@ -57,7 +57,7 @@ fn a_request_with_an_unknown_member_is_not_judged() {
 
 #[test]
 fn a_store_that_was_not_new_is_not_judged() {
-    serial(&[put("x", 70, "")]).expect("check h", 2, "the store must be new");
+    serial(&[put("x", 70, "")]).expect("check h", 2, "must start with a fresh store");
 }
 
 #[test]

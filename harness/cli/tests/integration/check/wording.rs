@@ -5,7 +5,7 @@ use crate::transactions::Case;
 #[test]
 fn a_return_before_its_call_is_shown() {
     let case = Case::new("process,f,value,call,return\n0,write,1,10,20\n1,read,1,30,4");
-    case.expect("check h", 255, "found the return 4 and the call 30");
+    case.expect("check h", 255, "found a return at 4 and a call at 30");
 }
 
 #[test]
@@ -29,7 +29,7 @@ fn an_unknown_verdict_names_the_most_common_error() {
         Case::new(&["busy", "not-supported", "not-supported"].map(failed).concat()).expect(
             "check h",
             2,
-            "the most common error, in 2 of 3 operations, is not-supported",
+            "the most common error (2 of 3 operations) is not-supported",
         );
     }
 }
@@ -37,11 +37,11 @@ fn an_unknown_verdict_names_the_most_common_error() {
 #[test]
 fn the_operations_that_the_headline_leaves_out_are_explained() {
     let case = Case::new("f,value,call,return,type\nwrite,1,1,2,ok\nwrite,2,3,4,fail\nread,1,5,6,ok\n");
-    assert!(case.expect("check h", 0, "register, 2 operations").contains("the verdict counts the 2 that"));
+    assert!(case.expect("check h", 0, "register, 2 operations").contains("the verdict is based on the 2 that"));
     assert!(
         !Case::of_operations("0 write 1 1; 0 read null 1")
             .expect("check h", 0, "2 ok")
-            .contains("counts the")
+            .contains("is based on the")
     );
 }
 

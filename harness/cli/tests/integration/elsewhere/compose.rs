@@ -50,7 +50,7 @@ fn the_override_file_and_variables_apply(lab: &mut Lab) {
     let command = format!("sh -c 'word=$WORD; echo said $$word; exec {SERVER}'");
     lab.write("compose.override.yaml", &format!("services: {{db: {{command: \"{command}\"}}}}"));
     lab.write(".env", "WORD=hello\n");
-    lab.expect(RUN, 0, "compose.override.yaml applies too");
+    lab.expect(RUN, 0, "compose.override.yaml is also applied");
     lab.run("grep 'said hello' results/latest/nodes/n1/log && rm compose.override.yaml .env");
 }
 
@@ -58,7 +58,7 @@ fn the_test_waits_for_jobs_and_names_one_that_fails(lab: &mut Lab) {
     let db = format!("command: '{SERVER}', healthcheck: {{test: [CMD, redis-cli, ping], interval: 1s}}");
     let job = "depends_on: {db: {condition: service_healthy}}, command: [sh, -c, 'sleep 2; redis-cli -h db ping; exit 3']";
     write_project(lab, &[("db", &db), ("init", job)], "");
-    lab.expect(RUN, 254, "the job init has ended with status 3");
+    lab.expect(RUN, 254, "the init job exited with status 3");
     lab.run("grep PONG results/latest/services/init.log");
     lab.assert_clean();
 }

@@ -66,7 +66,7 @@ fn our_own_nodes_have_their_faults_on_hosts_too() {
         "VALID",
     );
     lab.expect("ordalia run --replay results/latest --dry-run", 0, "n3 on c:");
-    lab.expect("ordalia run gossip --hosts a,b,c -t 2s --faults none", 254, "with the clock of its host");
+    lab.expect("ordalia run gossip --hosts a,b,c -t 2s --faults none", 254, "with its host's clock");
     lab.assert_clean();
 }
 
@@ -87,7 +87,7 @@ fn a_program_of_the_user_is_uploaded_and_its_clock_can_be_changed() {
     lab.expect(
         "echo 'requires = [\"absent\"]' | cat - kv.toml > b.toml; ordalia run b.toml --hosts a",
         254,
-        "host a: there is no absent",
+        "host a: cannot find absent",
     );
     lab.assert_clean();
 }
@@ -100,13 +100,13 @@ fn hosts_that_cannot_be_used_are_named_before_any_fault() {
         lab.expect(&format!("ordalia run raft-kv --hosts {hosts} -t 1s --faults partition"), 254, why);
         lab.wait_until_clean();
     };
-    refused(&mut lab, "10.99.0.1,10.99.0.2", "host 10.99.0.1: ssh cannot log in");
-    refused(&mut lab, "a=127.0.0.1,b", "host a: clients on this machine do not reach it");
-    refused(&mut lab, "a,10.88.0.11", "each node needs a host of its own");
+    refused(&mut lab, "10.99.0.1,10.99.0.2", "host 10.99.0.1: cannot log in with ssh");
+    refused(&mut lab, "a=127.0.0.1,b", "host a: clients on this machine cannot reach it");
+    refused(&mut lab, "a,10.88.0.11", "each node requires its own host");
     lab.run("ssh-keygen -q -t ed25519 -N '' -f other && sed -i \"/0.12 /c 10.88.0.12 $(cat other.pub)\" ../known_hosts");
     refused(&mut lab, "b,c", "HOST IDENTIFICATION HAS CHANGED");
     lab.run("ip -n a address add 10.88.0.99/24 dev eth0");
-    refused(&mut lab, "a=10.88.0.99,c", "host a: its packets to n2 have the address 10.88.0.11");
+    refused(&mut lab, "a=10.88.0.99,c", "host a: its packets to n2 come from 10.88.0.11");
 }
 
 #[test]
@@ -120,7 +120,7 @@ fn a_dry_run_and_wrong_flags_reach_no_host() {
     expect("run raft-kv --hosts a,b -n 3", 254, "a host for each of the 3 nodes");
     expect("run raft-kv --hosts=-oProxyCommand=true", 254, "expected a host such as");
     expect("run raft-kv --hosts a,b,a", 254, "found a twice");
-    expect("run sensor-barrier --hosts a,b,c,d,e,f", 254, "only this machine");
+    expect("run sensor-barrier --hosts a,b,c,d,e,f", 254, "only reachable on this machine");
     assert_eq!(directory.path().read_dir().unwrap().count(), 0);
 }
 
@@ -153,7 +153,7 @@ fn nothing_is_left_when_the_controller_or_an_agent_is_killed_or_the_link_is_cut(
     lab.wait_until_clean();
     start_until_cut(&mut lab);
     lab.expect("pkill -9 -f '^/run/lab/a/[^ ]* (agent|filter)'; wait $!", 255, "");
-    lab.expect("cat out", 0, "host a: the connection has ended");
+    lab.expect("cat out", 0, "host a: the connection was closed");
     lab.wait_until_clean();
     start_until_cut(&mut lab);
     cut_the_link(&mut lab);

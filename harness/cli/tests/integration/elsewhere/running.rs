@@ -51,14 +51,14 @@ fn a_run_uses_its_own_keys_and_asks_before_a_reset() {
     for _ in 0..2 {
         run(&mut lab, PRIMARY, "-t 2s", 0, "VALID");
     }
-    lab.expect("ordalia target check live.toml", 0, "no fault was tried");
-    run(&mut lab, PRIMARY, "--faults kill", 254, "kills need `stop` and `start`");
+    lab.expect("ordalia target check live.toml", 0, "no faults were tested");
+    run(&mut lab, PRIMARY, "--faults kill", 254, "kills require `stop` and `start`");
     lab.expect(
         "sed 's/SET {key}/SET k0/' live.toml > k0.toml; ordalia target check k0.toml",
         254,
         "expected {key}",
     );
-    run(&mut lab, "addresses = ['10.88.0.12:6379']", "", 254, "10.88.0.12:6379: it accepts no connection");
+    run(&mut lab, "addresses = ['10.88.0.12:6379']", "", 254, "10.88.0.12:6379: it is not accepting connections");
     lab.write("reset.toml", &format!("node.reset = 'redis-cli -h {{host}} flushall'{FILE}{PRIMARY}"));
     lab.expect("ordalia run reset.toml -t 2s", 254, "add --yes");
     lab.expect("ordalia compare reset.toml reset.toml -t 2s --seeds 0..1 | grep -q .; redis-cli -h 10.88.0.11 get k0", 0, "mine");
@@ -89,7 +89,7 @@ fn a_stop_counts_only_if_the_port_closes_and_is_undone_after_the_controller() {
     lab.wait_until("! redis-cli -h 10.88.0.11 ping");
     lab.run("kill -9 $!");
     lab.wait_until("redis-cli -h 10.88.0.11 ping");
-    run(&mut lab, &file.replace("sh start", "true"), flags, 254, "has never brought n1 back");
+    run(&mut lab, &file.replace("sh start", "true"), flags, 254, "never brought n1 back");
 }
 
 #[needs("root sshd ssh nft redis-server redis-cli")]
@@ -114,7 +114,7 @@ fn a_cut_counts_only_if_its_test_fails_and_shows_the_stale_reads_of_a_replica() 
     lab.write("late", "[ $1 = 1 ] || pkill -9 -F /run/lab/a/pid; sh start $1\n");
     for (stop, start) in [("redis-server", "start"), ("-F /run/lab/b/pid", "late")] {
         let both = format!("{BOTH}stop = 'pkill -9 {stop}'\nstart = 'sh {start} {{number}}'");
-        run(&mut lab, &both, "-t 2s --schedule kill.json", 254, "n1 accepts no connections either");
+        run(&mut lab, &both, "-t 2s --schedule kill.json", 254, "n1 also stopped accepting connections");
         lab.wait_until("redis-cli -h 10.88.0.11 ping && redis-cli -h 10.88.0.12 ping");
     }
     run(

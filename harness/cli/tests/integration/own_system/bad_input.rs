@@ -48,7 +48,7 @@ fn a_mistake_is_shown_with_its_line_and_a_suggestion() {
     );
     refused(("{listen}", "8080"), 254, "kv.toml:3: the nodes are not told where to listen");
     refused(("http", "htp"), 254, r#"kv.toml:5: unknown value "htp"; did you mean "http"?"#);
-    refused(("http", "etcd"), 254, "has no meaning with the protocol etcd");
+    refused(("http", "etcd"), 254, "does not apply to the etcd protocol");
     refused(("\"/value", "\"value"), 254, "kv.toml:7: expected a JSON pointer");
     refused(("{value}", "{to}"), 254, "kv.toml:8: unknown placeholder");
     refused(("[404]", "[404"), 254, "kv.toml:10:");
@@ -68,14 +68,14 @@ fn a_node_that_does_not_come_up_is_explained() {
     refused(("python3", "true"), 255, "must stay in the foreground");
     refused(("", "build = 'false'"), 254, "build:");
     let never = "start_timeout = '200ms'\n[node]\nready.log = 'up'\ncommand = \"sh -c cat";
-    refused(("[node]\ncommand = \"python3", never), 255, "within 200ms: the probe `ready` fails");
+    refused(("[node]\ncommand = \"python3", never), 255, "within 200ms: the `ready` probe failed");
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
-    refused(("", &format!("port = {}", taken.local_addr().unwrap().port())), 255, "is taken");
+    refused(("", &format!("port = {}", taken.local_addr().unwrap().port())), 255, "is in use");
 }
 
 #[needs("python3")]
 #[test]
 fn an_answer_that_does_not_fit_is_no_violation() {
-    refused(("\"/value", "\"/data"), 254, "it has nothing at \"/data\"");
+    refused(("\"/value", "\"/data"), 254, "no value found at \"/data\"");
     refused((", value = \"/value\"", ""), 254, "the value is an object");
 }

@@ -38,7 +38,7 @@ fn exec(quirk: &str) -> String {
 fn expect(directory: &TempDir, command: &str, status: i32, texts: &[&str]) -> String {
     let said = expect_in(directory.path(), command, status, "");
     assert!(texts.iter().all(|text| said.contains(text)), "expected {texts:?}: {said}");
-    assert!(status == 254 || !said.contains("[errors]") && !said.contains("compare the"), "{said}");
+    assert!(status == 254 || !said.contains("[errors]") && !said.contains("compare th"), "{said}");
     said
 }
 
@@ -67,7 +67,7 @@ fn a_broken_client_is_shown_with_its_standard_error() {
         &system("server none", &exec("dies")),
         RUN,
         254,
-        &["client program ended", "ImportError: no driver"],
+        &["client program exited", "ImportError: no driver"],
     );
     expect(
         &system("server none", &exec("omits")),
@@ -93,8 +93,8 @@ fn a_server_with_one_thread_that_becomes_slow_is_not_invalid() {
         "run kv.toml -n 1 --faults none -t 3s -r 100 -c 5 --keys 1 --client-timeout 300ms --liveness 3s";
     let said = expect(&system("server slows", HTTP), command, 2, &[]);
     // If the machine has stalled for longer than the timeout, that is the right reason, and it takes the place of the other.
-    assert!(said.contains("raise --client-timeout") || said.contains("the controller was stopped"), "{said}");
-    assert!(!said.contains("never answer"), "{said}");
+    assert!(said.contains("raise --client-timeout") || said.contains("the controller was suspended"), "{said}");
+    assert!(!said.contains("never respond"), "{said}");
 }
 
 #[needs("python3")]
@@ -112,7 +112,7 @@ fn a_request_that_times_out_while_the_controller_is_stopped_is_not_held_against_
     let output = controller.wait_with_output().unwrap();
     let said = String::from_utf8_lossy(&output.stdout);
     assert_eq!(
-        (output.status.code(), said.matches("the controller was stopped").count()),
+        (output.status.code(), said.matches("the controller was suspended").count()),
         (Some(2), 1),
         "{said}"
     );
@@ -123,9 +123,9 @@ fn a_request_that_times_out_while_the_controller_is_stopped_is_not_held_against_
 fn nodes_that_hang_at_their_start_get_a_report_with_their_tracebacks() {
     let rest = format!("start_timeout = '4s'\nnode.ready.http = '/ready'\n{HTTP}");
     let directory = system("server deadlock", &rest);
-    let texts = ["the nodes accept connections and never answer", "index.html"];
+    let texts = ["the nodes accept connections but never respond", "index.html"];
     let said = expect(&directory, "run kv.toml -n 2 --faults none", 2, &texts);
-    assert!(said.rfind("the vote of n4").unwrap() < said.find("the end of the log of n1").unwrap(), "{said}");
+    assert!(said.rfind("the vote of n4").unwrap() < said.find("the end of n1's log").unwrap(), "{said}");
 }
 
 /// Runs a command whose only node is a wrapper of a server in another process tree.
@@ -147,8 +147,8 @@ fn expect_of_wrapper(command: &str, status: i32, texts: &[&str]) -> String {
 #[test]
 fn faults_of_a_wrapper_have_no_effect() {
     let command = "run kv.toml --schedule faults.json -t 3s -r 100 --client-timeout 10s";
-    expect_of_wrapper(command, 2, &["had no effect: n1 answered", "were paused", "were killed"]);
-    let said = expect_of_wrapper(CHECK, 254, &["PROBLEM   n1 is paused, and still answers"]);
+    expect_of_wrapper(command, 2, &["had no effect: n1 responded", "were paused", "were killed"]);
+    let said = expect_of_wrapper(CHECK, 254, &["PROBLEM   n1 is paused, but still responds"]);
     assert!(!said.contains("is down"), "{said}");
 }
 
@@ -156,9 +156,9 @@ fn faults_of_a_wrapper_have_no_effect() {
 #[nightly]
 #[test]
 fn the_check_tells_a_timeout_a_password_and_a_stale_read_apart() {
-    expect(&system("server hangs", HTTP), CHECK, 2, &["hangs or is slow"]);
+    expect(&system("server hangs", HTTP), CHECK, 2, &["is hung or slow"]);
     expect(&system("server stale", HTTP), CHECK, 1, &["stale read"]);
-    let said = expect(&system("server password", HTTP), CHECK, 254, &["demands credentials"]);
+    let said = expect(&system("server password", HTTP), CHECK, 254, &["requires credentials"]);
     assert!(!said.contains("[errors]"), "{said}");
     let elsewhere = HTTP.replace("read.path = \"/", "read.path = \"/other/");
     expect(&system("server none", &elsewhere), CHECK, 254, &["check that the write sends {value}"]);

@@ -84,8 +84,8 @@ fn a_system_is_calibrated_once_for_each_set_of_faults() {
     let directory = single_node();
     expect(&directory, "run store.toml -t 3s --seed 1", 0, &["calibrated: preload = 500000"]);
     let said = expect(&directory, "run store.toml --dry-run", 0, &[]);
-    assert!(!said.contains("faults of the calibration"), "{said}");
-    expect(&directory, "run store.toml --faults pause --dry-run", 0, &["faults of the calibration: none"]);
+    assert!(!said.contains("calibration faults"), "{said}");
+    expect(&directory, "run store.toml --faults pause --dry-run", 0, &["calibration faults: none"]);
 }
 
 #[needs("python3")]
@@ -133,7 +133,7 @@ fn a_system_that_refuses_large_values_is_tested_without_them() {
 #[test]
 fn the_preloaded_data_is_read_back() {
     let command = "run store.toml --mode skip-oldest --failover-time none --preload 40KB --faults kill -t 3s --liveness 1s";
-    expect(&single_node(), command, 1, &["of the preload had been lost at n1"]);
+    expect(&single_node(), command, 1, &["from the preload had been lost at n1"]);
 }
 
 #[needs("python3")]
@@ -146,7 +146,7 @@ fn a_node_that_never_recovers_from_the_calibration_is_a_finding() {
 #[needs("python3")]
 #[test]
 fn a_dry_run_lists_the_faults_of_the_calibration() {
-    let listed = "faults of the calibration: pause leader until served pause leader until new-leader faults:";
+    let listed = "calibration faults: pause leader until served pause leader until new-leader faults:";
     expect(&directory(), "run store.toml --faults pause --dry-run", 0, &[listed]);
 }
 

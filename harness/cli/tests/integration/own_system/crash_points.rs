@@ -69,7 +69,7 @@ fn a_node_must_start_again_after_a_crash_during_its_first_start() {
 #[needs("python3")]
 #[test]
 fn an_atomic_initialization_survives_those_crashes() {
-    run(ANYWHERE, "--update rename", 0, "of its first start");
+    run(ANYWHERE, "--update rename", 0, "during its first start");
 }
 
 #[needs("python3")]

@@ -172,13 +172,13 @@ impl System {
     }
 
     fn refuses_a_stranger(&self) {
-        self.expect(RUN, RIGHT, ("\"client.", "\"stranger."), 254, "refuses the certificate of the client");
+        self.expect(RUN, RIGHT, ("\"client.", "\"stranger."), 254, "rejected the client certificate");
     }
 }
 
 const SAME: (&str, &str) = ("", "");
 const DENIED: &str = "check the user, password or token in [client]";
-const OF_SERVER: &str = "the certificate of the server is not accepted";
+const OF_SERVER: &str = "cannot verify the server certificate";
 
 #[needs("openssl python3")]
 #[test]
@@ -246,9 +246,9 @@ fn credentials_that_cannot_be_loaded_are_named() {
         (("password.env = \"SECRET\"", literal.as_str()), "kv.toml:11: expected { env"),
         (("SECRET", "NO_SUCH_SECRET"), "client.password: the environment variable NO_SUCH_SECRET is not set"),
         (("env = \"SECRET", "file = \"absent.txt"), "client.password: cannot read"),
-        (("user = ", "# "), "expected the user of this password"),
+        (("user = ", "# "), "expected a user for this password"),
         (("ca.pem", "right.txt"), "client.tls.ca: expected certificates in PEM format"),
-        (("client.key", "stranger.key"), "the certificate and the key cannot be used"),
+        (("client.key", "stranger.key"), "cannot use the certificate and key"),
         (("key = \"client.key\",", ""), "expected both a certificate and a key"),
     ] {
         system.expect(RUN, RIGHT, change, 254, text);

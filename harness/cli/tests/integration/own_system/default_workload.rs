@@ -10,7 +10,7 @@ use crate::support::{expect_in, results};
 #[test]
 fn the_error_names_no_workload_that_nobody_asked_for() {
     for (operations, expected) in [
-        ("'enqueue'", "no workload fits the requests that own offers: enqueue"),
+        ("'enqueue'", "no workload matches the requests that own supports: enqueue"),
         ("'cluster_leader'", "choose one with --workload: leader"),
     ] {
         let directory = results();

@@ -86,13 +86,13 @@ fn a_forgotten_sync_of_a_directory_is_found_unless_the_file_turns_that_off() {
     let keeper = Keeper::under_repeated(r#""kind":"power-loss""#, &[(300, 100), (1700, 100)]);
     keeper.run("--flaw rolls-over", 1, "lost");
     keeper.change_file("client.protocol", "power_loss.directories = false\nclient.protocol");
-    keeper.run("--flaw rolls-over", 0, "not tested, because the target file turns it off");
+    keeper.run("--flaw rolls-over", 0, "not tested, because the target file disables it");
 }
 
 #[needs("python3")]
 #[test]
 fn a_file_that_a_power_loss_cannot_follow_makes_the_run_unknown() {
-    Keeper::under(r#""kind":"power-loss""#).run("--flaw shares-index", 2, "the file index of n1");
+    Keeper::under(r#""kind":"power-loss""#).run("--flaw shares-index", 2, "index on n1 kept");
 }
 
 #[needs("python3")]
@@ -123,7 +123,7 @@ fn a_node_may_refuse_damaged_data_but_not_skip_it() {
     assert!(keeper.run("", 0, "VALID").contains(r#""refused":true"#));
     keeper.run("--flaw skips-damage", 1, "lost");
     keeper.change_file("damaged_nodes = 1", "damaged_nodes = 1, files = ['*.db']");
-    keeper.run("", 2, "has no file with data that may be damaged");
+    keeper.run("", 2, "has no data file that is eligible for corruption");
 }
 
 #[needs("python3")]
@@ -131,7 +131,7 @@ fn a_node_may_refuse_damaged_data_but_not_skip_it() {
 fn a_restart_alone_is_no_fault_of_the_disk() {
     let rollback = Keeper::under(r#""kind":"disk","fault":"rollback""#);
     rollback.change_file("node.env.DATA = \"{data}\"", "");
-    rollback.run("--in elsewhere", 2, "no file of n1 has changed");
+    rollback.run("--in elsewhere", 2, "none of n1's files changed");
     let restart =
         Keeper::under_repeated(r#""kind":"disk","fault":{"restart":{"delay_ms":5}}"#, &[(300, 1600)]);
     restart.run("--in elsewhere", 2, "had no effect");
@@ -160,7 +160,7 @@ fn ids_from_the_wall_clock_repeat_when_it_jumps_back() {
     let keeper = Keeper::under(r#""kind":"clock","jump_ms":-600"#);
     assert!(keeper.run("-w unique-ids --flaw trusts-clock", 1, "unique-ids").contains(r#""ahead_ms":-600"#));
     keeper.run("-w unique-ids", 0, "VALID");
-    keeper.run("", 2, "missing: a running node that has read its wrong clock");
+    keeper.run("", 2, "missing: a running node that read its skewed clock");
 }
 
 #[needs("python3")]
@@ -169,13 +169,13 @@ fn data_that_could_be_more_than_the_data_of_the_node_is_refused() {
     let keeper = Keeper::under(r#""kind":"disk","fault":"wipe""#);
     std::os::unix::fs::symlink("results", keeper.0.path().join("link")).unwrap();
     keeper.change_file("count = 1", "count = 1\ndata = 'link'");
-    keeper.run("", 254, "is a link");
+    keeper.run("", 254, "is a symbolic link");
     keeper.change_file("'link'", "'results'");
-    keeper.run("", 254, "which is no data of this node");
+    keeper.run("", 254, "which is not this node's data");
     keeper.change_file("damaged_nodes = 1", "files = ['../*']");
     keeper.run("", 254, "keeper.toml:4");
     keeper.change_file("files = ['../*']", "");
-    keeper.run("", 254, "data is damaged on up to 1 of 1 nodes");
+    keeper.run("", 254, "would leave corrupt data on up to 1 of 1 nodes");
 }
 
 /// The schedule has each kind that a host or a supervisor carries out.

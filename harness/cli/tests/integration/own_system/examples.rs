@@ -22,9 +22,9 @@ fn from_a_new_file_to_a_violation_and_its_repair() {
     };
     fs::write(here.join("cut.json"), CUT).unwrap();
     expect("target new my-kv", 0, "my-kv.toml");
-    expect("target new my-kv", 254, "exists already");
+    expect("target new my-kv", 254, "already exists");
     take("server.py");
-    expect("target check my-kv.toml", 0, "an answer that never comes → outcome unknown");
+    expect("target check my-kv.toml", 0, "a response that never arrives → outcome unknown");
     expect("sim my-kv.toml", 254, "only runs as real processes");
     // n2 has only those keys in its cache that were used before the cut, so the rate is too low for them to be replaced.
     let cut = "run my-kv.toml --schedule cut.json -t 5s -r 60 --keys 2 --seed 2";
@@ -109,5 +109,5 @@ fn a_client_that_takes_every_error_for_a_failure_does_not() {
     copy("clients/client.py", "client.py", ("13", "11"));
     copy("clients/clients.toml", "kv.toml", ("../python-kv/", ""));
     copy("python-kv/fixed.py", "fixed.py", ("", ""));
-    expect_in(directory.path(), "target check kv.toml -n 1", 254, "PROBLEM   a connection that is cut");
+    expect_in(directory.path(), "target check kv.toml -n 1", 254, "PROBLEM   a connection that drops during a request");
 }

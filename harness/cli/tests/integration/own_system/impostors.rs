@@ -64,16 +64,16 @@ fn early_or_simple_transactions_prove_nothing_about_the_others() {
     fs::write(&schedule, fs::read_to_string(&schedule).unwrap().replace("1200", "5000")).unwrap();
     let command = "run --maelstrom 'python3 impostor.py forgets-after-restart' -w txn-rw-register --claim read-committed \
     -n 3 -t 9s --rate 100 --liveness 3s --schedule kill.json --seed 1";
-    expect_in(late.path(), command, 2, "no read showed any write that committed");
+    expect_in(late.path(), command, 2, "no read observed any write that committed");
     let flags = "-w txn-rw-register --claim read-committed --faults none";
     run(
         &directory(ALL),
         "keeps-first",
         &format!("{flags} --max-txn-length 1"),
         2,
-        "no read showed any write",
+        "no read observed any write",
     );
-    run(&directory(ALL), "blind-readers", flags, 2, "no read-only transaction showed any write");
+    run(&directory(ALL), "blind-readers", flags, 2, "no read-only transaction observed any write");
     run(&directory(ALL), "aborts-long", "-w txn-list-append", 2, "that write and have several steps");
 }
 
@@ -81,7 +81,7 @@ fn early_or_simple_transactions_prove_nothing_about_the_others() {
 #[test]
 fn a_cluster_that_is_read_only_after_a_restart_has_not_recovered() {
     let flags = "-w txn-list-append --schedule kill.json";
-    let text = "No writing txn operation succeeds any more";
+    let text = "Writing txn operations no longer succeed";
     let said = run(&directory(ALL), "read-only-after-restart", flags, 1, text);
     assert!(said.contains("none after 1 fault"), "{said}");
 }

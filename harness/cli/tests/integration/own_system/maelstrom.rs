@@ -108,10 +108,10 @@ for m in map(json.loads, sys.stdin):
     if b["msg_id"] == 5: "#;
     for (mistake, said) in [
         ("print('hello', flush=True)", "line 6 of its standard output: this is not a message"),
-        ("print('{\"src\": ', flush=True)", "its JSON is broken"),
-        ("reply(5)", "msg_id 5 twice"),
-        ("reply(777777)", "has never sent"),
-        ("print('\\n' * 1000000)", "it floods"),
+        ("print('{\"src\": ', flush=True)", "found invalid JSON"),
+        ("reply(5)", "responded twice to the echo request with msg_id 5"),
+        ("reply(777777)", "never sent"),
+        ("print('\\n' * 1000000)", "it is flooding"),
         ("print('x' * 20000000)", "longer than 16 MB"),
     ] {
         let directory = results();

@@ -84,9 +84,9 @@ fn a_node_that_was_removed_joins_without_its_data() {
 fn commands_that_do_not_change_the_members_are_not_blamed_on_the_system() {
     let club = Club::under(&[REMOVE]);
     club.with("rm members/{id}", "true").run("", 254, "still lists n1 as a member");
-    club.with("add = \"touch members/{id}", "add = \"true").run("", 254, "n1 cannot be added");
+    club.with("add = \"touch members/{id}", "add = \"true").run("", 254, "cannot add n1");
     club.with("listed_as = \"{id}", "listed_as = \"node-{id}").run("", 254, "before the first fault");
-    club.with("[node]", "[node]\ndata = 'shared'").run("", 254, "which is no data of this node");
+    club.with("[node]", "[node]\ndata = 'shared'").run("", 254, "which is not this node's data");
 }
 
 #[needs("python3")]
@@ -108,7 +108,7 @@ fn a_node_keeps_its_data_through_an_upgrade_and_a_downgrade() {
 #[test]
 fn an_upgrade_to_the_same_version_proves_nothing() {
     let club = Club::under(&[UPGRADE]);
-    club.with("{data} 2 {flaw}", "{data} 1 other").run("", 2, "n1 still says that its version is 1");
+    club.with("{data} 2 {flaw}", "{data} 1 other").run("", 2, "n1 still reports version 1");
     club.with("{data} 2", "{data} 1").run("", 254, "the same program");
     club.with("[upgrade]\ncommand = \"python3", "[upgrade]\ncommand = \"./absent").run(
         "",
@@ -124,12 +124,12 @@ fn a_fault_of_the_file_counts_only_if_its_proof_changes() {
     let club = Club::under(&[r#""kind":"custom","name":"freeze","targets":{"nodes":["n2"]}"#]);
     assert!(club.run("", 0, "VALID").read("results/latest/history.jsonl").contains(r#""f":"freeze""#));
     club.with("touch frozen.{id}", "true").run("", 2, "the proof shows no effect");
-    club.with("ls frozen.{id}", "true").run("", 2, "the proof passes before the start");
-    club.with("rm frozen.{id}", "true").run("", 254, "freeze cannot be stopped on n2");
+    club.with("ls frozen.{id}", "true").run("", 2, "the proof passes before the fault starts");
+    club.with("rm frozen.{id}", "true").run("", 254, "cannot stop freeze on n2");
 
     let club = Club::under(&[r#""kind":"custom","name":"count","targets":{"nodes":["n2"]}"#]);
     club.with("touch members/{id}\"]", "touch members/{id} counted\"]").run("", 0, "VALID");
-    club.with("wc -l counted", "date +%N").run("", 2, "changes without the fault");
+    club.with("wc -l counted", "date +%N").run("", 2, "changes even without the fault");
 }
 
 #[needs("python3")]
@@ -151,7 +151,7 @@ fn an_exit_is_a_finding_also_before_a_kill_unless_there_is_a_watchdog() {
     Club::under(&[r#""kind":"kill","targets":{"nodes":["n2"]}"#, KILL]).run(
         "--flaw exits",
         1,
-        "n1 ended by itself",
+        "n1 exited unexpectedly",
     );
     let club = Club::under(&[]).with("start_timeout", "watchdog = true\nstart_timeout");
     club.run("--flaw exits", 0, "VALID");
@@ -210,7 +210,7 @@ fn built_in_nodes_are_upgraded_from_another_executable() {
     fs::set_permissions(&old, fs::Permissions::from_mode(0o755)).unwrap();
     let test = "raft-kv -n 3 -t 3s -r 100 --seed 1 --faults upgrade";
     expect_in(directory.path(), &format!("run {test} --executable old"), 0, "VALID");
-    expect_in(directory.path(), &format!("run {test}"), 254, "needs a second version");
+    expect_in(directory.path(), &format!("run {test}"), 254, "require a second version");
     for command in ["run", "sim"] {
         expect_in(directory.path(), &format!("{command} {test}:restart"), 0, "VALID");
     }

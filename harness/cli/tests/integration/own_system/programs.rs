@@ -69,19 +69,19 @@ fn a_workload_needs_a_judge_and_a_client_of_its_own() {
     for (rest, expected) in [
         (
             "client = { protocol = 'exec', command = 'client' }",
-            "own.toml:2: expected a [model] or [checkers.NAME]",
+            "own.toml:2: a custom workload requires a [model] or [checkers.NAME]",
         ),
         (
             "client.protocol = 'etcd'\nmodel.command = 'model'",
-            "own.toml:2: its operations need a client of your own",
+            "own.toml:2: a custom workload requires a custom client",
         ),
         (
             "client = { protocol = 'exec', command = 'client' }\ncheckers.stats.command = 'checker'",
-            "[checkers.stats]: the verdict has this name already",
+            "[checkers.stats]: this name is already used in the verdict",
         ),
         (
             "client = { protocol = 'exec', command = 'client' }\nmodel.command = './absent'",
-            "the model `./absent` cannot be started",
+            "cannot start the model `./absent`",
         ),
     ] {
         fs::write(directory.path().join("own.toml"), format!("{file}{rest}")).unwrap();
@@ -109,5 +109,5 @@ fn the_check_finds_a_kind_of_operation_that_never_succeeds() {
     fs::write(directory.path().join("txn.toml"), file).unwrap();
     fs::write(directory.path().join("client.py"), READ_ONLY_CLIENT).unwrap();
     let said = expect_in(directory.path(), "target check txn.toml -n 1 -c 1", 254, "no such table");
-    assert!(said.contains("has sent: read-only txn, writing txn"), "{said}");
+    assert!(said.contains("workload sent: read-only txn, writing txn"), "{said}");
 }

@@ -74,7 +74,7 @@ fn a_run_is_shrunk_to_the_fault_that_it_needs_although_that_is_interrupted() {
     );
     let (_, said) = interrupted(here, "shrink -j 2", || Some(run.join("shrink/trials.jsonl")));
     assert!(
-        said.contains("it was interrupted; to go on") && said.contains("Not shown by experiment"),
+        said.contains("it was interrupted; to continue") && said.contains("Not shown by experiment"),
         "{said}"
     );
     let said = expect_in(here, "shrink -j 5", 1, "resuming after");
@@ -87,12 +87,12 @@ fn a_run_is_shrunk_to_the_fault_that_it_needs_although_that_is_interrupted() {
     for run in [run.clone(), run.join(experiment["smallest"].as_str().unwrap())] {
         let fault = json(&run.join("report/finding.json"))["fault"].to_string();
         assert!(
-            fault.contains("Shown by experiment") && fault.contains("with this one partition, 0 of"),
+            fault.contains("Shown by experiment") && fault.contains("with just this partition, 0 of"),
             "{fault}"
         );
     }
     let others =
-        fs::read_to_string(run.join("shrink/trials.jsonl")).unwrap().matches("has another finding").count();
+        fs::read_to_string(run.join("shrink/trials.jsonl")).unwrap().matches("reported a different finding").count();
     assert_eq!(
         fs::read_dir(run.join("shrink/python-kv.plain-register")).unwrap().count(),
         1 + others,
@@ -112,7 +112,7 @@ fn a_finding_that_does_not_repeat_is_unknown_and_kept() {
     let command = "run python-kv.toml --schedule faults.json -t 3s -r 100 -c 24 --keys 1 --seed 2";
     expect_in(here, command, 1, "INVALID");
     fs::copy(here.join("fixed.py"), here.join("server.py")).unwrap();
-    expect_in(here, "shrink -j 5", 2, "did not repeat in");
+    expect_in(here, "shrink -j 5", 2, "did not recur in");
     expect_in(here, "results report results/latest", 1, "Not shown by experiment");
     expect_in(here, command, 0, "VALID");
     expect_in(here, "shrink", 254, "expected an invalid run, but this one is valid");
@@ -148,7 +148,7 @@ fn an_interrupted_search_is_unknown_and_goes_on() {
         "search python-kv.toml --server fixed.py -n 2 -t 2s -r 100 -j 1 --faults pause:one --seed 0";
     let journal = || Some(fs::read_dir(here.join("results/unfinished")).ok()?.next()?.ok()?.path());
     let (status, said) = interrupted(here, command, journal);
-    assert!(status == Some(2) && said.contains("run the same command to resume it"), "{said}");
+    assert!(status == Some(2) && said.contains("rerun the same command to resume"), "{said}");
     // The time of the first call counts, so this one runs nothing.
     let said = expect_in(here, &format!("{command} --budget 1s"), 0, "resuming after");
     assert!(said.lines().any(|line| line.starts_with("tested") && line.contains("pause")), "{said}");

@@ -30,9 +30,9 @@ const RUN: &str = "run senate.toml --schedule faults.json";
 fn flaws_that_no_client_sees_are_found_in_the_status() {
     let directory = senate(("", ""), "");
     for (flaw, expected) in [
-        ("two-leaders", "Term 7 has two leaders: n1 said so at"),
-        ("falls", "The commit index of n2 fell from"),
-        ("diverges", "At index 9 the state of n1 has the hash cafe, but that of n2 has beef"),
+        ("two-leaders", "Term 7 has two leaders: n1 claimed leadership at"),
+        ("falls", "The commit index of n2 decreased from"),
+        ("diverges", "At index 9, n1 has state hash cafe, but n2 has beef"),
     ] {
         expect_in(directory.path(), &format!("{RUN} -t 2s --flaw {flaw}"), 1, expected);
     }
@@ -50,8 +50,8 @@ fn flaws_that_no_client_sees_are_found_in_the_status() {
 #[test]
 fn a_check_says_which_triggers_fire() {
     let said =
-        expect_in(senate(("", ""), "").path(), "target check senate.toml", 0, "trigger leads fired at n1");
-    assert!(said.contains("the trigger never did not fire"), "{said}");
+        expect_in(senate(("", ""), "").path(), "target check senate.toml", 0, "leads trigger fired on n1");
+    assert!(said.contains("the never trigger did not fire"), "{said}");
 }
 
 #[needs("python3")]
@@ -62,7 +62,7 @@ fn a_restart_may_lose_the_commit_index_but_not_an_old_term() {
     expect_in(directory.path(), &format!("{RUN} -t 6s"), 0, "VALID");
     let status = &json(&directory.path().join("results/latest/verdict.json"))["checkers"]["status"];
     assert_eq!((&status["terms_with_a_leader"], &status["states_compared"]), (&1.into(), &1.into()));
-    expect_in(directory.path(), &format!("{RUN} -t 6s --flaw forgets-term"), 1, "The term of n2 fell from 7");
+    expect_in(directory.path(), &format!("{RUN} -t 6s --flaw forgets-term"), 1, "The term of n2 decreased from 7");
 }
 
 #[needs("python3")]
@@ -70,7 +70,7 @@ fn a_restart_may_lose_the_commit_index_but_not_an_old_term() {
 fn a_term_must_survive_a_rolling_restart() {
     let rolling = r#"{"id":0,"at_ms":100,"for_ms":8000,"kind":"upgrade","targets":{"nodes":["n1","n2"]}}"#;
     let command = format!("{RUN} -t 9s --flaw forgets-term");
-    expect_in(senate(("", ""), rolling).path(), &command, 1, "fell from 7");
+    expect_in(senate(("", ""), rolling).path(), &command, 1, "decreased from 7");
 }
 
 #[needs("python3")]
@@ -79,17 +79,17 @@ fn a_term_must_survive_a_rolling_restart() {
 fn a_description_that_selects_nothing_does_not_pass_in_silence() {
     let run =
         |change, status, text| expect_in(senate(change, "").path(), &format!("{RUN} -t 1s"), status, text);
-    run(("/commit", "/comit"), 2, "no status of a node had its commit index");
-    run(("hash=(", "sum=("), 0, "the states of the replicas were not compared");
+    run(("/commit", "/comit"), 2, "no node reported its commit index");
+    run(("hash=(", "sum=("), 0, "replica states were not compared");
     run(
         ("[defaults]", "start_timeout = '5s'\nwhen.flaw.none.leader.term = '/trem'\n[defaults]"),
         254,
-        "`term` selects no number",
+        "`term` does not select a number",
     );
     run(
         ("[defaults]", "start_timeout = '5s'\nwhen.flaw.none.leader.contains = 'primary'\n[defaults]"),
         254,
-        "found none; n1 answers \"true\"",
+        "found none; n1 responded with \"true\"",
     );
     run(
         ("(\\w+)", "\\w+"),
@@ -97,7 +97,7 @@ fn a_description_that_selects_nothing_does_not_pass_in_silence() {
         "senate.toml:20: expected a JSON pointer such as /term, or a regular expression with one group",
     );
     run(("hash = ", "term = "), 254, "expected both `index` and `hash`");
-    run(("never.log", "new-leader.log"), 254, "has a meaning already");
+    run(("never.log", "new-leader.log"), 254, "is already in use");
 }
 
 #[needs("python3")]

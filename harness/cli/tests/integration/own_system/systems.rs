@@ -219,7 +219,7 @@ fn redis_alone_needs_its_file_and_can_store_the_means_of_the_sensors() {
         "acknowledged writes lost",
     );
     expect("run sensor-barrier --sink redis --api breaks --faults none -t 5s --seed 1", 0, "VALID");
-    expect("sim sensor-barrier --sink redis", 254, "needs real processes");
+    expect("sim sensor-barrier --sink redis", 254, "requires real processes");
 }
 
 /// The home has no copy of the server, so this also shows that the program brings it along.

@@ -46,7 +46,7 @@ fn a_new_version_with_the_same_value_is_a_conflict_and_no_failed_precondition() 
 fn a_version_must_be_both_read_and_sent() {
     for (change, text) in [
         (("?cas={version}", ""), "expected {version} in [requests.cas]"),
-        (("version = ", "# "), "{version} needs `version` in [requests.read]"),
+        (("version = ", "# "), "{version} requires `version` in [requests.read]"),
         (("/0/Value", "/{kye}"), r#"unknown placeholder "kye""#),
     ] {
         expect_in(store("", &[change]).path(), RUN, 254, text);

@@ -100,7 +100,7 @@ fn a_merged_campaign_is_that_of_one_machine_and_has_its_failing_runs() {
     // A violation outranks a missing shard, and the loss of its run.
     fs::remove_dir_all(set(&here.join("1")).join("runs")).unwrap();
     let said = expect_in(here, "results merge 1 --results alone", 1, "2 of 3 shards did not finish: 2-3");
-    assert!(said.contains("is not copied"), "{said}");
+    assert!(said.contains("cannot copy the run"), "{said}");
 }
 
 #[second_tier]
@@ -113,8 +113,8 @@ fn missing_damaged_and_foreign_shards_never_give_valid() {
     expect_in(here, "results merge 1 1 absent", 2, "1 of 2 shards did not finish: 2");
     let page = fs::read_to_string(here.join("results/campaigns/trial/latest/index.html")).unwrap();
     assert!(page.contains("Incomplete: 1 of 2 shards did not finish"));
-    expect_in(here, "results merge absent", 254, "expected results of --shard in absent, found none");
-    expect_in(here, "results merge 1 2 --markdown gate.md", 254, "for the shards of a gate");
+    expect_in(here, "results merge absent", 254, "expected shard results in absent, found none");
+    expect_in(here, "results merge 1 2 --markdown gate.md", 254, "only to gate shards");
 
     let whole = fs::read(result(&here.join("2"))).unwrap();
     let cut = set(&here.join("2")).join("2-of-2.cut.jsonl");
@@ -163,11 +163,11 @@ fn another_build_is_refused() {
     let script = expect_in(here, "campaign trial.toml --on slurm --print", 0, "#SBATCH --array=1-2\n");
     let submission = script.split_once("--submission ").unwrap().1.split(' ').next().unwrap();
     let worker = format!("campaign trial.toml --shard 1/2 --submission {submission}");
-    other(&worker, 254, "this worker is refused: expected the build");
-    expect_in(here, &format!("{worker} --check-time 1m"), 254, "expected the tests of the submitter");
+    other(&worker, 254, "worker rejected: expected the submitter's build");
+    expect_in(here, &format!("{worker} --check-time 1m"), 254, "expected the submitter's tests");
 
     expect_in(here, &format!("sim raft-kv {SHORT} --seeds 0..1 --shard 1/1 --results sweep"), 0, "");
-    other("results merge sweep", 254, "it needs the build");
+    other("results merge sweep", 254, "requires the workers' build");
 }
 
 #[second_tier]
@@ -207,7 +207,7 @@ fn tests_that_were_published_are_not_resumed() {
     fs::create_dir(&kept).unwrap();
     fs::copy(here.join("whole/campaigns/trial/latest/journal.jsonl"), kept.join("journal-1.jsonl")).unwrap();
     let (_, said) = command_in(here, command);
-    assert!(said.contains("2 runs, 0 already done") && said.contains("already has a result"), "{said}");
+    assert!(said.contains("2 runs, 0 already done") && said.contains("already contains a result"), "{said}");
 }
 
 #[second_tier]
@@ -281,7 +281,7 @@ fn the_shard_of_a_gate_repeats_real_runs_whose_metrics_are_worse() {
     fs::write(here.join("ci.json"), baseline.to_string()).unwrap();
     expect_in(here, "gate --baseline ci.json --shard 1/2", 0, "(round 5)");
     expect_in(here, "gate --baseline ci.json --shard 2/2", 0, "0 of 0 runs");
-    expect_in(here, "results merge results", 1, "answered operations got worse");
+    expect_in(here, "results merge results", 1, "response rate got worse");
 }
 
 #[second_tier]
@@ -303,7 +303,7 @@ fn a_merged_comparison_is_that_of_one_machine() {
     );
     expect_in(here, "results merge 1", 2, "Incomplete: 1 of 2 shards did not finish: 2");
     fs::remove_dir_all(set(&here.join("2")).join("runs")).unwrap();
-    expect_in(here, "results merge 1 2 --results lost", 2, "the runs of seed 1 (valid)");
+    expect_in(here, "results merge 1 2 --results lost", 2, "the runs for seed 1 (valid)");
     expect_in(here, "results merge 2 --results lost", 2, "there are no runs to compare");
 }
 
@@ -316,12 +316,12 @@ fn wrong_flags_are_refused_before_anything_runs() {
     );
     for (command, expected) in [
         ("campaign trial.toml --shard 0/2", "I from 1 to N"),
-        ("campaign trial.toml --shard 1/3", "at most one shard for each run, found 3 for 2 runs"),
+        ("campaign trial.toml --shard 1/3", "at most one shard per run, found 3 for 2 runs"),
         ("campaign trial.toml --shard 1/2 --on slurm", "cannot be used with"),
         ("campaign trial.toml --print", "--on <SCHEDULER>"),
-        ("campaign trial.toml --on slurm", "expected a table [slurm]"),
-        ("campaign trial.toml --on kubernetes", "needs --results s3://"),
-        ("campaign trial.toml --results s3://bucket", "only --shard and --on write to a bucket"),
+        ("campaign trial.toml --on slurm", "expected a [slurm] table"),
+        ("campaign trial.toml --on kubernetes", "requires --results s3://"),
+        ("campaign trial.toml --results s3://bucket", "only --shard and --on can write to a bucket"),
         ("campaign trial.toml --shard 1/2 --results gs://bucket", "expected a directory or s3://"),
         ("sim --shard 1/2 --budget 1m", "cannot be used with"),
         ("campaign trial.toml --shard 1/2 --junit gate.xml", "cannot be used with"),

@@ -109,7 +109,7 @@ def disturbed_campaign(scheduler, table, results, stored):
     first = Submitter("first", command)
     requeued = Worker.stop_one(first)
     killed = Worker.stop_one(first, but=requeued.shard)
-    ordalia(command, 254, "is still under way")
+    ordalia(command, 254, "is still in progress")
     first.process.kill()
     first.process.wait()
     os.kill(killed.pid, signal.SIGKILL)
@@ -125,7 +125,7 @@ def disturbed_campaign(scheduler, table, results, stored):
     os.kill(requeued.pid, signal.SIGCONT)
     eventually("the result of the first attempt", lambda: attempts() == 2, limit=3000)
     second.process.send_signal(signal.SIGCONT)
-    assert second.process.wait() == 1 and "each test counts once" in second.log.read_text(), second.log.read_text()
+    assert second.process.wait() == 1 and "keeping the worst verdict for each test" in second.log.read_text(), second.log.read_text()
     summary = second.out.read_text()
     assert comparable(summary) == local, summary
     eventually("the end of the job", lambda: not scheduler.jobs())
@@ -167,7 +167,7 @@ def slurm():
     submitter.await_line("submitted")
     Path("tiny.toml").write_text(MATRIX)
     sh("scontrol release $(squeue --noheader --format=%F)")
-    assert submitter.process.wait() == 2 and "this worker is refused" in submitter.log.read_text(), submitter.log.read_text()
+    assert submitter.process.wait() == 2 and "worker rejected" in submitter.log.read_text(), submitter.log.read_text()
 
 
 def s3():
@@ -189,10 +189,10 @@ def s3():
     worker = Worker.stop_one(second)
     subprocess.run(["dd", "if=/dev/zero", f"of={minio.data}/filler", "bs=1M"], capture_output=True)
     os.kill(worker.pid, signal.SIGCONT)
-    assert second.process.wait() == 255 and "make room in the bucket; its results are in results/" in second.log.read_text(), second.log.read_text()
+    assert second.process.wait() == 255 and "free up space in the bucket; its results are in results/" in second.log.read_text(), second.log.read_text()
     (minio.data / "filler").unlink()
     assert comparable(ordalia(f"results merge '{BUCKET}' results --results both --json", 1)) == local
-    eventually("room in the bucket", lambda: minio.put("/probe"))
+    eventually("space in the bucket", lambda: minio.put("/probe"))
     ordalia(shard(2), 1, "6 runs, 6 already done")
     summary = ordalia(f"results merge '{BUCKET}' --results merged --json", 1)
     assert comparable(summary) == local, summary
@@ -226,7 +226,7 @@ def kubernetes():
     build_id = bytes.fromhex(notes.split("Build ID:")[1].split()[0])
     Path("other/ordalia").write_bytes(Path(PROGRAM).read_bytes().replace(build_id, build_id[::-1]))
     other = subprocess.run(["other/ordalia", *shlex.split(command)], capture_output=True, text=True)
-    assert other.returncode == 2 and "this worker is refused: expected the build" in other.stderr, other.stderr
+    assert other.returncode == 2 and "worker rejected: expected the submitter's build" in other.stderr, other.stderr
     no_secret_in("results", minio.data / "results")
 
 

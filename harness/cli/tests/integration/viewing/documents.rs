@@ -193,7 +193,7 @@ fn the_reference_is_that_of_the_program() {
     }
     assert!(!reference.contains("--reads <"));
     assert_eq!(
-        expect_in(Path::new(ROOT), "run raft-kv --help", 0, "Options of raft-kv")
+        expect_in(Path::new(ROOT), "run raft-kv --help", 0, "Options for raft-kv")
             .matches("--reads <")
             .count(),
         1

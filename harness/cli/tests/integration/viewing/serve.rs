@@ -74,9 +74,9 @@ fn only_files_of_the_results_are_served_whatever_is_asked() {
         "",
     );
     expect(&url, "/?verdict=invalid", "", 200, "was cut off");
-    expect(&url, "/run?name=latest", "", 200, "Promised");
+    expect(&url, "/run?name=latest", "", 200, "Expected");
     let _up = start(directory.path(), "cluster up echo");
-    expect(&url, "/run?name=latest", "", 200, "follows the run");
+    expect(&url, "/run?name=latest", "", 200, "updates as the run progresses");
 }
 
 #[second_tier]

@@ -172,7 +172,7 @@ fn a_run_that_was_not_made_here_is_repeated_only_with_consent() {
     let target = "build = \"sh -c 'touch built; false'\"\n[node]\ncommand = 'true {listen}'\n[client]\nprotocol = 'redis'\n[requests]\nread = { command = 'GET {key}' }\nwrite = { command = 'SET {key} {value}' }\n";
     fs::write(directory.path().join("evil.toml"), target).unwrap();
     expect("run echo -n 1 -t 500ms --faults none", 0, "VALID");
-    assert!(!expect("run --replay results/latest", 0, "VALID").contains("not made by you"));
+    assert!(!expect("run --replay results/latest", 0, "VALID").contains("not created by you"));
 
     let file = directory.path().join("results/latest/run.json");
     let mut info = json(&file);
@@ -198,7 +198,7 @@ fn a_run_of_an_older_version_is_named_as_such() {
         "run --replay results/latest",
     ] {
         let (_, said) = scene.run(command);
-        assert!(said.contains("another format, which Ordalia 0.0.1 wrote"), "{command}: {said}");
+        assert!(said.contains("written by Ordalia 0.0.1 in a different format"), "{command}: {said}");
     }
 }
 
@@ -216,7 +216,7 @@ fn a_flooded_log_keeps_its_start_and_its_end() {
     let log = read("nodes/n1/log");
     let marks = read("logs.jsonl");
     assert!(
-        log.len() < 13 << 20 && log.starts_with("first\n") && log.contains("bytes are left out here"),
+        log.len() < 13 << 20 && log.starts_with("first\n") && log.contains("bytes omitted here"),
         "{}",
         log.len()
     );

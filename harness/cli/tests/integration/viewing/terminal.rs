@@ -103,11 +103,11 @@ fn keys_inject_faults_that_are_recorded_and_end_the_run_with_a_verdict() {
     terminal.keys("", "follower");
     assert!(terminal.has_colours());
     terminal.keys("2k", "killed");
-    terminal.keys("p", "not possible");
+    terminal.keys("p", "cannot inject");
     terminal.keys("h", "healed: kill n2");
     terminal.keys(" ", "frozen");
     terminal.resize(8, 50, "too small");
-    terminal.resize(40, 120, "last events");
+    terminal.resize(40, 120, "recent events");
     terminal.keys("3c", "n1 n2 | n3");
     terminal.keys("q", "verdict");
     // Whether so few operations prove enough depends on the machine.

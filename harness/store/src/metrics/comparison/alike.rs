@@ -22,7 +22,7 @@ pub struct Entry {
     pub verdict: TestVerdict,
     /// The metrics of the run.
     pub metrics: Metrics,
-    /// The directory of the run, as the page and `compare.json` name it.
+    /// The run directory, as shown on the page and in `compare.json`.
     pub directory: String,
 }
 
@@ -53,7 +53,7 @@ pub enum Unlike {
     /// There are fewer than two sides.
     #[error("expected at least two sides, found {0}")]
     Sides(usize),
-    /// A side has no run of a seed that another side has, or several.
+    /// A side does not have exactly one run for a seed that another side has.
     #[error(
         "{side} has {} of seed {seed} and {other} has {expected}; expected one run of each seed on every side",
         many(*found, "run")

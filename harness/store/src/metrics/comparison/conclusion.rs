@@ -6,12 +6,12 @@ use ordalia_history::verdict::text::many;
 use super::{Comparison, Decision, Difference, MIN_PAIRS, Row};
 
 impl Comparison {
-    /// The headline metrics that some side has.
+    /// Returns the headline metrics available for at least one side.
     pub fn headlines(&self) -> impl Iterator<Item = &Row> {
         self.rows.iter().filter(|row| row.is_headline && row.sides.iter().any(|side| side.runs > 0))
     }
 
-    /// The headline metrics that more seeds could decide. The performance of an invalid side does not matter.
+    /// Returns the headline metrics that more seeds could decide. Invalid sides are ignored.
     pub fn undecided(&self) -> Vec<String> {
         let mut titles = Vec::new();
         for row in self.headlines() {
@@ -28,13 +28,14 @@ impl Comparison {
         titles
     }
 
-    /// Says which sides are correct, what differs and by how much, and what remains undecided.
+    /// Summarizes which sides are correct, what differs and by how much, and what remains undecided.
     pub fn conclude(&self) -> Vec<String> {
         let mut sentences = vec![self.describe_verdicts()];
         let seeds = self.conditions.seeds.len();
         if seeds < MIN_PAIRS {
             sentences.push(format!(
-                "Comparing performance needs at least {MIN_PAIRS} seeds, and this comparison has {seeds}."
+                "Comparing performance requires at least {MIN_PAIRS} seeds, but this comparison has \
+                 {seeds}."
             ));
             return sentences;
         }

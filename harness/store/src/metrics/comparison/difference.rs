@@ -10,7 +10,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::metrics::statistics::Interval;
 
-/// The minimum number of pairs for a decision. Fewer say too little about the shape of the distribution.
+/// The minimum number of pairs needed for a decision. Smaller samples reveal too little about the shape of
+/// the distribution.
 pub const MIN_PAIRS: usize = 5;
 
 /// The precision of the mixture's prior on the effect size. A wide prior decides large effects after few pairs.
@@ -45,7 +46,7 @@ pub struct Difference {
     pub estimate: Option<f64>,
     /// The confidence interval of the estimate. `None` if there are too few pairs to bound it.
     pub interval: Option<Interval>,
-    /// What follows from the interval.
+    /// The conclusion supported by the interval.
     pub decision: Decision,
 }
 
@@ -90,12 +91,13 @@ impl Difference {
         }
     }
 
-    /// Whether the metric is significantly higher or lower.
+    /// Returns true if the metric is significantly higher or lower.
     pub fn is_significant(&self) -> bool {
         matches!(self.decision, Decision::Higher | Decision::Lower)
     }
 
-    /// The estimate if it is significant, as in `−26 %`, and otherwise the decision. `None` without pairs.
+    /// Formats the estimate if it is significant, as in `−26 %`, and otherwise the decision. Returns `None`
+    /// if there are no pairs.
     pub fn summary(&self, unit: Unit) -> Option<String> {
         let estimate = self.estimate?;
         Some(match self.decision {

@@ -1,11 +1,12 @@
 //! Compares the metrics of several sides: runs of different systems with the same seeds and the same faults.
 //!
-//! [`compare`] takes new or stored runs, and refuses those that cannot be compared. The result is written to
-//! `compare.json`. All other sides are compared with the first one.
+//! [`compare`] accepts new or stored runs, and rejects runs that are not comparable. The result is written to
+//! `compare.json`. The first side is the baseline for all others.
 //!
 //! # Differences are computed within pairs
-//! The seed and its faults usually affect a metric more than the difference between two sides, and the noise of the machine
-//! comes in phases. So all sides run each seed one after the other with one schedule. See [`Difference`].
+//! The seed and its faults usually affect a metric more than the choice of side does, and machine noise
+//! varies over time. All sides therefore run each seed back to back with the same schedule. See
+//! [`Difference`].
 
 mod alike;
 mod conclusion;
@@ -33,7 +34,7 @@ pub struct Comparison {
     pub version: u32,
     /// The time of the comparison, RFC 3339 in UTC.
     pub made: String,
-    /// The command that repeats the comparison.
+    /// The command that reproduces the comparison.
     pub command: String,
     /// The worst verdict of all sides.
     pub verdict: Verdict,
@@ -85,9 +86,9 @@ pub struct ComparedRun {
     /// Why the run is not valid: the worst checker and its first reason. Empty if it is valid.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub why: String,
-    /// The directory of the run, if possible relative to that of `compare.json`.
+    /// The run directory, relative to the directory containing `compare.json` where possible.
     pub directory: String,
-    /// The command that repeats the run.
+    /// The command that reproduces the run.
     pub repeat: String,
     /// The metrics of the run.
     pub metrics: Metrics,
@@ -126,8 +127,9 @@ fn saturation_notes(names: &[String], entries: &[Entry]) -> Vec<String> {
         let saturated = runs.iter().filter(|entry| entry.metrics.is_saturated()).count();
         if saturated > 0 {
             notes.push(format!(
-                "{name} was saturated in {saturated} of {}: most operations began more than {} ms late. Its throughput and \
-                 latency show that backlog; a lower --rate or a higher --concurrency avoids it.",
+                "{name} was saturated in {saturated} of {}: most operations started more than {} ms \
+                 late. Its throughput and latency reflect that backlog; use a lower --rate or a higher \
+                 --concurrency to avoid it.",
                 many(runs.len(), "run"),
                 MAX_MEDIAN_LAG.as_millis()
             ));
@@ -147,7 +149,7 @@ fn side(at: usize, name: &str, entries: &[Entry]) -> Side {
         valid: count(Verdict::Valid),
         unknown: count(Verdict::Unknown),
         invalid: count(Verdict::Invalid),
-        why: worst.map_or_else(|| "it has no run".to_owned(), |entry| why(&entry.verdict)),
+        why: worst.map_or_else(|| "it has no runs".to_owned(), |entry| why(&entry.verdict)),
     }
 }
 

@@ -34,7 +34,7 @@ pub struct Row {
     pub is_headline: bool,
     /// The summary of each side's runs, in the order of the sides.
     pub sides: Vec<Middle>,
-    /// The difference between each further side and the first, in their order.
+    /// The difference between each remaining side and the first, in side order.
     pub differences: Vec<Difference>,
 }
 
@@ -112,7 +112,7 @@ pub const METRICS: [MetricInfo; 20] = [
         run.latency?.intended.map(|quantiles| quantiles.p99_us)
     }),
     info("availability", "availability", Fraction, Higher, |run| Some(run.availability)),
-    info("unavailable_ms", "unavailable in total", Milliseconds, Lower, |run| {
+    info("unavailable_ms", "total unavailability", Milliseconds, Lower, |run| {
         Some(run.unavailable_ms as f64)
     }),
     info("longest_outage_ms", "longest outage", Milliseconds, Lower, |run| {
@@ -127,7 +127,7 @@ pub const METRICS: [MetricInfo; 20] = [
     info("bytes_per_op", "bytes per operation", BytesPerOperation, Lower, |run| run.bytes_per_op),
     info("fsyncs_per_op", "fsyncs per operation", PerOperation, Lower, |run| run.fsyncs_per_op),
     info("elections", "elections", Count, Neither, |run| run.elections.map(|number| number as f64)),
-    info("answered", "operations with a reply", Fraction, Higher, |run| Some(run.answered)),
+    info("answered", "operations with a response", Fraction, Higher, |run| Some(run.answered)),
     info("ok", "ok", Count, Higher, |run| Some(run.ok as f64)),
     info("fail", "fail", Count, Neither, |run| Some(run.fail as f64)),
     info("info", "info (unknown outcome)", Count, Lower, |run| Some(run.info as f64)),
@@ -166,8 +166,8 @@ fn workload_rows(sides: usize, entries: &[Entry]) -> Vec<Row> {
 /// The two rows for the time after one kind of fault, or after its heals.
 fn after_rows(sides: usize, entries: &[Entry], kind: &str, mark: Mark) -> [Row; 2] {
     let (name, word) = match mark {
-        Mark::Start => ("start", "after it began"),
-        Mark::Heal => ("heal", "after its heal"),
+        Mark::Start => ("start", "after injection"),
+        Mark::Heal => ("heal", "after healing"),
     };
     let of = |entry: &Entry, value: fn(&AfterFault) -> Option<f64>| {
         let marks = entry.metrics.after.iter().filter(|after| after.kind == kind && after.phase == mark);

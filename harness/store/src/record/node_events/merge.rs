@@ -54,15 +54,16 @@ struct Incarnation {
     events: Vec<(u64, StoredEvent)>,
 }
 
-/// Merges the events of all nodes into the history, unless this was done before. Returns `None` if the nodes wrote no
-/// events.
+/// Merges the events of all nodes into the history, unless this was done before. Returns `None` if the nodes
+/// wrote no events.
 ///
-/// Operations that were open when an incarnation ended become `info`. An incarnation ended when a fault killed it. If
-/// it ended by itself, the time is unknown, and the time of its last event is used.
+/// Operations still open when an incarnation ended become `info`. An incarnation killed by a fault ends at
+/// the time of the kill. If it exited on its own, the exact time is unknown, so the time of its last event is
+/// used.
 ///
 /// # Errors
-/// Fails if a file cannot be read or written, or is malformed. Also fails if the run is still under way: then its recorder
-/// appends to the history, which must not be replaced.
+/// Fails if a file cannot be read or written, or is malformed. Also fails if the run is still in progress,
+/// because the history cannot be replaced while the recorder is appending to it.
 pub fn merge_node_events(
     directory: &RunDirectory,
     deaths: &[NodeDeath],
@@ -72,7 +73,7 @@ pub fn merge_node_events(
     if !info_file.exists() {
         return Ok(None);
     }
-    let info: NodeEventsInfo = read_json(&info_file, "the time at which the load began")?;
+    let info: NodeEventsInfo = read_json(&info_file, "the start time of the load phase")?;
     if info.merged.is_some() {
         return Ok(info.merged);
     }

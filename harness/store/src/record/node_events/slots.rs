@@ -15,7 +15,7 @@ pub enum Actor {
 }
 
 impl Actor {
-    /// The value of the field `node` in this actor's events.
+    /// Returns the value of the `node` field in this actor's events.
     pub fn name(self) -> Name {
         match self {
             Actor::ExternalService => Name::from("service"),
@@ -83,10 +83,10 @@ pub struct Slots {
 }
 
 impl Slots {
-    /// The history events of a node event, in order. The recorder sets their index and time.
+    /// Converts a node event into history events, in order. The recorder sets their index and time.
     ///
-    /// A completion without an open operation stands for an operation that took no time. An operation that is still
-    /// open when another one begins on its slot is completed as `info` with the error `superseded`.
+    /// A completion without an open operation stands for an operation that took no time. An operation that is
+    /// still open when another one begins on its slot is completed as `info` with the error `superseded`.
     pub fn events(&mut self, actor: Actor, stored: StoredEvent) -> Vec<Event> {
         let StoredEvent { slot, kind, f, key, value, error } = stored;
         let matches =
@@ -115,7 +115,7 @@ impl Slots {
         events
     }
 
-    /// The incarnation of the actor ends: its open operations become `info`, and the next incarnation gets new
+    /// Ends the actor's incarnation. Its open operations become `info`, and the next incarnation gets new
     /// processes.
     pub fn end_incarnation(&mut self, actor: Actor) -> Vec<Event> {
         let slots: Vec<u16> =

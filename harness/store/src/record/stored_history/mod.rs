@@ -19,7 +19,7 @@ use order::{InvocationOrder, Stragglers};
 use crate::record::history::stream_history;
 use crate::record::{ConfinedPath, JudgeError};
 
-/// The most events of a history that is loaded without need. With their operations they take about 90 MB.
+/// The maximum number of events in an eagerly loaded history. With their operations, they use about 90 MB.
 const MAX_LOADED_EVENTS: usize = 200_000;
 
 /// The largest file that is loaded without need, in bytes. Large values make a few events large.
@@ -112,27 +112,28 @@ impl StoredHistory {
         Ok(Self { file: file.clone(), faults: faults.finish(), is_torn, unpaired, ..history })
     }
 
-    /// Whether the last line is cut off, because its writer was killed.
+    /// Returns true if the last line is truncated because its writer was killed.
     pub fn is_torn(&self) -> bool {
         self.is_torn
     }
 
-    /// Why the operations end before the file does; `None` if all events can be paired.
+    /// Returns the pairing error that cut the history short, or `None` if all events can be paired.
     pub fn unpaired(&self) -> Option<&PairError> {
         self.unpaired.as_ref().map(|(_, error)| error)
     }
 
-    /// The time of the last event in nanoseconds since the start of the load; 0 without events.
+    /// Returns the time of the last event in nanoseconds since the start of the load, or 0 if there are no
+    /// events.
     pub fn end_ns(&self) -> u64 {
         self.end_ns
     }
 
-    /// The whole history, if it is short or was [needed](Self::whole) before.
+    /// Returns the whole history if it is short or has already been [loaded](Self::whole).
     pub fn in_memory(&self) -> Option<&History> {
         self.loaded.get()
     }
 
-    /// The whole history. A long one is loaded now, which takes about 900 bytes for each operation on a register.
+    /// Returns the whole history, loading it if necessary. This takes about 900 bytes per register operation.
     pub fn whole(&self) -> &History {
         self.loaded.get_or_init(|| {
             let mut events = Vec::new();
@@ -145,7 +146,8 @@ impl StoredHistory {
     /// Confirms that all passes so far saw all operations.
     ///
     /// # Errors
-    /// Fails if the file could not be read again, or has changed. Nothing that was computed from it may be used then.
+    /// Fails if the file could not be reread or has changed, in which case anything computed from it must be
+    /// discarded.
     pub fn confirm_passes(&self) -> Result<(), ReadError> {
         self.failure.take().map_or(Ok(()), Err)
     }
@@ -167,7 +169,7 @@ impl StoredHistory {
             }
         });
         if visited < self.events {
-            let source = io::Error::other("the history has changed while it was read");
+            let source = io::Error::other("the history changed while it was being read");
             let changed = ReadError::Io { path: self.file.path().to_owned(), source };
             self.failure.replace(Some(read.err().unwrap_or(changed)));
         }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use ordalia_history::{Operation, Paired};
 
-/// The most operations that wait for an earlier one.
+/// The maximum number of operations waiting for an earlier one.
 pub(super) const MAX_WAITING: usize = 4_096;
 
 /// The operations that many later invocations overtake, and those without a completion, by their positions.

@@ -63,7 +63,7 @@ fn a_file_may_grow_between_passes_but_not_shrink() {
 
     write_history(&history.file, &events(overlapping(1))).unwrap();
     visited(&history);
-    assert!(history.confirm_passes().unwrap_err().to_string().contains("has changed"));
+    assert!(history.confirm_passes().unwrap_err().to_string().contains("changed while it was being read"));
 }
 
 #[test]

@@ -47,7 +47,7 @@ impl<S: Scheduler> Follower<'_, S> {
                     return Ok(false);
                 }
                 Activity::Idle => {
-                    let confirmation = self.scheduler.submit(&missing).context("the job is not submitted")?;
+                    let confirmation = self.scheduler.submit(&missing).context("cannot submit the job")?;
                     note!(
                         "submitted {} ({}): {}",
                         many(missing.len(), "shard"),
@@ -65,7 +65,7 @@ impl<S: Scheduler> Follower<'_, S> {
                 }
                 Activity::Stuck(why) => {
                     self.scheduler.cancel()?;
-                    bail!("the workers cannot start, so the job is cancelled: {why}");
+                    bail!("the workers cannot start, so the job was cancelled: {why}");
                 }
             }
 
@@ -74,7 +74,7 @@ impl<S: Scheduler> Follower<'_, S> {
             (activity, missing) = self.poll_patiently()?;
         }
         if let Err(error) = self.end_job() {
-            note!("the job may be left: {error:#}");
+            note!("the job may not have been cleaned up: {error:#}");
         }
         Ok(true)
     }
@@ -92,13 +92,13 @@ impl<S: Scheduler> Follower<'_, S> {
         loop {
             match self.poll() {
                 Err(error) if begun.elapsed() < PATIENCE && !*self.interrupted.borrow() => {
-                    note!("trying again: {error:#}")
+                    note!("retrying: {error:#}")
                 }
                 Err(error) if *self.interrupted.borrow() => {
-                    self.scheduler.cancel().context("the job is not cancelled")?;
+                    self.scheduler.cancel().context("cannot cancel the job")?;
                     return Err(error);
                 }
-                polled => return polled.context("the job goes on; run the same command to follow it again"),
+                polled => return polled.context("the job was left running; run the same command to reattach to it"),
             }
             self.pause(PAUSES[1]);
         }
@@ -112,7 +112,7 @@ impl<S: Scheduler> Follower<'_, S> {
         }
     }
 
-    /// Lets the workers remove their work directories, and then cancels what was requeued in vain.
+    /// Lets the workers remove their work directories, then cancels anything that was requeued unnecessarily.
     fn end_job(&self) -> anyhow::Result<()> {
         for _ in 0..LAST_POLLS {
             if self.scheduler.activity()? == Activity::Idle {
@@ -125,13 +125,13 @@ impl<S: Scheduler> Follower<'_, S> {
 
     /// Shows why the first of the shards that were just submitted has not finished.
     fn explain(&self, missing: &[u32]) {
-        note!("the job has ended, but has finished none of its shards: {}", ranges(missing));
+        note!("the job exited without finishing any of its shards: {}", ranges(missing));
         let Some(first) = missing.first() else { return };
         match self.scheduler.log(*first, missing) {
             Ok(log) => {
-                note!("the worker of shard {first} printed:\n{}", textwrap::indent(log.trim_end(), "  "))
+                note!("the worker for shard {first} printed:\n{}", textwrap::indent(log.trim_end(), "  "))
             }
-            Err(error) => note!("the output of the worker of shard {first} cannot be read: {error:#}"),
+            Err(error) => note!("cannot read the worker output for shard {first}: {error:#}"),
         }
     }
 }

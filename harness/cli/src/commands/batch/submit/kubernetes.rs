@@ -11,7 +11,7 @@ use super::scheduler::{Activity, Job, LOG_LINES, Scheduler, call, counted};
 /// The variables with the texts of the carried files have this name, followed by a number.
 const TEXT_VARIABLE: &str = "ORDALIA_FILE_";
 
-/// The most bytes of each text. Linux limits a variable to 128 KiB.
+/// The maximum size of each text, in bytes. Linux limits a variable to 128 KiB.
 const MAX_TEXT_BYTES: usize = 120_000;
 
 /// How often Kubernetes replaces the pod of a shard.

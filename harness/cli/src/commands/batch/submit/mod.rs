@@ -35,7 +35,8 @@ use crate::exit::Outcome;
 use crate::storage;
 use crate::streams::{note, stdout};
 
-/// The most characters of the batch's name in that of its job. Kubernetes allows 63 in the name of a pod's host.
+/// The maximum length of the batch name within the job name. Kubernetes limits pod hostnames to 63
+/// characters.
 const MAX_NAME: usize = 32;
 
 /// A batch that is ready to be submitted.
@@ -94,7 +95,8 @@ impl<'a> Submitter<'a> {
                     .ok_or_else(|| no_table("kubernetes", "shards, image and secret"))?;
                 if !storage::is_url(&self.outputs.results) {
                     return Err(Failure::usage(
-                        "--on kubernetes needs --results s3://BUCKET/PREFIX, because pods share no directory",
+                        "--on kubernetes requires --results s3://BUCKET/PREFIX, because pods do not \
+                         share a directory",
                     ));
                 }
                 self.run(&settings.workers, |job| {
@@ -175,6 +177,6 @@ impl<'a> Submitter<'a> {
 
 fn no_table(name: &str, keys: &str) -> Failure {
     Failure::usage(format!(
-        "--on {name}: expected a table [{name}] with {keys}, in the campaign's file or in --scheduler-file"
+        "--on {name}: expected a [{name}] table with {keys}, in the campaign file or in --scheduler-file"
     ))
 }

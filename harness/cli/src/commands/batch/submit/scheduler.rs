@@ -42,7 +42,8 @@ impl Job {
 pub enum Activity {
     /// The job has ended, or was never submitted.
     Idle,
-    /// The job goes on. It has this many workers in each state, by the scheduler's name for the state.
+    /// The job is still active. Holds the number of workers in each state, keyed by the scheduler's state
+    /// name.
     Active(BTreeMap<String, usize>),
     /// The job would wait forever, for this reason.
     Stuck(String),
@@ -88,7 +89,7 @@ pub fn call(program: &str, arguments: &[&str], input: &str) -> anyhow::Result<St
 /// A path as text, for a script.
 pub fn text_of(path: &Path) -> Result<&str, Failure> {
     path.to_str()
-        .ok_or_else(|| Failure::usage(format!("{}: expected a path in UTF-8, for a script", path.display())))
+        .ok_or_else(|| Failure::usage(format!("{}: paths in a job script must be valid UTF-8", path.display())))
 }
 
 /// Counts equal states.

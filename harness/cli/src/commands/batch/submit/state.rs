@@ -12,8 +12,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::streams::note;
 
-/// The directory of the state. It is not that of the shards, because locking a directory removes the files that are being
-/// written in it.
+/// The state directory. It is separate from the shard directory, because locking a directory removes any
+/// files still being written there.
 const SUBMITTER: &str = "submitter";
 const FILE: &str = "state.json";
 
